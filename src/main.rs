@@ -1,5 +1,5 @@
 //! The multi-call binary. If its name or first argument is that of a node's tool (`etcd`,
-//! `kubectl`, …), it runs that applet; otherwise it runs a `kubedrill` command.
+//! `kubectl`, …), it runs that program; otherwise it runs a `kubedrill` command.
 #![forbid(unsafe_code)]
 
 use std::{
@@ -8,22 +8,22 @@ use std::{
     process::ExitCode,
 };
 
-/// An applet's entry point. The first argument is the applet's name.
-type Applet = fn(Vec<OsString>) -> ExitCode;
+/// A program's entry point. The first argument is the program's name.
+type EntryPoint = fn(Vec<OsString>) -> ExitCode;
 
 /// The files in `labs`: relative path and contents.
 const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 
-/// Looks up an applet by name.
-fn applet(name: &OsStr) -> Option<Applet> {
+/// Looks up a program by name.
+fn entry_point(name: &OsStr) -> Option<EntryPoint> {
     Some(match name.to_str()? {
-        "apt" | "apt-cache" | "apt-get" => mirror::run_apt,
+        "apt" | "apt-cache" | "apt-get" => packages::run_apt,
         "containerd" => runtime::run,
         "coredns" | "dig" | "host" | "nslookup" => coredns::run,
         "crictl" => crictl::run,
-        "etcd" => |args| in_etcd_line(etcd, args),
-        "etcdctl" => |args| in_etcd_line(etcd_ctl::run_etcdctl, args),
-        "etcdutl" => |args| in_etcd_line(etcd_ctl::run_etcdutl, args),
+        "etcd" => |args| with_etcd_version(etcd, args),
+        "etcdctl" => |args| with_etcd_version(etcd_ctl::run_etcdctl, args),
+        "etcdutl" => |args| with_etcd_version(etcd_ctl::run_etcdutl, args),
         "kube-apiserver" => apiserver::run_apiserver,
         "kube-controller-manager" => controllers::run,
         "kube-proxy" => kube_proxy::run,
@@ -88,8 +88,8 @@ fn etcd(args: Vec<OsString>) -> ExitCode {
     etcd_proxy::run(&args).unwrap_or_else(|| etcd_server::run(args))
 }
 
-/// Runs one of etcd's programs as the selected release line.
-fn in_etcd_line(run: Applet, args: Vec<OsString>) -> ExitCode {
+/// Runs one of etcd's programs as the selected minor version.
+fn with_etcd_version(run: EntryPoint, args: Vec<OsString>) -> ExitCode {
     if let Err(error) = etcd_version::select() {
         eprintln!("kubedrill: {error}");
         return ExitCode::from(2);
@@ -103,40 +103,40 @@ fn in_etcd_line(run: Applet, args: Vec<OsString>) -> ExitCode {
 
 /// The exit status of a process killed by SIGPIPE, as in `systemctl status etcd | head -4`. Rust's
 /// `println!` would panic instead.
-const READER_IS_GONE: i32 = 128 + 13;
+const EXIT_BROKEN_PIPE: i32 = 128 + 13;
 
-fn end_quietly_without_a_reader() {
+fn exit_quietly_on_broken_pipe() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let text = panic.payload().downcast_ref::<String>();
         if text.is_some_and(|text| {
             text.starts_with("failed printing to std") && text.contains("Broken pipe")
         }) {
-            std::process::exit(READER_IS_GONE);
+            std::process::exit(EXIT_BROKEN_PIPE);
         }
         report(panic);
     }));
 }
 
 /// The exit status after a panic, as Rust sets it for one in the main thread.
-const PANICKED: i32 = 101;
+const EXIT_PANIC: i32 = 101;
 
-/// Runs an applet so that a panic in any thread or task ends the process, once it is reported.
+/// Runs a program so that a panic in any thread or task ends the process, once it is reported.
 /// Otherwise a daemon would lose one worker for good, and still look healthy.
-fn run_applet(run: Applet, args: Vec<OsString>) -> ExitCode {
+fn run_program(run: EntryPoint, args: Vec<OsString>) -> ExitCode {
     // The grader is no daemon: it waits for its threads, and survives a probe that panics.
     if args[0] != "grade-inside" {
         let report = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             report(panic);
-            std::process::exit(PANICKED);
+            std::process::exit(EXIT_PANIC);
         }));
     }
     run(args)
 }
 
 fn main() -> ExitCode {
-    end_quietly_without_a_reader();
+    exit_quietly_on_broken_pipe();
     let mut args: Vec<OsString> = std::env::args_os().collect();
     let called = args
         .first()
@@ -152,16 +152,16 @@ fn main() -> ExitCode {
         // The images' programs run only through links: `kubedrill pause` must not hang.
         if called.to_str().is_some_and(image_programs::exists) {
             args[0] = called;
-            return run_applet(image_programs::run, args);
+            return run_program(image_programs::run, args);
         }
-        if let Some(run) = applet(&called) {
+        if let Some(run) = entry_point(&called) {
             args[0] = called;
-            return run_applet(run, args);
+            return run_program(run, args);
         }
     }
-    if let Some(run) = args.get(1).and_then(|word| applet(word)) {
+    if let Some(run) = args.get(1).and_then(|word| entry_point(word)) {
         args.remove(0);
-        return run_applet(run, args);
+        return run_program(run, args);
     }
     if cli::is_on_a_node() {
         return cli::run_on_node(args);

@@ -133,6 +133,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &["base/go", "base/net", "node/mirror"],
     ),
     ("node/mirror", &["base/etcd_version"]),
+    ("node/packages", &["base/etcd_version", "node/mirror"]),
     ("node/sandbox", &[]),
     ("node/systemd", &["node/sandbox", "node/tools"]),
     ("node/tools", &["node/sandbox"]),
@@ -578,7 +579,7 @@ const BANS: &[Ban] = &[
             "lab/format",
         ],
         words: &["print!(", "println!("],
-        why: "talking to people is the work of cli and of the applets",
+        why: "talking to people is the work of cli and of the programs",
     },
 ];
 
@@ -739,7 +740,7 @@ fn contains_word(line: &str, word: &str) -> bool {
 }
 
 #[test]
-fn crates_use_only_what_their_arrows_allow() {
+fn crates_use_only_allowed_crates() {
     let mut found = Vec::new();
     let arrows: BTreeMap<_, _> = ARROWS.iter().copied().collect();
     let folders = folders();
@@ -768,7 +769,7 @@ fn crates_use_only_what_their_arrows_allow() {
 }
 
 #[test]
-fn the_engine_depends_on_nothing_of_a_command_line() {
+fn the_engine_does_not_depend_on_command_line_crates() {
     let lock = manifest("Cargo.lock");
     let packages = lock["package"].as_array().expect("packages");
     let mut used = BTreeSet::new();
@@ -836,7 +837,7 @@ fn only_etcdutl_opens_data_files() {
 }
 
 #[test]
-fn manifests_are_alike() {
+fn manifests_follow_the_conventions() {
     let mut found = Vec::new();
     let folders = folders();
     for folder in crates() {
@@ -882,7 +883,7 @@ fn manifests_are_alike() {
 
 /// What nobody uses is built by everybody all the same.
 #[test]
-fn what_a_crate_depends_on_is_used() {
+fn every_dependency_is_used() {
     let mut found = Vec::new();
     let crates = crates().into_iter().map(|name| format!("src/{name}/"));
     for home in crates.chain([String::new()]) {
@@ -911,7 +912,7 @@ fn what_a_crate_depends_on_is_used() {
 }
 
 #[test]
-fn nothing_lies_about() {
+fn there_are_no_stray_files() {
     let crates = crates();
     let mut found = Vec::new();
     for name in files() {
@@ -941,7 +942,7 @@ fn nothing_lies_about() {
 }
 
 #[test]
-fn crates_do_not_call_what_is_not_theirs() {
+fn crates_avoid_banned_calls() {
     let mut found = Vec::new();
     let crates = crates();
     for name in files() {
@@ -1058,7 +1059,7 @@ fn fixtures_are_small_and_name_the_test_that_records_them() {
 }
 
 #[test]
-fn every_crate_says_what_it_is_for() {
+fn every_crate_has_a_summary() {
     let found = crates()
         .into_iter()
         .filter(|name| !text(&format!("src/{name}/lib.rs")).starts_with("//! "))
@@ -1092,7 +1093,7 @@ fn nothing_is_left_unfinished() {
 
 /// A clone elsewhere must be the same: no path of a machine, no registry but the public one.
 #[test]
-fn no_machine_is_told_of() {
+fn no_file_names_a_local_path_or_private_registry() {
     let mut places = vec![root().to_string_lossy().into_owned()];
     for name in [
         "CARGO_HOME",
@@ -1162,7 +1163,7 @@ fn files_are_short() {
 }
 
 #[test]
-fn simulated_etcd_code_keeps_to_its_seams() {
+fn simulated_etcd_code_uses_only_rt_and_vfs() {
     let simulated = [
         "mvcc/",
         "wal/",

@@ -139,7 +139,7 @@ fn top_level_modules_have_no_import_cycles() {
 }
 
 #[test]
-fn a_cycle_is_found_however_it_is_written() {
+fn cycles_are_found_in_every_import_syntax() {
     for (code, is_cycle) in [
         ("use crate::a::A;", true),
         ("use crate::a::*;", true),

@@ -112,12 +112,17 @@ impl Agent {
 /// Waits a few seconds for kube-proxy, which starts at the same time. A connection that is opened
 /// before the API's Service works would hang until it times out.
 pub async fn await_service(client: &Client) {
-    const STEP: Duration = Duration::from_millis(25);
+    const POLL_INTERVAL: Duration = Duration::from_millis(25);
     let url = client.url();
     for _ in 0..200 {
-        match timeout(STEP, TcpStream::connect(url.trim_start_matches("https://"))).await {
+        match timeout(
+            POLL_INTERVAL,
+            TcpStream::connect(url.trim_start_matches("https://")),
+        )
+        .await
+        {
             Ok(Ok(_)) => return,
-            _ => sleep(STEP).await,
+            _ => sleep(POLL_INTERVAL).await,
         }
     }
 }

@@ -27,7 +27,7 @@ use crate::{
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// The applet `calico-node`. With arguments, it is the probe of a running one.
+/// The `calico-node` program. With arguments, it is the probe of a running one.
 pub fn run_calico_node(args: Vec<OsString>) -> ExitCode {
     const PROBES: [&str; 4] = ["-felix-ready", "-felix-live", "-bird-ready", "-bird-live"];
     if args.len() == 1 {

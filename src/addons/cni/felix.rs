@@ -40,7 +40,7 @@ pub fn pod_cidr() -> Result<String, String> {
         .map_err(|error| format!("open {POD_CIDR_FILE}: {}", go::errno(&error)))
 }
 
-pub fn ask(mut stream: UnixStream, request: &Value) -> Result<(), String> {
+pub fn send_request(mut stream: UnixStream, request: &Value) -> Result<(), String> {
     let mut response = String::new();
     stream
         .set_read_timeout(Some(RESPONSE_TIMEOUT))
@@ -56,5 +56,5 @@ pub fn ask(mut stream: UnixStream, request: &Value) -> Result<(), String> {
 
 /// Waits until this node enforces what the API has now.
 pub fn sync() -> Result<(), String> {
-    ask(connect()?, &json!({}))
+    send_request(connect()?, &json!({}))
 }

@@ -13,7 +13,7 @@ use crate::agent::{self, Agent};
 pub const SUBNET_FILE: &str = "/run/flannel/subnet.env";
 const CONFIG_FILE: &str = "/etc/kube-flannel/net-conf.json";
 
-/// The applet `flanneld`.
+/// The `flanneld` program.
 pub fn run_flanneld(args: Vec<OsString>) -> ExitCode {
     agent::run(Box::pin(serve(args)))
 }

@@ -17,11 +17,11 @@ use crate::agent;
 const NAME: &str = "tigera-operator";
 const API_VERSION: &str = "operator.tigera.io/v1";
 const NAMESPACE: &str = "calico-system";
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often objects that aren't watched are restored.
 const RESYNC_PERIOD: Duration = Duration::from_secs(30);
 
-/// The applet `tigera-operator`.
+/// The `tigera-operator` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     match args.get(1) {
         None => agent::run(Box::pin(serve())),
@@ -47,8 +47,8 @@ async fn serve() -> Result<(), String> {
     }
     let mut watcher = Watcher::new(client.clone());
     let operator = Operator {
-        installations: watcher.watch(&own_kind("Installation", "installations"), ""),
-        statuses: watcher.watch(&own_kind("TigeraStatus", "tigerastatuses"), ""),
+        installations: watcher.watch(&operator_resource("Installation", "installations"), ""),
+        statuses: watcher.watch(&operator_resource("TigeraStatus", "tigerastatuses"), ""),
         daemon_sets: watcher.watch(&DAEMON_SETS, "labelSelector=k8s-app%3Dcalico-node"),
         client,
     };
@@ -58,14 +58,14 @@ async fn serve() -> Result<(), String> {
             Ok(()) => RESYNC_PERIOD,
             Err(error) => {
                 go::klog::error_s("Reconciler error", &[("err", &error)]);
-                RETRY
+                RETRY_DELAY
             }
         };
         let _ = tokio::time::timeout(pause, watcher.changed()).await;
     }
 }
 
-fn own_kind(kind: &str, plural: &str) -> Arc<Resource> {
+fn operator_resource(kind: &str, plural: &str) -> Arc<Resource> {
     let mut resource = Resource::custom(API_VERSION, kind, plural, json!({}));
     resource.namespaced = false;
     Arc::new(resource)
@@ -75,7 +75,7 @@ impl Operator {
     /// The Installation owns everything, so the garbage collector uninstalls Calico.
     async fn sync(&self) -> Result<(), String> {
         let installation = self.installations.get("default");
-        let Some(installation) = installation.filter(|found| !object::deleting(found)) else {
+        let Some(installation) = installation.filter(|found| !object::is_deleting(found)) else {
             go::klog::info("Installation config not found");
             return Ok(());
         };

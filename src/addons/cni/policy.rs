@@ -67,7 +67,7 @@ pub fn compile(
         name: "calico",
         ..Table::default()
     };
-    let pods = by_address(pods);
+    let pods = pods_by_address(pods);
     for direction in &DIRECTIONS {
         let mut compiler = Compiler {
             direction,
@@ -82,7 +82,7 @@ pub fn compile(
 }
 
 /// The Pods on the Pod network. A status beats an annotation, which may be copied from another Pod.
-fn by_address(pods: &[Arc<Value>]) -> BTreeMap<Ipv4Addr, &Value> {
+fn pods_by_address(pods: &[Arc<Value>]) -> BTreeMap<Ipv4Addr, &Value> {
     let mut found = BTreeMap::new();
     for pod in pods {
         if flag(pod, "spec.hostNetwork")
@@ -105,7 +105,7 @@ fn labels(object: &Value) -> &Value {
 }
 
 /// For each local Pod, the jumps to the policies that select it.
-type Applied = BTreeMap<Ipv4Addr, Vec<Statement>>;
+type PolicyJumps = BTreeMap<Ipv4Addr, Vec<Statement>>;
 
 struct Compiler<'a> {
     direction: &'static Direction,
@@ -129,12 +129,12 @@ impl Compiler<'_> {
         lookup
     }
 
-    fn add_policies(&mut self, node: &str, policies: &[Arc<Value>]) -> Applied {
+    fn add_policies(&mut self, node: &str, policies: &[Arc<Value>]) -> PolicyJumps {
         let local = self
             .pods
             .iter()
             .filter(|(_, pod)| text(pod, "spec.nodeName") == node);
-        let mut applied: Applied = local.map(|(address, _)| (*address, Vec::new())).collect();
+        let mut applied: PolicyJumps = local.map(|(address, _)| (*address, Vec::new())).collect();
         for policy in policies {
             if strings(policy, "spec.policyTypes").all(|kind| kind != self.direction.policy_type) {
                 continue;
@@ -149,7 +149,7 @@ impl Compiler<'_> {
         applied
     }
 
-    fn add_dispatch(&mut self, applied: Applied) {
+    fn add_dispatch(&mut self, applied: PolicyJumps) {
         let Direction {
             rules,
             own,
@@ -344,7 +344,7 @@ mod tests {
             .map(|name| Arc::new(json!({"metadata": {"name": name, "labels": {"team": name}}})));
         let compiler = Compiler {
             direction: &DIRECTIONS[0],
-            pods: &by_address(&pods),
+            pods: &pods_by_address(&pods),
             namespaces: &namespaces,
             table: &mut Table::default(),
         };

@@ -42,7 +42,7 @@ impl Request {
     }
 
     /// The same request for an alias's target; `None` if there have been too many aliases.
-    pub fn follow(&self, target: &str) -> Option<Self> {
+    pub fn for_alias(&self, target: &str) -> Option<Self> {
         let mut request = self.clone();
         request.query.name = name::absolute(target);
         request.depth += 1;
@@ -79,7 +79,7 @@ pub trait Plugin: Send + Sync {
 }
 
 /// A plugin with its name.
-pub type Link = (&'static str, Arc<dyn Plugin>);
+pub type NamedPlugin = (&'static str, Arc<dyn Plugin>);
 
 /// The plugins after the current one.
 #[derive(Clone, Copy)]
@@ -87,7 +87,7 @@ pub struct Next<'a> {
     pub server: &'a Server,
     pub zone: &'a str,
     current: &'static str,
-    rest: &'a [Link],
+    rest: &'a [NamedPlugin],
 }
 
 impl<'a> Next<'a> {
@@ -112,7 +112,7 @@ impl<'a> Next<'a> {
 pub struct Server {
     /// `IP:PORT`, or `:PORT` for all addresses.
     pub address: String,
-    pub zones: BTreeMap<String, Vec<Link>>,
+    pub zones: BTreeMap<String, Vec<NamedPlugin>>,
 }
 
 impl Server {
@@ -121,7 +121,7 @@ impl Server {
         let zones = self
             .zones
             .iter()
-            .filter(|(zone, _)| name::is_in(&name, zone));
+            .filter(|(zone, _)| name::is_in_zone(&name, zone));
         let outcome = match zones.max_by_key(|(zone, _)| zone.len()) {
             Some((zone, rest)) if !rest.is_empty() && request.query.class == CLASS::IN.into() => {
                 Next {

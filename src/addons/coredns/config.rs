@@ -4,14 +4,17 @@ use std::collections::BTreeMap;
 
 use crate::chain::Server;
 use crate::corefile::{self, Block, Corefile, PLUGINS, Result};
-use crate::plugins::{self, Shared, Site};
+use crate::plugins::{self, BlockSettings, GlobalSettings};
 
-pub fn build(file: &Corefile, default_port: i64) -> Result<(Vec<Server>, Shared)> {
-    let sites = file.blocks.iter().map(|block| site(block, default_port));
+pub fn build(file: &Corefile, default_port: i64) -> Result<(Vec<Server>, GlobalSettings)> {
+    let sites = file
+        .blocks
+        .iter()
+        .map(|block| block_settings(block, default_port));
     let mut sites = sites
         .collect::<Result<Vec<_>>>()
         .map_err(|error| format!("error inspecting server blocks: {error}"))?;
-    let mut shared = Shared::default();
+    let mut shared = GlobalSettings::default();
     for plugin in PLUGINS.split(' ') {
         for (block, site) in file.blocks.iter().zip(&mut sites) {
             let uses = file.directives(block, plugin);
@@ -43,8 +46,8 @@ pub fn build(file: &Corefile, default_port: i64) -> Result<(Vec<Server>, Shared)
     ))
 }
 
-fn site(block: &Block, default_port: i64) -> Result<Site> {
-    let mut site = Site::default();
+fn block_settings(block: &Block, default_port: i64) -> Result<BlockSettings> {
+    let mut site = BlockSettings::default();
     for key in &block.keys {
         let (zones, port) = corefile::parse_key(key)?;
         site.zones.extend(zones);

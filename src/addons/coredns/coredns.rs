@@ -162,7 +162,7 @@ async fn start(options: &Options, text: &str, is_quiet: bool) -> Result<Instance
             }
             banner += &(config::describe(zone, &server.address) + "\n");
         }
-        listen::dns(server)?.into_iter().for_each(&mut spawn);
+        listen::serve_dns(server)?.into_iter().for_each(&mut spawn);
     }
     shared.self_checks.into_iter().for_each(&mut spawn);
     if !is_quiet {

@@ -105,9 +105,9 @@ impl Corefile {
                 keys: file.take_keys(&mut rest)?,
                 ..Block::default()
             };
-            let mut is_open = take(&mut rest, "{");
+            let mut is_open = skip_if(&mut rest, "{");
             while let Some(first) = rest.first() {
-                if take(&mut rest, "}") {
+                if skip_if(&mut rest, "}") {
                     is_open = false;
                     break;
                 }
@@ -190,8 +190,8 @@ impl Corefile {
         let mut rest = block.tokens.get(plugin).map_or(&[][..], Vec::as_slice);
         let mut all = Vec::new();
         while let Some(mut directive) = self.take_line(&mut rest) {
-            if rest.first().is_some_and(|next| !next.starts_line) && take(&mut rest, "{") {
-                while !take(&mut rest, "}")
+            if rest.first().is_some_and(|next| !next.starts_line) && skip_if(&mut rest, "{") {
+                while !skip_if(&mut rest, "}")
                     && let Some(option) = self.take_line(&mut rest)
                 {
                     let is_last = option.args.last().is_some_and(|arg| arg == "}");
@@ -214,7 +214,7 @@ impl Corefile {
         let args: Vec<_> = args.map(|token| token.text.clone()).collect();
         *rest = &rest[args.len()..];
         Some(Directive {
-            place: format!("{}:{}", self.path, first.line),
+            location: format!("{}:{}", self.path, first.line),
             name: first.text.clone(),
             args,
             options: Vec::new(),
@@ -241,14 +241,14 @@ impl Corefile {
 }
 
 /// Skips the next token if it is `text`.
-fn take(rest: &mut &[Token], text: &str) -> bool {
+fn skip_if(rest: &mut &[Token], text: &str) -> bool {
     rest.first().is_some_and(|token| token.text == text) && rest.split_off_first().is_some()
 }
 
 /// One use of a plugin, or one line in its block.
 pub struct Directive {
     /// `FILE:LINE`.
-    pub place: String,
+    pub location: String,
     pub name: String,
     /// As in Caddy, these include a closing brace on the same line.
     pub args: Vec<String>,
@@ -266,14 +266,14 @@ impl Directive {
     }
 
     pub fn error(&self, message: &str) -> String {
-        format!("{} - Error during parsing: {message}", self.place)
+        format!("{} - Error during parsing: {message}", self.location)
     }
 
-    pub fn wrong_count(&self) -> String {
-        self.wrong_count_after(self.args.last().unwrap_or(&self.name))
+    pub fn arg_count_error(&self) -> String {
+        self.arg_count_error_after(self.args.last().unwrap_or(&self.name))
     }
 
-    pub fn wrong_count_after(&self, word: &str) -> String {
+    pub fn arg_count_error_after(&self, word: &str) -> String {
         self.error(&format!(
             "Wrong argument count or unexpected line ending after '{word}'"
         ))
@@ -281,18 +281,18 @@ impl Directive {
 
     /// The error for an option that matched no pattern. `known` lists the plugin's options, and
     /// `refused` those that only the real one has.
-    pub fn reject(&self, known: &str, refused: &str) -> String {
+    pub fn option_error(&self, known: &str, refused: &str) -> String {
         let is_among = |names: &str| names.split(' ').any(|name| name == self.name);
         if is_among(known) {
-            self.wrong_count()
+            self.arg_count_error()
         } else if is_among(refused) {
-            self.refuse()
+            self.unsupported_option()
         } else {
             self.error(&format!("unknown property '{}'", self.name))
         }
     }
 
-    pub fn refuse(&self) -> String {
+    pub fn unsupported_option(&self) -> String {
         self.error(&unsupported(&self.name))
     }
 
@@ -343,7 +343,7 @@ pub fn parse_key(key: &str) -> Result<(Vec<String>, Option<i64>)> {
         Some((zone, port)) if integer(port).is_ok() => (zone, integer(port).ok()),
         _ => (key, None),
     };
-    if zone.is_empty() || name::defect(zone).is_some() {
+    if zone.is_empty() || name::syntax_error(zone).is_some() {
         return Err(format!("zone is not a valid domain name: {zone}"));
     }
     Ok((

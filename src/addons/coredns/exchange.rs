@@ -24,14 +24,15 @@ pub fn exchange(
 ) -> net::BoxFuture<'_, Result<Message, Error>> {
     Box::pin(async move {
         let mut local = None;
-        let reply = tokio::time::timeout(timeout, ask(server, query, is_tcp, &mut local)).await;
+        let reply =
+            tokio::time::timeout(timeout, send_query(server, query, is_tcp, &mut local)).await;
         reply
             .unwrap_or_else(|elapsed| Err(elapsed.into()))
             .map_err(|cause| Error { local, cause })
     })
 }
 
-async fn ask(
+async fn send_query(
     server: SocketAddr,
     query: &Message,
     is_tcp: bool,

@@ -64,10 +64,11 @@ fn bind_tcp(address: &str) -> Result<TcpListener, String> {
 }
 
 /// Produces the status and the text of a page.
-pub type Page = Box<dyn Fn() -> BoxFuture<'static, (http::StatusCode, String)> + Send + Sync>;
+pub type PageHandler =
+    Box<dyn Fn() -> BoxFuture<'static, (http::StatusCode, String)> + Send + Sync>;
 
 /// Serves one page over HTTP.
-pub fn http(address: &str, path: &'static str, page: Page) -> Result<Task, String> {
+pub fn serve_http(address: &str, path: &'static str, page: PageHandler) -> Result<Task, String> {
     let handler: Handler = Arc::new(move |request| {
         let page = (request.uri().path() == path).then(&page);
         Box::pin(async move {
@@ -88,7 +89,7 @@ pub fn http(address: &str, path: &'static str, page: Page) -> Result<Task, Strin
 }
 
 /// Serves DNS over TCP and UDP.
-pub fn dns(server: Server) -> Result<[Task; 2], String> {
+pub fn serve_dns(server: Server) -> Result<[Task; 2], String> {
     let address = &server.address;
     let listener = bind_tcp(address).map_err(|error| format!("Listen: {error}"))?;
     let socket = bind(address, SockType::Datagram).and_then(|fd| UdpSocket::from_std(fd.into()));

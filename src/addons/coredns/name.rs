@@ -18,7 +18,7 @@ pub fn join(labels: &str, zone: &str) -> String {
 }
 
 /// Why a name can't be sent, in BIND's words.
-pub fn defect(name: &str) -> Option<&'static str> {
+pub fn syntax_error(name: &str) -> Option<&'static str> {
     let name = name.strip_suffix('.').unwrap_or(name);
     if !name.is_empty() && name.split('.').any(str::is_empty) {
         Some("empty label")
@@ -34,7 +34,7 @@ pub fn to_wire(name: &str) -> Name<'static> {
 }
 
 /// Whether a name is the zone or below it. Both must be normalized.
-pub fn is_in(name: &str, zone: &str) -> bool {
+pub fn is_in_zone(name: &str, zone: &str) -> bool {
     zone == "."
         || name
             .strip_suffix(zone)
@@ -42,11 +42,11 @@ pub fn is_in(name: &str, zone: &str) -> bool {
 }
 
 /// The most specific zone that contains a normalized name.
-pub fn closest<'a>(name: &str, zones: &'a [String]) -> Option<&'a str> {
+pub fn closest_zone<'a>(name: &str, zones: &'a [String]) -> Option<&'a str> {
     zones
         .iter()
         .map(String::as_str)
-        .filter(|zone| is_in(name, zone))
+        .filter(|zone| is_in_zone(name, zone))
         .max_by_key(|zone| zone.len())
 }
 
@@ -74,7 +74,7 @@ pub fn reverse(address: IpAddr) -> String {
 }
 
 /// The inverse of [`reverse`].
-pub fn address(name: &str) -> Option<IpAddr> {
+pub fn from_reverse(name: &str) -> Option<IpAddr> {
     if let Some(octets) = name.strip_suffix(".in-addr.arpa.") {
         let reversed: Ipv4Addr = octets.parse().ok()?;
         return Some(Ipv4Addr::from(reversed.to_bits().swap_bytes()).into());
@@ -117,7 +117,7 @@ mod tests {
         ] {
             let ip = ip.parse().unwrap();
             assert_eq!(reverse(ip), name);
-            assert_eq!(address(name), Some(ip));
+            assert_eq!(from_reverse(name), Some(ip));
         }
         for name in [
             "2.10.in-addr.arpa.",
@@ -125,7 +125,7 @@ mod tests {
             "1.2.ip6.arpa.",
             "example.org.",
         ] {
-            assert_eq!(address(name), None, "{name}");
+            assert_eq!(from_reverse(name), None, "{name}");
         }
     }
 
@@ -141,7 +141,7 @@ mod tests {
             ("a.".repeat(127), None),
             ("a.".repeat(126) + "aa", Some("ran out of space")),
         ] {
-            assert_eq!(defect(&name), expected, "{name}");
+            assert_eq!(syntax_error(&name), expected, "{name}");
         }
     }
 
@@ -154,9 +154,9 @@ mod tests {
             ("mycluster.local.", "local."),
             ("example.org.", "."),
         ] {
-            assert_eq!(closest(name, &zones), Some(zone), "{name}");
+            assert_eq!(closest_zone(name, &zones), Some(zone), "{name}");
         }
-        assert_eq!(closest("example.org.", &zones[..2]), None);
+        assert_eq!(closest_zone("example.org.", &zones[..2]), None);
     }
 
     #[test]

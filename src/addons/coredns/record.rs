@@ -58,7 +58,11 @@ impl Record {
 
     /// `data` is written as in a zone file. `None` if it is malformed, or its type is not supported.
     pub fn new(name: &str, ttl: u32, kind: u16, data: &str) -> Option<Self> {
-        let host = |text: &str| name::defect(text).is_none().then(|| name::to_wire(text));
+        let host = |text: &str| {
+            name::syntax_error(text)
+                .is_none()
+                .then(|| name::to_wire(text))
+        };
         let data = match (kind, &data.split_whitespace().collect::<Vec<_>>()[..]) {
             (A, [ip]) => RData::A(ip.parse::<Ipv4Addr>().ok()?.into()),
             (AAAA, [ip]) => RData::AAAA(ip.parse::<Ipv6Addr>().ok()?.into()),
@@ -100,7 +104,7 @@ impl Record {
     pub fn parse(line: &str) -> Option<Self> {
         let (owner, mut rest) = line.trim().split_once(char::is_whitespace)?;
         let mut ttl = 3600;
-        while name::defect(owner).is_none() {
+        while name::syntax_error(owner).is_none() {
             let word;
             (word, rest) = rest.trim().split_once(char::is_whitespace)?;
             match parse_type(word) {

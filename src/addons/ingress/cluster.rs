@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     /// The ready IPv4 endpoints of a Service, each with its EndpointSlice.
-    pub fn ready(&self, service: &Value) -> Vec<(&Value, &Value)> {
+    pub fn ready_endpoints(&self, service: &Value) -> Vec<(&Value, &Value)> {
         let mut ready = Vec::new();
         for slice in self.all("EndpointSlice") {
             if object::label(slice, SERVICE_NAME) == object::name(service)
@@ -81,19 +81,19 @@ impl Cluster {
         let mut ports = list(service, "spec.ports").iter();
         let port = ports
             .find(|port| port[field] == *wanted && matches!(text(port, "protocol"), "" | "TCP"))?;
-        let addresses = self
-            .ready(service)
-            .into_iter()
-            .filter_map(|(endpoint, slice)| {
-                let target = list(slice, "ports")
-                    .iter()
-                    .find(|target| text(target, "name") == text(port, "name"))?;
-                Some(format!(
-                    "{}:{}",
-                    endpoint["addresses"][0].as_str()?,
-                    int(target, "port")?
-                ))
-            });
+        let addresses =
+            self.ready_endpoints(service)
+                .into_iter()
+                .filter_map(|(endpoint, slice)| {
+                    let target = list(slice, "ports")
+                        .iter()
+                        .find(|target| text(target, "name") == text(port, "name"))?;
+                    Some(format!(
+                        "{}:{}",
+                        endpoint["addresses"][0].as_str()?,
+                        int(target, "port")?
+                    ))
+                });
         Some(
             BTreeSet::from_iter(addresses)
                 .into_iter()

@@ -16,10 +16,10 @@ use crate::cluster::Cluster;
 use crate::plan::{Plan, Verb};
 use crate::server::{self, Sockets};
 
-const FIRST_RETRY: Duration = Duration::from_millis(100);
-const LAST_RETRY: Duration = Duration::from_secs(10);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// The pause between translations, which batches a burst of changes.
-const BATCH: Duration = Duration::from_millis(10);
+const BATCH_DELAY: Duration = Duration::from_millis(10);
 
 pub struct Controller {
     /// What to watch besides Services, EndpointSlices and Secrets.
@@ -36,7 +36,7 @@ impl Controller {
         let changed = Arc::new(Notify::new());
         let stores = self.watch(&client, &changed).await;
         let (mut sockets, mut logged) = (Sockets::default(), BTreeSet::new());
-        let (mut health_port, mut retry) = (Some(self.health_port), FIRST_RETRY);
+        let (mut health_port, mut retry) = (Some(self.health_port), MIN_RETRY_DELAY);
         loop {
             let mut cluster = Cluster::new(kube_api::time::rfc3339(component::now()));
             for (kind, store) in &stores {
@@ -52,7 +52,7 @@ impl Controller {
                 .difference(&logged)
                 .for_each(|warning| klog::warning(warning));
             logged = plan.warnings;
-            versions = announce(&events, &plan.served, &versions);
+            versions = record_events(&events, &plan.served, &versions);
             if let Some(port) = health_port.take() {
                 let ok: Handler =
                     Arc::new(|_| Box::pin(async { http::Response::new("ok".into()) }));
@@ -72,10 +72,10 @@ impl Controller {
                     ));
                 }
             }
-            tokio::time::sleep(BATCH).await;
+            tokio::time::sleep(BATCH_DELAY).await;
             tokio::select! {
-                () = changed.notified() => retry = FIRST_RETRY,
-                () = tokio::time::sleep(retry), if failed => retry = LAST_RETRY.min(retry * 2),
+                () = changed.notified() => retry = MIN_RETRY_DELAY,
+                () = tokio::time::sleep(retry), if failed => retry = MAX_RETRY_DELAY.min(retry * 2),
             }
         }
     }
@@ -106,7 +106,11 @@ impl Controller {
 }
 
 /// Records an Event for each object whose resource version isn't `known`. Returns all their versions.
-fn announce(events: &Recorder, served: &[Value], known: &BTreeSet<String>) -> BTreeSet<String> {
+fn record_events(
+    events: &Recorder,
+    served: &[Value],
+    known: &BTreeSet<String>,
+) -> BTreeSet<String> {
     let version = |item| object::resource_version(item).to_owned();
     for item in served.iter().filter(|item| !known.contains(&version(item))) {
         events.normal(item, "Sync", "Scheduled for sync");

@@ -50,16 +50,16 @@ pub async fn handle(port: &Port, peer: &Peer, request: Request<Incoming>) -> Res
         Err(status) => (Err(status), Vec::new()),
     };
     let mut response = match target {
-        Err(status) => page(status),
+        Err(status) => error_page(status),
         Ok(Target::Redirect(status, location)) => {
-            let mut response = page(status);
+            let mut response = error_page(status);
             response.headers_mut().insert(header::LOCATION, location);
             response
         }
         Ok(Target::Backend(backend, timeout)) => {
             let response = forward(backend, request, body, &mut upstream);
             let response = tokio::time::timeout(timeout.unwrap_or(Duration::MAX), response).await;
-            response.unwrap_or_else(|_| page(StatusCode::GATEWAY_TIMEOUT))
+            response.unwrap_or_else(|_| error_page(StatusCode::GATEWAY_TIMEOUT))
         }
     };
     let headers = response.headers_mut();
@@ -157,7 +157,7 @@ async fn forward<'a>(
             break;
         }
     }
-    page(status)
+    error_page(status)
 }
 
 /// Passes a response on. `client` is the client's connection in case of an upgrade.
@@ -201,7 +201,7 @@ fn remove_hop_by_hop(headers: &mut HeaderMap) {
 }
 
 /// nginx's page for a status.
-fn page(status: StatusCode) -> Response<Body> {
+fn error_page(status: StatusCode) -> Response<Body> {
     let title = match status.as_u16() {
         503 => "503 Service Temporarily Unavailable".into(),
         504 => "504 Gateway Time-out".into(),

@@ -71,7 +71,7 @@ impl Port {
         server_name: &str,
         request: &mut Parts,
     ) -> Result<Decision<'_>, StatusCode> {
-        let url = Url::of(request).ok_or(StatusCode::BAD_REQUEST)?;
+        let url = Url::from_request(request).ok_or(StatusCode::BAD_REQUEST)?;
         let host = self.host(&url.host).ok_or(StatusCode::NOT_FOUND)?;
         if self.api == Api::Gateway
             && self.is_tls
@@ -86,7 +86,7 @@ impl Port {
             .iter()
             .find(|route| route.matches(&url, request));
         let route = route.ok_or(StatusCode::NOT_FOUND)?;
-        let backend = route.action.pick();
+        let backend = route.action.pick_backend();
         let mut target = backend
             .filter(|backend| backend.endpoints.is_some())
             .map(|backend| Target::Backend(backend, route.action.timeout));
@@ -102,7 +102,7 @@ impl Port {
                     if let Some(host) = host {
                         request.headers.insert(header::HOST, host.clone());
                     }
-                    let uri = url.edited(path, &route.path).parse();
+                    let uri = url.edited_path(path, &route.path).parse();
                     request.uri = uri.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
                 }
                 Filter::Redirect(to) => {
@@ -110,7 +110,7 @@ impl Port {
                 }
                 Filter::RequireTls if self.is_tls => {}
                 Filter::RequireTls => {
-                    let path = url.edited(&PathEdit::Keep, &route.path);
+                    let path = url.edited_path(&PathEdit::Keep, &route.path);
                     // ingress-nginx drops a trailing slash.
                     let path = path.strip_suffix('/').unwrap_or(&path);
                     target = redirect(
@@ -143,7 +143,7 @@ impl Port {
         };
         format!(
             "{scheme}://{host}{port}{}",
-            url.edited(&to.path, &route.path)
+            url.edited_path(&to.path, &route.path)
         )
     }
 }
@@ -173,7 +173,7 @@ impl Route {
 impl Action {
     /// Picks a backend by weight. Multiples of the golden ratio spread evenly, so a few requests
     /// are enough to show the split.
-    fn pick(&self) -> Option<&Backend> {
+    fn pick_backend(&self) -> Option<&Backend> {
         let fraction = self
             .requests
             .fetch_add(1, Relaxed)
@@ -202,7 +202,7 @@ impl HeaderEdit {
 }
 
 impl Url {
-    fn of(request: &Parts) -> Option<Self> {
+    fn from_request(request: &Parts) -> Option<Self> {
         let host = match Vec::from_iter(request.headers.get_all(header::HOST))[..] {
             [host] => Authority::try_from(host.as_bytes())
                 .ok()?
@@ -233,7 +233,7 @@ impl Url {
     }
 
     /// The path and query after an edit.
-    fn edited(&self, edit: &PathEdit, matched: &Pattern) -> String {
+    fn edited_path(&self, edit: &PathEdit, matched: &Pattern) -> String {
         let encode = |text| utf8_percent_encode(text, ESCAPED_IN_PATHS).to_string();
         let mut target = match (edit, matched) {
             (PathEdit::Replace(path), _) => path.clone(),

@@ -18,21 +18,21 @@ use crate::proxy::{self, Peer};
 use crate::table::{Port, Table};
 
 /// The current configuration of a socket.
-struct Current(Mutex<Arc<Port>>);
+struct SharedConfig(Mutex<Arc<Port>>);
 
-impl Current {
+impl SharedConfig {
     fn get(&self) -> Arc<Port> {
         self.0.lock().clone()
     }
 }
 
-impl fmt::Debug for Current {
+impl fmt::Debug for SharedConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "port {}", self.get().number)
     }
 }
 
-impl ResolvesServerCert for Current {
+impl ResolvesServerCert for SharedConfig {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<KeyPair> {
         let (port, name) = (self.get(), hello.server_name().unwrap_or_default());
         let certificate = port.certificate(name).cloned();
@@ -47,7 +47,7 @@ impl ResolvesServerCert for Current {
 }
 
 #[derive(Default)]
-pub struct Sockets(BTreeMap<u16, (Arc<Current>, JoinHandle<()>)>);
+pub struct Sockets(BTreeMap<u16, (Arc<SharedConfig>, JoinHandle<()>)>);
 
 impl Sockets {
     /// Serves exactly this table. A port that is gone, or changes its owner or protocol, closes
@@ -71,7 +71,7 @@ impl Sockets {
             }
         }
         for (number, port) in table {
-            let current = Arc::new(Current(Mutex::new(Arc::new(port))));
+            let current = Arc::new(SharedConfig(Mutex::new(Arc::new(port))));
             let tls = current
                 .get()
                 .is_tls
@@ -90,7 +90,7 @@ pub async fn bind(port: u16) -> Result<TcpListener, String> {
     bound.map_err(|error| format!("listen tcp :{port}: bind: {}", go::errno(&error)))
 }
 
-async fn accept(listener: TcpListener, tls: Option<ServerConfig>, current: Arc<Current>) {
+async fn accept(listener: TcpListener, tls: Option<ServerConfig>, current: Arc<SharedConfig>) {
     let mut connections = JoinSet::new();
     loop {
         let Ok((stream, peer)) = listener.accept().await else {
@@ -114,7 +114,7 @@ async fn connection(
     mut stream: Stream,
     address: IpAddr,
     tls: Option<ServerConfig>,
-    current: Arc<Current>,
+    current: Arc<SharedConfig>,
 ) {
     let mut server_name = String::new();
     if let Some(config) = tls {

@@ -23,7 +23,7 @@ pub const FLAGS: Table = Table {
         ("nodeport-addresses", Kind::Value),
         ("proxy-mode", Kind::Value),
     ],
-    beyond: include_str!("flags.txt"),
+    other_flags: include_str!("flags.txt"),
 };
 
 /// The file's top-level fields.

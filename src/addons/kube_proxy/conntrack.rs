@@ -44,7 +44,7 @@ impl Cleaner {
                 }
             };
             add(&[port.cluster_ip], port.port);
-            add(&port.outside_ips(), port.port);
+            add(&port.external_addresses(), port.port);
             if let Some(number) = port.node_port {
                 add(node_port_ips, number);
             }

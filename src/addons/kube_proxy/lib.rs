@@ -36,7 +36,7 @@ use health::Health;
 const NAME: &str = "kube-proxy";
 const RETRY_PERIOD: Duration = Duration::from_secs(30);
 
-/// The applet `kube-proxy`.
+/// The `kube-proxy` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let runtime = &mut tokio::runtime::Builder::new_current_thread();
     component::run_on(runtime, NAME, args, config::FLAGS, |flags| {

@@ -251,7 +251,7 @@ impl<'a> Builder<'a> {
     }
 
     fn add_service(&mut self, port: &ServicePort) {
-        let (suffix, outside_ips) = (suffix(port, None), port.outside_ips());
+        let (suffix, outside_ips) = (suffix(port, None), port.external_addresses());
         let is_external = port.node_port.is_some() || !outside_ips.is_empty();
         let (mut cluster, mut local) = (port.cluster_targets(), Vec::new());
         // Traffic is dropped, not rejected, if other nodes could have served it.

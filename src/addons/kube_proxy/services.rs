@@ -43,7 +43,7 @@ pub struct Endpoint {
 }
 
 impl ServicePort {
-    pub fn outside_ips(&self) -> Vec<Ipv4Addr> {
+    pub fn external_addresses(&self) -> Vec<Ipv4Addr> {
         [&self.external_ips[..], &self.load_balancer_ips].concat()
     }
 

@@ -23,12 +23,12 @@ const NAME: &str = "load-balancer";
 const INTERFACE: &str = "eth0";
 const FLAGS: Table = Table {
     own: &[("pool", Kind::Value)],
-    beyond: "",
+    other_flags: "",
 };
 
 type Pool = RangeInclusive<Ipv4Addr>;
 
-/// The applet `load-balancer`.
+/// The `load-balancer` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let runtime = &mut tokio::runtime::Builder::new_current_thread();
     component::run_on(runtime, NAME, args, FLAGS, |flags| Box::pin(serve(flags)))
@@ -64,7 +64,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     };
     tokio::select! {
         never = work => never,
-        () = component::terminated() => balancer.hold(&[]).map_err(|error| go::errno(&error)),
+        () = component::terminated() => balancer.set_addresses(&[]).map_err(|error| go::errno(&error)),
     }
 }
 
@@ -81,7 +81,7 @@ struct Balancer {
 impl Balancer {
     async fn sync(&self) -> Result<(), String> {
         let mut peers = self.peers.in_namespace("kube-system");
-        peers.retain(|pod| object::condition_true(pod, "Ready") && !object::deleting(pod));
+        peers.retain(|pod| object::is_condition_true(pod, "Ready") && !object::is_deleting(pod));
         let nodes: BTreeSet<_> = peers.iter().map(|pod| text(pod, "spec.nodeName")).collect();
         let mut services = self.services.all();
         services.retain(|service| {
@@ -94,9 +94,9 @@ impl Balancer {
         let ours: Vec<_> = services
             .iter()
             .filter(is_ours)
-            .filter_map(|service| assigned(service))
+            .filter_map(|service| assigned_address(service))
             .collect();
-        self.hold(&ours)
+        self.set_addresses(&ours)
             .map_err(|error| format!("updating {INTERFACE}: {}", go::errno(&error)))?;
         if nodes.first() == Some(&&*self.node) {
             for (service, address) in allocate(&services, &self.pool) {
@@ -132,7 +132,7 @@ impl Balancer {
         let mut new = SERVICES.with_type_meta(service);
         let ingress = address.iter().map(|ip| json!({"ip": ip})).collect();
         object::set(&mut new, "status.loadBalancer.ingress", ingress);
-        if assigned(&new) != assigned(service) {
+        if assigned_address(&new) != assigned_address(service) {
             self.services
                 .observe(&self.client.update(&SERVICES, &new, "status").await?);
         }
@@ -146,7 +146,7 @@ impl Balancer {
     }
 
     /// Makes `wanted` the only addresses from the pool that this node has.
-    fn hold(&self, wanted: &[Ipv4Addr]) -> io::Result<()> {
+    fn set_addresses(&self, wanted: &[Ipv4Addr]) -> io::Result<()> {
         let held = local_addresses()?;
         for ip in held
             .iter()
@@ -167,7 +167,7 @@ impl Balancer {
     }
 }
 
-fn assigned(service: &Value) -> Option<Ipv4Addr> {
+fn assigned_address(service: &Value) -> Option<Ipv4Addr> {
     let ingress = list(service, "status.loadBalancer.ingress").first()?;
     text(ingress, "ip").parse().ok()
 }
@@ -185,7 +185,7 @@ fn allocate<'a>(
             && taken.insert(ip)
     };
     let mut pending: Vec<&Value> = services.iter().map(Arc::as_ref).collect();
-    pending.retain(|&service| !assigned(service).is_some_and(|ip| claim(service, ip)));
+    pending.retain(|&service| !assigned_address(service).is_some_and(|ip| claim(service, ip)));
     pending.sort_by_key(|service| request(service).is_empty());
     let range = format!("{}-{}", pool.start(), pool.end());
     let choose = |service| {

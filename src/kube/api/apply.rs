@@ -14,14 +14,14 @@ mod layout;
 mod owners;
 mod set;
 
-use layout::{Difference, Layout};
+use layout::{Diff, Layout};
 use owners::Owner;
 use set::FieldSet;
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Fields that never have an owner.
-const UNOWNED: [&str; 12] = [
+const UNOWNED_FIELDS: [&str; 12] = [
     "apiVersion",
     "kind",
     "metadata.creationTimestamp",
@@ -81,7 +81,12 @@ impl Writer<'_> {
             owners = owners::read(old);
         }
         if old.is_null() {
-            self.record_update(self.manager, &mut owners, &self.resource.blank(), new);
+            self.record_update(
+                self.manager,
+                &mut owners,
+                &self.resource.empty_object(),
+                new,
+            );
         } else if !owners.is_empty() {
             self.record_update(self.manager, &mut owners, old, new);
         }
@@ -94,7 +99,7 @@ impl Writer<'_> {
     /// # Errors
     /// Without `force`, it would change fields of other owners.
     pub fn apply(&self, old: &Value, applied: &Value, force: bool) -> Result<Value, Conflicts> {
-        let (shape, blank) = (self.resource.shape(), self.resource.blank());
+        let (shape, blank) = (self.resource.shape(), self.resource.empty_object());
         let layout = Layout::root(self.resource, shape.as_deref());
         let old = if old.is_null() { &blank } else { old };
         let mut owners = owners::read(old);
@@ -102,7 +107,7 @@ impl Writer<'_> {
             self.record_update("before-first-apply", &mut owners, &blank, old);
         }
         let mut own = self.owner(self.manager, true, layout.fields(applied));
-        let previous = owners.extract_if(.., |owner| owner.is(&own)).last();
+        let previous = owners.extract_if(.., |owner| owner.is_same_as(&own)).last();
         let mut new = layout.merge(old, applied);
         if let Some(previous) = &previous {
             // The object's identity stays, whoever owns its labels.
@@ -118,7 +123,7 @@ impl Writer<'_> {
         let difference = compare(self.resource, old, &new);
         let mut conflicts = Conflicts::new();
         let migrated = self.applied_by_client(layout, old);
-        for (owner, mut taken) in self.take_over(&mut owners, difference, old, &new) {
+        for (owner, mut taken) in self.take_ownership(&mut owners, difference, old, &new) {
             taken.take(&migrated);
             if !taken.is_empty() && !force {
                 taken.paths("", conflicts.entry(owner).or_default());
@@ -169,7 +174,7 @@ impl Writer<'_> {
             _ if self.resource.has_subresource("status") => &["status"],
             _ => &[],
         };
-        for path in UNOWNED.iter().chain(reset) {
+        for path in UNOWNED_FIELDS.iter().chain(reset) {
             fields.remove(path);
         }
     }
@@ -177,9 +182,9 @@ impl Writer<'_> {
     fn record_update(&self, manager: &str, owners: &mut Vec<Owner>, old: &Value, new: &Value) {
         let difference = compare(self.resource, old, new);
         let mut own = self.owner(manager, false, difference.changed.clone());
-        self.take_over(owners, difference, old, new);
+        self.take_ownership(owners, difference, old, new);
         if !own.fields.is_empty() {
-            if let Some(previous) = owners.extract_if(.., |owner| owner.is(&own)).last() {
+            if let Some(previous) = owners.extract_if(.., |owner| owner.is_same_as(&own)).last() {
                 own.fields.add(&previous.fields);
             }
             owners.push(own);
@@ -188,10 +193,10 @@ impl Writer<'_> {
 
     /// Takes changed and removed fields away from their owners, and returns the changed ones.
     /// Each owner's fields are those of the version that it wrote.
-    fn take_over(
+    fn take_ownership(
         &self,
         owners: &mut Vec<Owner>,
-        difference: Difference,
+        difference: Diff,
         old: &Value,
         new: &Value,
     ) -> Vec<(String, FieldSet)> {
@@ -232,7 +237,7 @@ impl Writer<'_> {
     }
 }
 
-fn compare(resource: &Resource, old: &Value, new: &Value) -> Difference {
+fn compare(resource: &Resource, old: &Value, new: &Value) -> Diff {
     let shape = resource.shape();
     let layout = Layout::root(resource, shape.as_deref());
     layout.compare(Some(old), Some(new))

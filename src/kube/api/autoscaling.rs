@@ -131,7 +131,7 @@ const STATUSES: [(&str, &[Field]); 5] = [
 ];
 
 /// Names in the order in which Go writes them.
-const ORDER: [&str; 16] = [
+const FIELD_ORDER: [&str; 16] = [
     "type",
     "kind",
     "status",
@@ -150,22 +150,22 @@ const ORDER: [&str; 16] = [
     "PeriodSeconds",
 ];
 
-/// JSON as Go writes it; names that [`ORDER`] does not have come last.
-fn written(value: &Value) -> String {
+/// JSON as Go writes it; names that [`FIELD_ORDER`] does not have come last.
+fn to_go_json(value: &Value) -> String {
     match value {
         Value::Object(fields) => {
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
             fields.sort_by_key(|(name, _)| {
-                let place = ORDER.iter().position(|known| known == name);
-                place.unwrap_or(ORDER.len())
+                let place = FIELD_ORDER.iter().position(|known| known == name);
+                place.unwrap_or(FIELD_ORDER.len())
             });
             let fields = fields
                 .iter()
-                .map(|(name, value)| format!("\"{name}\":{}", written(value)));
+                .map(|(name, value)| format!("\"{name}\":{}", to_go_json(value)));
             format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
         }
         Value::Array(items) => {
-            let items: Vec<String> = items.iter().map(written).collect();
+            let items: Vec<String> = items.iter().map(to_go_json).collect();
             format!("[{}]", items.join(","))
         }
         other => other.to_string(),
@@ -175,7 +175,7 @@ fn written(value: &Value) -> String {
 type Table = [(&'static str, &'static [Field]); 5];
 
 /// A metric on the CPU's utilization, which is all that `v1` knows.
-fn cpu(utilization: &Value) -> Value {
+fn cpu_metric(utilization: &Value) -> Value {
     json!({"type": "Resource", "resource": {"name": "cpu",
         "target": {"type": "Utilization", "averageUtilization": utilization}}})
 }
@@ -187,7 +187,7 @@ fn is_cpu(metric: &Value) -> bool {
 }
 
 /// Metrics in the form of `v1`, as the text of an annotation.
-fn older(table: &Table, metrics: &[&Value]) -> String {
+fn metrics_to_v1(table: &Table, metrics: &[&Value]) -> String {
     let metrics = metrics.iter().map(|metric| {
         let mut parts = vec![format!("\"type\":{}", at(metric, "type"))];
         for (group, fields) in table {
@@ -200,7 +200,7 @@ fn older(table: &Table, metrics: &[&Value]) -> String {
                     Value::Null => return None,
                     value => value.clone(),
                 };
-                Some(format!("\"{old}\":{}", written(&value)))
+                Some(format!("\"{old}\":{}", to_go_json(&value)))
             });
             let fields: Vec<String> = fields.collect();
             parts.push(format!("\"{group}\":{{{}}}", fields.join(",")));
@@ -211,7 +211,7 @@ fn older(table: &Table, metrics: &[&Value]) -> String {
 }
 
 /// Parses such an annotation into `v2` metrics; `None` if it is invalid.
-fn newer(table: &Table, written: &str) -> Option<Vec<Value>> {
+fn metrics_to_v2(table: &Table, written: &str) -> Option<Vec<Value>> {
     let metrics: Vec<Map<String, Value>> = serde_json::from_str(written).ok()?;
     let metrics = metrics.iter().map(|metric| {
         let mut new = json!({"type": metric.get("type")});
@@ -250,18 +250,18 @@ fn newer(table: &Table, written: &str) -> Option<Vec<Value>> {
 
 /// Changes the case of each key's first letter, since the behavior annotation uses Go's field
 /// names.
-fn renamed(value: &Value, first: fn(&char) -> char) -> Value {
+fn recase_keys(value: &Value, first: fn(&char) -> char) -> Value {
     match value {
         Value::Object(fields) => {
             let fields = fields.iter().filter(|(_, value)| !value.is_null());
             let fields = fields.map(|(name, value)| {
                 let mut letters = name.chars();
                 let name = letters.next().iter().map(first).chain(letters).collect();
-                (name, renamed(value, first))
+                (name, recase_keys(value, first))
             });
             Value::Object(fields.collect())
         }
-        Value::Array(items) => items.iter().map(|item| renamed(item, first)).collect(),
+        Value::Array(items) => items.iter().map(|item| recase_keys(item, first)).collect(),
         other => other.clone(),
     }
 }
@@ -273,7 +273,7 @@ fn annotate(object: &mut Value, key: &str, written: Option<String>) {
 }
 
 /// Removes an annotation and returns it.
-fn take(object: &mut Value, key: &str) -> Option<String> {
+fn take_annotation(object: &mut Value, key: &str) -> Option<String> {
     let annotations = object.get_mut("metadata")?.get_mut("annotations")?;
     let taken = annotations.as_object_mut()?.remove(key);
     if annotations.as_object().is_some_and(Map::is_empty) {
@@ -287,7 +287,7 @@ pub fn to_v1(object: &Value) -> Value {
     let mut old = object.clone();
     old["apiVersion"] = json!("autoscaling/v1");
     for key in [METRICS, CURRENT, CONDITIONS, BEHAVIOR] {
-        take(&mut old, key);
+        take_annotation(&mut old, key);
     }
     for path in [
         "spec.metrics",
@@ -314,12 +314,12 @@ pub fn to_v1(object: &Value) -> Value {
         set(&mut old, field, json!(utilization));
     }
     let others: Vec<&Value> = metrics.iter().filter(|metric| !is_cpu(metric)).collect();
-    let others = (!others.is_empty()).then(|| older(&SOURCES, &others));
+    let others = (!others.is_empty()).then(|| metrics_to_v1(&SOURCES, &others));
     annotate(&mut old, METRICS, others);
     let current: Vec<&Value> = current.iter().collect();
-    let current = (!current.is_empty()).then(|| older(&STATUSES, &current));
+    let current = (!current.is_empty()).then(|| metrics_to_v1(&STATUSES, &current));
     annotate(&mut old, CURRENT, current);
-    let mut behavior = renamed(at(object, "spec.behavior"), char::to_ascii_uppercase);
+    let mut behavior = recase_keys(at(object, "spec.behavior"), char::to_ascii_uppercase);
     for way in ["ScaleUp", "ScaleDown"] {
         let Some(rules) = behavior.get_mut(way).and_then(Value::as_object_mut) else {
             continue;
@@ -331,13 +331,13 @@ pub fn to_v1(object: &Value) -> Value {
     annotate(
         &mut old,
         BEHAVIOR,
-        behavior.is_object().then(|| written(&behavior)),
+        behavior.is_object().then(|| to_go_json(&behavior)),
     );
     let conditions = at(object, "status.conditions");
     annotate(
         &mut old,
         CONDITIONS,
-        conditions.is_array().then(|| written(conditions)),
+        conditions.is_array().then(|| to_go_json(conditions)),
     );
     for field in ["currentReplicas", "desiredReplicas"] {
         set_default(&mut old, &format!("status.{field}"), json!(0));
@@ -349,16 +349,18 @@ pub fn to_v1(object: &Value) -> Value {
 pub fn to_v2(object: &Value) -> Value {
     let mut new = object.clone();
     new["apiVersion"] = json!("autoscaling/v2");
-    let others = take(&mut new, METRICS).and_then(|written| newer(&SOURCES, &written));
+    let others =
+        take_annotation(&mut new, METRICS).and_then(|written| metrics_to_v2(&SOURCES, &written));
     let mut metrics = others.unwrap_or_default();
     let field = "spec.targetCPUUtilizationPercentage";
-    metrics.extend(object::remove(&mut new, field).map(|utilization| cpu(&utilization)));
+    metrics.extend(object::remove(&mut new, field).map(|utilization| cpu_metric(&utilization)));
     if !metrics.is_empty() {
         set(&mut new, "spec.metrics", json!(metrics));
     }
-    let behavior = take(&mut new, BEHAVIOR).and_then(|text| serde_json::from_str(&text).ok());
+    let behavior =
+        take_annotation(&mut new, BEHAVIOR).and_then(|text| serde_json::from_str(&text).ok());
     if let Some(behavior @ Value::Object(_)) = behavior {
-        let behavior = renamed(&behavior, char::to_ascii_lowercase);
+        let behavior = recase_keys(&behavior, char::to_ascii_lowercase);
         set(&mut new, "spec.behavior", behavior);
     }
     if int(&new, "status.currentReplicas") == Some(0) {
@@ -369,11 +371,13 @@ pub fn to_v2(object: &Value) -> Value {
         vec![json!({"type": "Resource", "resource": {"name": "cpu",
             "current": {"averageUtilization": utilization}}})]
     });
-    let current = take(&mut new, CURRENT).and_then(|written| newer(&STATUSES, &written));
+    let current =
+        take_annotation(&mut new, CURRENT).and_then(|written| metrics_to_v2(&STATUSES, &written));
     if let Some(current) = current.or(utilization) {
         set(&mut new, "status.currentMetrics", json!(current));
     }
-    let conditions = take(&mut new, CONDITIONS).and_then(|text| serde_json::from_str(&text).ok());
+    let conditions =
+        take_annotation(&mut new, CONDITIONS).and_then(|text| serde_json::from_str(&text).ok());
     if let Some(conditions @ Value::Array(_)) = conditions {
         set(&mut new, "status.conditions", conditions);
     }
@@ -385,7 +389,11 @@ pub fn defaults(object: &mut Value) {
     set_default(object, "spec.minReplicas", json!(1));
     set_default(object, "status.desiredReplicas", json!(0));
     if list(object, "spec.metrics").is_empty() {
-        set(object, "spec.metrics", json!([cpu(&json!(UTILIZATION))]));
+        set(
+            object,
+            "spec.metrics",
+            json!([cpu_metric(&json!(UTILIZATION))]),
+        );
     }
     if !at(object, "spec.behavior").is_object() {
         return;
@@ -413,7 +421,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_lost_on_the_way_there_and_back() {
+    fn conversion_to_v1_and_back_loses_nothing() {
         let metrics = json!([
             {"type": "Pods", "pods": {"metric": {"name": "hits"},
                 "target": {"type": "AverageValue", "averageValue": "1k"}}},
@@ -423,7 +431,7 @@ mod tests {
                 "target": {"type": "AverageValue", "averageValue": "30"}}},
             {"type": "ContainerResource", "containerResource": {"name": "memory", "container": "c",
                 "target": {"type": "Utilization", "averageUtilization": 70}}},
-            cpu(&json!(50)),
+            cpu_metric(&json!(50)),
         ]);
         let new = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
             "metadata": {"name": "web", "annotations": {"mine": "1"}},
@@ -446,18 +454,18 @@ mod tests {
     }
 
     #[test]
-    fn v1_aims_at_the_same_by_default() {
+    fn v1_has_the_same_default_cpu_target() {
         let plain = json!({"apiVersion": "autoscaling/v1", "spec": {"maxReplicas": 3}});
         let mut new = to_v2(&plain);
         defaults(&mut new);
-        assert_eq!(at(&new, "spec.metrics"), &json!([cpu(&json!(80))]));
+        assert_eq!(at(&new, "spec.metrics"), &json!([cpu_metric(&json!(80))]));
         let old = to_v1(&new);
         assert_eq!(at(&old, "spec.targetCPUUtilizationPercentage"), 80);
         assert!(at(&old, "metadata.annotations").is_null());
     }
 
     #[test]
-    fn a_behavior_is_completed() {
+    fn a_partial_behavior_gets_defaults() {
         let mut object =
             json!({"spec": {"behavior": {"scaleDown": {"stabilizationWindowSeconds": 10}}}});
         defaults(&mut object);

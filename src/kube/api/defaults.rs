@@ -11,7 +11,7 @@ mod pod;
 mod types;
 
 pub(crate) use pod::pod;
-pub(crate) use types::{normalize, zero};
+pub(crate) use types::{normalize, zero_value};
 
 pub(crate) fn node(object: &mut Value) {
     if let capacity @ Value::Object(_) = at(object, "status.capacity").clone() {
@@ -27,13 +27,13 @@ pub(crate) fn node(object: &mut Value) {
 }
 
 pub(crate) fn service_account(object: &mut Value) {
-    for secret in items(object, "secrets").filter_map(Value::as_object_mut) {
+    for secret in items_mut(object, "secrets").filter_map(Value::as_object_mut) {
         secret.retain(|field, _| field == "name");
     }
 }
 
 pub(crate) fn limit_range(object: &mut Value) {
-    items(object, "spec.limits").for_each(limits);
+    items_mut(object, "spec.limits").for_each(limits);
 }
 
 pub(crate) fn persistent_volume(object: &mut Value) {
@@ -54,13 +54,16 @@ pub(crate) fn replication_controller(object: &mut Value) {
 }
 
 pub(crate) fn endpoint_slice(object: &mut Value) {
-    for port in items(object, "ports") {
+    for port in items_mut(object, "ports") {
         set_default(port, "name", json!(""));
     }
 }
 
 /// The items of the list at `path`, to be changed.
-pub(crate) fn items<'a>(object: &'a mut Value, path: &str) -> impl Iterator<Item = &'a mut Value> {
+pub(crate) fn items_mut<'a>(
+    object: &'a mut Value,
+    path: &str,
+) -> impl Iterator<Item = &'a mut Value> {
     field(object, path)
         .and_then(Value::as_array_mut)
         .into_iter()
@@ -95,7 +98,7 @@ pub(crate) fn secret(object: &mut Value) {
 }
 
 /// Whether a Service is reachable from outside, through node ports or external IPs.
-pub fn is_reachable(service: &Value) -> bool {
+pub fn is_external(service: &Value) -> bool {
     match text(service, "spec.type") {
         "LoadBalancer" | "NodePort" => true,
         "ClusterIP" => !list(service, "spec.externalIPs").is_empty(),
@@ -114,7 +117,7 @@ pub(crate) fn service(object: &mut Value) {
             json!(10800),
         );
     }
-    for port in items(object, "spec.ports") {
+    for port in items_mut(object, "spec.ports") {
         let number = at(port, "port").clone();
         let target = at(port, "targetPort");
         if target.is_null() || target == 0 || target == "" {
@@ -125,12 +128,12 @@ pub(crate) fn service(object: &mut Value) {
     if matches!(kind.as_str(), "ClusterIP" | "NodePort" | "LoadBalancer") {
         set_default(object, "spec.internalTrafficPolicy", json!("Cluster"));
     }
-    if is_reachable(object) {
+    if is_external(object) {
         set_default(object, "spec.externalTrafficPolicy", json!("Cluster"));
     }
     if kind == "LoadBalancer" {
         set_default(object, "spec.allocateLoadBalancerNodePorts", json!(true));
-        for ingress in items(object, "status.loadBalancer.ingress") {
+        for ingress in items_mut(object, "status.loadBalancer.ingress") {
             if !text(ingress, "ip").is_empty() {
                 set_default(ingress, "ipMode", json!("VIP"));
             }
@@ -181,7 +184,7 @@ pub(crate) fn stateful_set(object: &mut Value) {
             }
         }
     }
-    for claim in items(object, "spec.volumeClaimTemplates") {
+    for claim in items_mut(object, "spec.volumeClaimTemplates") {
         set(claim, "apiVersion", json!("v1"));
         set(claim, "kind", json!("PersistentVolumeClaim"));
     }
@@ -217,7 +220,7 @@ pub(crate) fn job(object: &mut Value) {
 }
 
 pub(crate) fn binding(object: &mut Value) {
-    for subject in items(object, "subjects") {
+    for subject in items_mut(object, "subjects") {
         if matches!(text(subject, "kind"), "User" | "Group") {
             set_default(subject, "apiGroup", json!("rbac.authorization.k8s.io"));
         }
@@ -259,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_is_the_request_too() {
+    fn a_default_limit_is_also_the_default_request() {
         let mut object = json!({"spec": {"limits": [
             {"type": "Container", "default": {"cpu": "1"}, "max": {"memory": "1Gi"}, "min": {"cpu": "10m"}},
             {"type": "Pod", "max": {"cpu": "2"}}]}});

@@ -43,14 +43,14 @@ pub struct Table {
     /// The real program's other flags, one per line: `NAME TYPE accept|refuse [EXCEPTION]`.
     /// The value `EXCEPTION` gets the opposite treatment. `NAME@1.36` exists only in that release.
     /// For a flag that is also in `own`, only the type counts.
-    pub beyond: &'static str,
+    pub other_flags: &'static str,
 }
 
 impl Table {
     /// The name, type and rule (such as `refuse false`) of each line of `beyond` for a release.
     fn lines(&self, release: &Release) -> Vec<[&'static str; 3]> {
         let release = release.to_string();
-        let lines = self.beyond.lines().filter_map(|line| {
+        let lines = self.other_flags.lines().filter_map(|line| {
             let (name, rest) = line.split_once(' ')?;
             let (kind, rule) = rest.split_once(' ')?;
             match name.split_once('@') {
@@ -211,7 +211,7 @@ mod tests {
             ("profiling", Kind::AcceptedSwitch("")),
             ("cloud", Kind::Refused("there is no cloud")),
         ],
-        beyond: "qps value accept\nlogs bool refuse false\nlock value accept none\n",
+        other_flags: "qps value accept\nlogs bool refuse false\nlock value accept none\n",
     };
 
     fn parse(line: &str) -> Result<Flags, String> {

@@ -27,7 +27,7 @@ const INVALID: &str = "invalid reference format";
 
 /// The kubelet's error for an invalid reference; `None` if it is valid.
 #[must_use]
-pub fn problem(image: &str) -> Option<String> {
+pub fn reference_error(image: &str) -> Option<String> {
     let (domain, path) = normalized(image);
     let name = path.split(':').next().unwrap_or_default();
     if name.chars().any(char::is_uppercase) {
@@ -35,7 +35,7 @@ pub fn problem(image: &str) -> Option<String> {
             "{INVALID}: repository name ({name}) must be lowercase"
         ));
     }
-    (!well_formed(&format!("{domain}/{path}"))).then(|| INVALID.to_owned())
+    (!is_well_formed(&format!("{domain}/{path}"))).then(|| INVALID.to_owned())
 }
 
 /// A reference as registry and path, filled in as Docker does.
@@ -52,7 +52,7 @@ fn normalized(image: &str) -> (&str, String) {
 
 /// Whether an image reference is syntactically valid.
 #[must_use]
-pub fn well_formed(image: &str) -> bool {
+pub fn is_well_formed(image: &str) -> bool {
     let (rest, digest) = match image.split_once('@') {
         Some((rest, digest)) => (rest, Some(digest)),
         None => (image, None),
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn references_have_a_grammar() {
+    fn references_are_checked_for_syntax() {
         let digest = format!("nginx@sha256:{}", "0a".repeat(32));
         for (image, good) in [
             ("nginx", true),
@@ -144,23 +144,26 @@ mod tests {
             ("nginx/", false),
             ("nginx@sha256:12", false),
         ] {
-            assert_eq!(well_formed(image), good, "{image}");
+            assert_eq!(is_well_formed(image), good, "{image}");
         }
     }
 
     #[test]
-    fn what_the_kubelet_says_of_a_bad_reference() {
-        assert_eq!(problem("nginx:1"), None);
-        assert_eq!(problem("Registry:5000/a"), None);
+    fn invalid_references_get_the_kubelets_message() {
+        assert_eq!(reference_error("nginx:1"), None);
+        assert_eq!(reference_error("Registry:5000/a"), None);
         assert_eq!(
-            problem("Nginx:1").as_deref(),
+            reference_error("Nginx:1").as_deref(),
             Some("invalid reference format: repository name (library/Nginx) must be lowercase")
         );
-        assert_eq!(problem("a b").as_deref(), Some("invalid reference format"));
+        assert_eq!(
+            reference_error("a b").as_deref(),
+            Some("invalid reference format")
+        );
     }
 
     #[test]
-    fn programs_of_the_control_plane_run() {
+    fn control_plane_images_are_recognised() {
         assert!(is_control_plane("registry.k8s.io/etcd:3.5.16-0"));
         assert!(!is_control_plane("quay.io/me/etcd-backup:1"));
     }

@@ -89,7 +89,7 @@ pub fn empty() -> Value {
 }
 
 /// Makes file names in a file's entries absolute, relative to its directory.
-pub fn anchor_files(config: &mut Value, directory: &std::path::Path) {
+pub fn make_paths_absolute(config: &mut Value, directory: &std::path::Path) {
     for (section, field) in FILE_FIELDS {
         let Some(entries) = config.get_mut(section.list()).and_then(Value::as_array_mut) else {
             continue;
@@ -109,7 +109,7 @@ pub fn anchor_files(config: &mut Value, directory: &std::path::Path) {
 }
 
 /// Makes an entry's file paths relative to a directory, if they are inside it.
-pub fn loosen_files(body: &mut Value, section: Section, directory: &std::path::Path) {
+pub fn make_paths_relative(body: &mut Value, section: Section, directory: &std::path::Path) {
     for (_, field) in FILE_FIELDS.iter().filter(|(place, _)| *place == section) {
         let name = body[*field].as_str().map(std::path::Path::new);
         if let Some(below) = name.and_then(|name| name.strip_prefix(directory).ok()) {
@@ -217,7 +217,10 @@ pub struct ResolvedContext {
 ///
 /// # Errors
 /// An override, or the context, names an entry that does not exist.
-pub fn choose(config: &Value, overrides: &Overrides) -> Result<ResolvedContext, KubeconfigError> {
+pub fn resolve_context(
+    config: &Value,
+    overrides: &Overrides,
+) -> Result<ResolvedContext, KubeconfigError> {
     let named = if overrides.context.is_empty() {
         config["current-context"].as_str().unwrap_or_default()
     } else {
@@ -322,7 +325,9 @@ pub fn minified(config: &Value, context: &str) -> Result<Value, KubeconfigError>
 
 #[cfg(test)]
 mod tests {
-    use super::{Overrides, Section, choose, entry, merge, minified, parse, redacted, set_entry};
+    use super::{
+        Overrides, Section, entry, merge, minified, parse, redacted, resolve_context, set_entry,
+    };
 
     const FIRST: &str = "current-context: a\nclusters: [{name: k, cluster: {server: 'https://one:6443'}}]\ncontexts: [{name: a, context: {cluster: k, user: u, namespace: ns1}}]\nusers: [{name: u, user: {token: secret}}]\n";
     const SECOND: &str = "current-context: b\nclusters: [{name: k, cluster: {server: 'https://two:6443'}}, {name: l, cluster: {server: 'https://three:6443'}}]\ncontexts: [{name: b, context: {cluster: l, user: u}}]\n";
@@ -343,9 +348,9 @@ mod tests {
     }
 
     #[test]
-    fn contexts_are_chosen() {
+    fn contexts_are_resolved() {
         let config = both();
-        let chosen = choose(&config, &Overrides::default()).unwrap();
+        let chosen = resolve_context(&config, &Overrides::default()).unwrap();
         assert_eq!(
             (chosen.namespace.as_str(), chosen.namespace_named),
             ("ns1", true)
@@ -355,18 +360,18 @@ mod tests {
             context: "b".to_owned(),
             ..Overrides::default()
         };
-        let chosen = choose(&config, &other).unwrap();
+        let chosen = resolve_context(&config, &other).unwrap();
         assert_eq!(chosen.cluster["server"], "https://three:6443");
         assert_eq!(chosen.namespace, "default");
         let wrong = Overrides {
             context: "c".to_owned(),
             ..Overrides::default()
         };
-        assert!(choose(&config, &wrong).is_err());
+        assert!(resolve_context(&config, &wrong).is_err());
     }
 
     #[test]
-    fn what_is_shown_holds_no_secrets() {
+    fn a_redacted_config_has_no_secrets() {
         let small = redacted(&minified(&both(), "").unwrap());
         assert_eq!(small["users"][0]["user"]["token"], "REDACTED");
         assert_eq!(small["clusters"].as_array().unwrap().len(), 1);
@@ -392,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_mapping_is_refused() {
+    fn a_file_that_is_not_a_mapping_is_rejected() {
         assert!(parse("f", "- 1").is_err());
         assert!(parse("f", "a: b: c").is_err());
         assert!(parse("f", "").unwrap()["clusters"].is_null());

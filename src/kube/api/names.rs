@@ -16,27 +16,27 @@ fn pattern(rule: &str, examples: &[&str], pattern: &str) -> String {
 }
 
 /// The texts of the checks that failed.
-fn failed<const N: usize>(checks: [(bool, &dyn Fn() -> String); N]) -> Problems {
+fn failed_checks<const N: usize>(checks: [(bool, &dyn Fn() -> String); N]) -> Problems {
     let failed = checks.iter().filter(|(failed, _)| *failed);
     failed.map(|(_, text)| text()).collect()
 }
 
-fn longest(count: usize) -> String {
+fn max_length_error(count: usize) -> String {
     format!("must be no more than {count} characters")
 }
 
-fn edges(text: &str) -> bool {
+fn has_alphanumeric_ends(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphanumeric())
         && text.ends_with(|c: char| c.is_ascii_alphanumeric())
 }
 
-fn of(text: &str, others: &str) -> bool {
+fn has_only_lowercase_digits_or(text: &str, others: &str) -> bool {
     text.chars()
         .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || others.contains(c))
 }
 
 fn is_label(text: &str) -> bool {
-    edges(text) && of(text, "-")
+    has_alphanumeric_ends(text) && has_only_lowercase_digits_or(text, "-")
 }
 
 fn is_subdomain(text: &str) -> bool {
@@ -44,7 +44,7 @@ fn is_subdomain(text: &str) -> bool {
 }
 
 fn is_qualified(text: &str) -> bool {
-    edges(text) && of(&text.to_ascii_lowercase(), "-_.")
+    has_alphanumeric_ends(text) && has_only_lowercase_digits_or(&text.to_ascii_lowercase(), "-_.")
 }
 
 /// A qualified name (`[prefix/]name`, a label key).
@@ -70,7 +70,7 @@ pub fn qualified_name(key: &str) -> Problems {
         }
         None => key,
     };
-    problems.extend(failed([
+    problems.extend(failed_checks([
         (name.is_empty(), &|| {
             "name part must be non-empty".to_string()
         }),
@@ -84,7 +84,7 @@ pub fn qualified_name(key: &str) -> Problems {
 
 /// A label's value.
 pub fn label_value(value: &str) -> Problems {
-    failed([
+    failed_checks([
         (value.len() > 63, &|| {
             "must be no more than 63 bytes".to_string()
         }),
@@ -101,8 +101,8 @@ pub fn label_value(value: &str) -> Problems {
 /// An RFC 1123 label.
 pub fn dns_label(name: &str) -> Problems {
     let dots = is_subdomain(name);
-    failed([
-        (name.len() > 63, &|| longest(63)),
+    failed_checks([
+        (name.len() > 63, &|| max_length_error(63)),
         (!is_label(name) && dots, &|| {
             "must not contain dots".to_string()
         }),
@@ -118,8 +118,8 @@ pub fn dns_label(name: &str) -> Problems {
 
 /// An RFC 1123 subdomain.
 pub fn dns_subdomain(name: &str) -> Problems {
-    failed([
-        (name.len() > 253, &|| longest(253)),
+    failed_checks([
+        (name.len() > 253, &|| max_length_error(253)),
         (!is_subdomain(name), &|| {
             pattern(
                 "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character",
@@ -134,10 +134,12 @@ pub fn dns_subdomain(name: &str) -> Problems {
 pub fn search_domain(name: &str) -> Problems {
     let part = |part: &str| {
         let end = part.trim_start_matches('_');
-        end.ends_with(|c: char| c.is_ascii_alphanumeric()) && !end.starts_with('-') && of(end, "-_")
+        end.ends_with(|c: char| c.is_ascii_alphanumeric())
+            && !end.starts_with('-')
+            && has_only_lowercase_digits_or(end, "-_")
     };
-    failed([
-        (name.len() > 253, &|| longest(253)),
+    failed_checks([
+        (name.len() > 253, &|| max_length_error(253)),
         (!name.split('.').all(part), &|| {
             const PART: &str = "_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
             pattern(
@@ -152,8 +154,8 @@ pub fn search_domain(name: &str) -> Problems {
 /// A DNS-1035 label (a Service's name).
 pub fn dns_1035_label(name: &str) -> Problems {
     let good = is_label(name) && name.starts_with(|c: char| c.is_ascii_lowercase());
-    failed([
-        (name.len() > 63, &|| longest(63)),
+    failed_checks([
+        (name.len() > 63, &|| max_length_error(63)),
         (!good, &|| {
             pattern(
                 "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, and end with an alphanumeric character",
@@ -169,7 +171,7 @@ pub fn path_segment(name: &str) -> Problems {
     if matches!(name, "." | "..") {
         return vec![format!("may not be '{name}'")];
     }
-    failed([
+    failed_checks([
         (name.contains('/'), &|| "may not contain '/'".to_string()),
         (name.contains('%'), &|| "may not contain '%'".to_string()),
     ])
@@ -177,9 +179,9 @@ pub fn path_segment(name: &str) -> Problems {
 
 /// A key of a ConfigMap or Secret.
 pub fn config_key(key: &str) -> Problems {
-    let good = !key.is_empty() && of(&key.to_ascii_lowercase(), "-_.");
-    failed([
-        (key.len() > 253, &|| longest(253)),
+    let good = !key.is_empty() && has_only_lowercase_digits_or(&key.to_ascii_lowercase(), "-_.");
+    failed_checks([
+        (key.len() > 253, &|| max_length_error(253)),
         (!good, &|| {
             pattern(
                 "a valid config key must consist of alphanumeric characters, '-', '_' or '.'",
@@ -199,7 +201,7 @@ pub fn config_key(key: &str) -> Problems {
 /// The name of an environment variable.
 pub fn variable_name(name: &str) -> Problems {
     let good = |c: char| matches!(c, ' '..='~') && c != '=';
-    failed([
+    failed_checks([
         (name.is_empty(), &|| {
             "environment variable name must be non-empty".to_string()
         }),
@@ -211,8 +213,8 @@ pub fn variable_name(name: &str) -> Problems {
 
 /// The name of an HTTP header.
 pub fn header_name(name: &str) -> Problems {
-    let good = !name.is_empty() && of(&name.to_ascii_lowercase(), "-");
-    failed([(!good, &|| {
+    let good = !name.is_empty() && has_only_lowercase_digits_or(&name.to_ascii_lowercase(), "-");
+    failed_checks([(!good, &|| {
         pattern(
             "a valid HTTP header must consist of alphanumeric characters or '-'",
             &["X-Header-Name"],
@@ -223,14 +225,14 @@ pub fn header_name(name: &str) -> Problems {
 
 /// A path without the step `..`.
 pub fn no_backsteps(path: &str) -> Problems {
-    failed([(path.split('/').any(|step| step == ".."), &|| {
+    failed_checks([(path.split('/').any(|step| step == ".."), &|| {
         "must not contain '..'".to_string()
     })])
 }
 
 /// A relative path without `..`.
 pub fn descending_path(path: &str) -> Problems {
-    let mut problems = failed([(path.starts_with('/'), &|| {
+    let mut problems = failed_checks([(path.starts_with('/'), &|| {
         "must be a relative path".to_string()
     })]);
     problems.extend(no_backsteps(path));
@@ -258,8 +260,8 @@ pub fn condition_reason(reason: &str) -> Problems {
     ];
     let good = reason.starts_with(|c: char| c.is_ascii_alphabetic())
         && !reason.ends_with([',', ':'])
-        && of(&reason.to_ascii_lowercase(), "_,:");
-    failed([(!good, &|| {
+        && has_only_lowercase_digits_or(&reason.to_ascii_lowercase(), "_,:");
+    failed_checks([(!good, &|| {
         pattern(RULE, EXAMPLES, "[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?")
     })])
 }

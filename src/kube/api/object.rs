@@ -137,7 +137,7 @@ pub fn set_annotation(object: &mut Value, key: &str, value: &str) {
 }
 
 /// Whether deletion of the object has begun.
-pub fn deleting(object: &Value) -> bool {
+pub fn is_deleting(object: &Value) -> bool {
     !text(object, "metadata.deletionTimestamp").is_empty()
 }
 
@@ -169,7 +169,7 @@ pub fn set_condition(object: &mut Value, condition: Value) {
 }
 
 /// Whether the condition of that type is `True`.
-pub fn condition_true(object: &Value, kind: &str) -> bool {
+pub fn is_condition_true(object: &Value, kind: &str) -> bool {
     condition(object, kind).is_some_and(|condition| text(condition, "status") == "True")
 }
 

@@ -28,7 +28,7 @@ pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
             if resource.is_builtin() {
                 roots.insert(schema.name().into_owned(), definition);
             } else {
-                polish_custom(resource, &mut definition, base);
+                rewrite_custom_refs(resource, &mut definition, base);
                 custom.insert(schema.name().into_owned(), definition);
             }
         }
@@ -36,19 +36,19 @@ pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
     let mut definitions = generator.take_definitions(true);
     definitions.append(&mut roots);
     for (name, definition) in &mut definitions {
-        polish(definition, base);
+        rewrite_refs(definition, base);
         merge_rules(name, definition);
     }
     custom.append(&mut definitions);
     custom
 }
 
-fn polish_custom(resource: &Resource, definition: &mut Value, base: &str) {
+fn rewrite_custom_refs(resource: &Resource, definition: &mut Value, base: &str) {
     structural::rewrite(definition, &|schema| {
         if schema.get("$ref").is_some() {
-            polish(schema, base);
+            rewrite_refs(schema, base);
         } else if base == "#/definitions/" {
-            structural::downgrade(schema);
+            structural::downgrade_to_v2(schema);
         }
     });
     if !resource.selectable_fields.is_empty() {
@@ -76,7 +76,7 @@ fn kind_of(resource: &Resource) -> Value {
 
 /// Rewrites `$ref`s to point under `base`. In v3, a `$ref` with sibling keywords is wrapped in
 /// `allOf`; v2 doesn't need that.
-fn polish(value: &mut Value, base: &str) {
+fn rewrite_refs(value: &mut Value, base: &str) {
     match value {
         Value::Object(map) => {
             if let Some(name) = map
@@ -100,10 +100,10 @@ fn polish(value: &mut Value, base: &str) {
                 map.insert("format".to_string(), json!("int-or-string"));
             }
             for (_, inner) in map.iter_mut() {
-                polish(inner, base);
+                rewrite_refs(inner, base);
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|item| polish(item, base)),
+        Value::Array(items) => items.iter_mut().for_each(|item| rewrite_refs(item, base)),
         _ => {}
     }
 }

@@ -36,7 +36,7 @@ pub fn json_patch(object: &Value, patch: &Value) -> Result<Value, PatchError> {
 
 /// Applies RFC 6902 operations as the API server does; `None` if one of them fails. What they copy
 /// and move may not exceed `max_copied_bytes`.
-pub fn json_patch_served(
+pub fn json_patch_limited(
     mut object: Value,
     operations: &[Value],
     mut max_copied_bytes: usize,
@@ -63,7 +63,7 @@ pub fn json_patch_served(
         let mut placed = &operation["value"];
         if matches!(op, "copy" | "move") {
             placed = object.pointer(operation["from"].as_str()?)?;
-            max_copied_bytes = max_copied_bytes.checked_sub(weight(placed))?;
+            max_copied_bytes = max_copied_bytes.checked_sub(estimated_size(placed))?;
         }
         if path.matches('/').count() + go::json::depth(placed) > go::json::MAX_DEPTH {
             return None;
@@ -76,13 +76,13 @@ pub fn json_patch_served(
 }
 
 /// The size of a value's text, with a surcharge for what its structure takes in memory.
-fn weight(value: &Value) -> usize {
+fn estimated_size(value: &Value) -> usize {
     16 + match value {
         Value::String(text) => text.len(),
-        Value::Array(items) => items.iter().map(weight).sum(),
+        Value::Array(items) => items.iter().map(estimated_size).sum(),
         Value::Object(fields) => fields
             .iter()
-            .map(|(key, part)| key.len() + weight(part))
+            .map(|(key, part)| key.len() + estimated_size(part))
             .sum(),
         _ => 0,
     }
@@ -171,11 +171,11 @@ mod tests {
     }
 
     #[test]
-    fn the_server_replaces_what_is_not_there() {
+    fn the_server_allows_replacing_a_missing_field() {
         let replace = |path: &str| json!([{"op": "replace", "path": path, "value": 1}]);
         let object = json!({"spec": {}});
         assert!(json_patch(&object, &replace("/spec/a")).is_err());
-        let served = |path| json_patch_served(object.clone(), &[replace(path)[0].take()], 0);
+        let served = |path| json_patch_limited(object.clone(), &[replace(path)[0].take()], 0);
         assert_eq!(served("/spec/a"), Some(json!({"spec": {"a": 1}})));
         assert_eq!(served("/status/a"), None);
     }

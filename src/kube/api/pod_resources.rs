@@ -13,8 +13,8 @@ pub type Amounts = BTreeMap<String, Quantity>;
 /// The requests of a Pod, its overhead included.
 #[must_use]
 pub fn requests(pod: &Value) -> Amounts {
-    let mut total = of_containers(&pod["spec"], "requests");
-    of_pod(&mut total, pod, "requests");
+    let mut total = container_total(&pod["spec"], "requests");
+    pod_total(&mut total, pod, "requests");
     add(&mut total, &read(pod, "spec.overhead"));
     total
 }
@@ -22,8 +22,8 @@ pub fn requests(pod: &Value) -> Amounts {
 /// A Pod's limits. Its overhead is only added to resources that have a limit.
 #[must_use]
 pub fn limits(pod: &Value) -> Amounts {
-    let mut total = of_containers(&pod["spec"], "limits");
-    of_pod(&mut total, pod, "limits");
+    let mut total = container_total(&pod["spec"], "limits");
+    pod_total(&mut total, pod, "limits");
     let mut overhead = read(pod, "spec.overhead");
     overhead.retain(|name, _| total.get(name).is_some_and(|limit| *limit > Quantity::ZERO));
     add(&mut total, &overhead);
@@ -55,7 +55,7 @@ pub fn read(object: &Value, path: &str) -> Amounts {
 
 /// The larger of the containers' sum and the peak of any init container plus the sidecars started
 /// before it.
-pub(crate) fn of_containers(spec: &Value, kind: &str) -> Amounts {
+pub(crate) fn container_total(spec: &Value, kind: &str) -> Amounts {
     let of = |container: &Value| read(container, &format!("resources.{kind}"));
     let mut total = Amounts::new();
     for container in list(spec, "containers") {
@@ -71,14 +71,14 @@ pub(crate) fn of_containers(spec: &Value, kind: &str) -> Amounts {
         } else {
             add(&mut needed, &sidecars);
         }
-        raise(&mut most, needed);
+        max_each(&mut most, needed);
     }
-    raise(&mut total, most);
+    max_each(&mut total, most);
     total
 }
 
 /// Raises each amount to its counterpart in `at_least`.
-pub fn raise(total: &mut Amounts, at_least: Amounts) {
+pub fn max_each(total: &mut Amounts, at_least: Amounts) {
     for (name, amount) in at_least {
         let have = total.entry(name).or_insert(amount);
         if amount > *have {
@@ -88,7 +88,7 @@ pub fn raise(total: &mut Amounts, at_least: Amounts) {
 }
 
 /// Pod-level resources override the containers' sum.
-fn of_pod(total: &mut Amounts, pod: &Value, kind: &str) {
+fn pod_total(total: &mut Amounts, pod: &Value, kind: &str) {
     let mut own = read(pod, &format!("spec.resources.{kind}"));
     own.retain(|name, _| {
         matches!(name.as_str(), "cpu" | "memory") || name.starts_with("hugepages-")
@@ -134,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn sidecars_run_beside_all_others() {
+    fn sidecar_requests_add_to_those_of_other_containers() {
         let container = |cpu: &str, policy: &str| json!({"restartPolicy": policy, "resources": {"requests": {"cpu": cpu}, "limits": {"cpu": cpu}}});
         let pod = |own: Value, init: Value| {
             json!({"spec": {

@@ -160,7 +160,7 @@ fn message(
     out: &mut Map<String, Value>,
     left: &mut usize,
 ) -> Result<(), ProtobufError> {
-    let fields = tags::of(table);
+    let fields = tags::for_definition(table);
     let mut reader = Reader(bytes);
     while let Some((number, content)) = reader.field()? {
         let Some(field) = fields.iter().find(|tag| tag.number == number) else {

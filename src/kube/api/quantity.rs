@@ -40,7 +40,7 @@ impl Quantity {
     };
 
     /// A whole number of units.
-    pub fn whole(value: i64) -> Quantity {
+    pub fn from_units(value: i64) -> Quantity {
         Quantity {
             nano: i128::from(value) * NANO,
             format: Format::Decimal,
@@ -113,7 +113,7 @@ impl Quantity {
     /// Converts to the notation of `other`. If that differs, the value is rounded up to whole
     /// units.
     #[must_use]
-    pub fn in_form_of(self, other: Quantity) -> Quantity {
+    pub fn to_format_of(self, other: Quantity) -> Quantity {
         if self.format == other.format {
             return self;
         }

@@ -13,7 +13,7 @@ const BY_CLASS: &str = ".storageclass.storage.k8s.io/";
 
 /// Whether quotas can limit objects of this kind.
 pub fn is_countable(kind: &Resource) -> bool {
-    kind.namespaced && kind.stored() && !kind.expires
+    kind.namespaced && kind.is_stored() && !kind.expires
 }
 
 /// Whether a resource name, such as `example.com/gpu`, is defined outside Kubernetes.
@@ -29,18 +29,18 @@ pub fn storage_class(claim: &Value) -> &str {
 }
 
 /// The keys of the quota's map at `path` that objects of this kind count against, sorted.
-pub fn names(quota: &Value, path: &str, kind: &Resource) -> Vec<String> {
+pub fn counted_names(quota: &Value, path: &str, kind: &Resource) -> Vec<String> {
     let qualified = kind.qualified();
     let all = map(quota, path)
         .into_iter()
         .flat_map(|limits| limits.keys());
-    all.filter(|name| consumer(name) == Some(&qualified))
+    all.filter(|name| counted_resource(name) == Some(&qualified))
         .cloned()
         .collect()
 }
 
 /// The resource whose objects count against a limit, as `plural.group`.
-fn consumer(name: &str) -> Option<&str> {
+fn counted_resource(name: &str) -> Option<&str> {
     let compute = |name: &str| matches!(name, "cpu" | "memory" | "ephemeral-storage");
     let request = name.strip_prefix("requests.").unwrap_or(name);
     match name {
@@ -63,11 +63,11 @@ fn consumer(name: &str) -> Option<&str> {
     }
 }
 
-/// What an object consumes, `now` seconds after the epoch. Only the keys in [`names`] matter.
+/// What an object consumes, `now` seconds after the epoch. Only the keys in [`counted_names`] matter.
 pub fn usage(kind: &Resource, object: &Value, now: i64) -> Amounts {
-    let one = Quantity::whole(1);
+    let one = Quantity::from_units(1);
     let mut usage = Amounts::from([(format!("count/{}", kind.qualified()), one)]);
-    if kind.is(&PODS) && is_over(object, now) {
+    if kind.is(&PODS) && is_finished(object, now) {
         return usage;
     }
     usage.insert(kind.qualified(), one);
@@ -87,13 +87,16 @@ pub fn usage(kind: &Resource, object: &Value, now: i64) -> Amounts {
         let ports = list(object, "spec.ports")
             .iter()
             .map(|port| i64::from(all || int(port, "nodePort") > Some(0)));
-        usage.insert("services.nodeports".into(), Quantity::whole(ports.sum()));
+        usage.insert(
+            "services.nodeports".into(),
+            Quantity::from_units(ports.sum()),
+        );
         if text(object, "spec.type") == "LoadBalancer" {
             usage.insert("services.loadbalancers".into(), one);
         }
     } else if kind.is(&PERSISTENT_VOLUME_CLAIMS) {
         let mut sizes = read(object, "spec.resources.requests");
-        pod_resources::raise(&mut sizes, read(object, "status.allocatedResources"));
+        pod_resources::max_each(&mut sizes, read(object, "status.allocatedResources"));
         let size = sizes.remove("storage").unwrap_or(Quantity::ZERO);
         let class = storage_class(object);
         usage.insert("requests.storage".into(), size);
@@ -104,7 +107,7 @@ pub fn usage(kind: &Resource, object: &Value, now: i64) -> Amounts {
 }
 
 /// Whether a Pod has finished, or is stuck terminating.
-fn is_over(pod: &Value, now: i64) -> bool {
+fn is_finished(pod: &Value, now: i64) -> bool {
     let grace = int(pod, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
     matches!(text(pod, "status.phase"), "Failed" | "Succeeded")
         || crate::time::parse(text(pod, "metadata.deletionTimestamp"))

@@ -53,7 +53,7 @@ impl Target {
 
     /// Adds a parameter unless the value is empty.
     #[must_use]
-    pub fn with_some(self, name: &str, value: &str) -> Self {
+    pub fn with_non_empty(self, name: &str, value: &str) -> Self {
         if value.is_empty() {
             self
         } else {

@@ -204,7 +204,7 @@ impl Resource {
     }
 
     /// `deployment.apps`, or `pod`: the name `kubectl` prints before a slash.
-    pub fn printed(&self) -> String {
+    pub fn qualified_singular(&self) -> String {
         self.with_group(&self.kind.to_ascii_lowercase())
     }
 
@@ -222,7 +222,7 @@ impl Resource {
     }
 
     /// Whether objects of this resource are kept in etcd.
-    pub fn stored(&self) -> bool {
+    pub fn is_stored(&self) -> bool {
         !self.prefix.is_empty()
     }
 
@@ -270,10 +270,10 @@ impl Resource {
     }
 
     /// An object of this kind in which nothing is set.
-    pub fn blank(&self) -> Value {
+    pub fn empty_object(&self) -> Value {
         let mut blank = self
             .shape()
-            .map(|shape| crate::defaults::zero(&shape))
+            .map(|shape| crate::defaults::zero_value(&shape))
             .unwrap_or_default();
         blank["metadata"] = serde_json::Map::new().into();
         self.with_type_meta(&blank)

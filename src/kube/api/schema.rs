@@ -13,7 +13,7 @@ mod rules;
 mod source;
 pub(crate) mod structural;
 
-pub use rules::{ListRule, apply_keys, is_atomic, list_rule, replaced, retains_keys};
+pub use rules::{ListRule, apply_keys, is_atomic, is_replaced, list_rule, retains_keys};
 pub(crate) use source::Schema;
 
 /// The type of one field.
@@ -58,7 +58,7 @@ pub struct Struct {
 
 impl Struct {
     /// The last part of the name: what Go calls the type.
-    pub fn short(&self) -> &str {
+    pub fn short_name(&self) -> &str {
         self.name.rsplit('.').next().unwrap_or(&self.name)
     }
 }
@@ -71,14 +71,15 @@ pub struct DecodeError(pub String);
 /// The fields of `DeleteOptions`, which is the body of deletions in any group.
 pub fn delete_options() -> Arc<Struct> {
     static SCHEMA: Schema =
-        Schema::of::<k8s_openapi::apimachinery::pkg::apis::meta::v1::DeleteOptions>();
+        Schema::from_type::<k8s_openapi::apimachinery::pkg::apis::meta::v1::DeleteOptions>();
     SCHEMA.root()
 }
 
 /// The fields of `metadata`.
 pub(crate) fn object_meta() -> &'static Struct {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-    static SHAPE: LazyLock<Arc<Struct>> = LazyLock::new(|| Schema::of::<ObjectMeta>().root());
+    static SHAPE: LazyLock<Arc<Struct>> =
+        LazyLock::new(|| Schema::from_type::<ObjectMeta>().root());
     &SHAPE
 }
 
@@ -122,7 +123,7 @@ fn decode_struct(
             map.remove(&name);
             continue;
         }
-        decode_value(kind, value, this.short(), &field_path, unknown)?;
+        decode_value(kind, value, this.short_name(), &field_path, unknown)?;
         let empty = match (kind, &*value) {
             (Type::List(_), Value::Array(items)) => items.is_empty() && name != "rules",
             (Type::Map(_), Value::Object(items)) => items.is_empty(),
@@ -132,7 +133,7 @@ fn decode_struct(
             map.remove(&name);
         }
     }
-    if this.short() == "JSONSchemaProps" {
+    if this.short_name() == "JSONSchemaProps" {
         nested::decode(this, map, path, unknown)?;
     }
     Ok(())
@@ -227,7 +228,7 @@ fn decode_value(
         (Type::List(item), Value::Array(items)) => {
             for (index, element) in items.iter_mut().enumerate() {
                 if element.is_null() {
-                    *element = zero(item);
+                    *element = zero_value(item);
                 }
                 decode_value(item, element, owner, &format!("{path}[{index}]"), unknown)?;
             }
@@ -236,7 +237,7 @@ fn decode_value(
         (Type::Map(item), Value::Object(items)) => {
             for (key, element) in items.iter_mut() {
                 if element.is_null() {
-                    *element = zero(item);
+                    *element = zero_value(item);
                 }
                 // Go's type errors don't name the keys of maps.
                 let below = match **item {
@@ -253,7 +254,7 @@ fn decode_value(
 }
 
 /// Go's zero value, which replaces a null in a list or map.
-fn zero(kind: &Type) -> Value {
+fn zero_value(kind: &Type) -> Value {
     match kind {
         Type::Text | Type::Bytes => Value::from(""),
         Type::Quantity => Value::from("0"),

@@ -275,10 +275,10 @@ impl Parser {
         }
         let operator = self.next();
         match operator.as_str() {
-            "=" | "==" => requirement(Operator::In, vec![self.exact()?]),
-            "!=" => requirement(Operator::NotIn, vec![self.exact()?]),
-            ">" => requirement(Operator::GreaterThan, vec![self.exact()?]),
-            "<" => requirement(Operator::LessThan, vec![self.exact()?]),
+            "=" | "==" => requirement(Operator::In, vec![self.single_value()?]),
+            "!=" => requirement(Operator::NotIn, vec![self.single_value()?]),
+            ">" => requirement(Operator::GreaterThan, vec![self.single_value()?]),
+            "<" => requirement(Operator::LessThan, vec![self.single_value()?]),
             "in" => requirement(Operator::In, self.values()?),
             "notin" => requirement(Operator::NotIn, self.values()?),
             other => Err(SelectorError(format!(
@@ -292,7 +292,7 @@ impl Parser {
     }
 
     /// One value; it may be empty (`a=`).
-    fn exact(&mut self) -> Result<String, SelectorError> {
+    fn single_value(&mut self) -> Result<String, SelectorError> {
         match self.peek() {
             "" | "," => Ok(String::new()),
             word if is_word(word) => Ok(self.next()),
@@ -391,7 +391,7 @@ impl FieldSelector {
     }
 
     /// The value every match must have in that field, if the selector asks for one.
-    pub fn wanted(&self, field: &str) -> Option<&str> {
+    pub fn required_value(&self, field: &str) -> Option<&str> {
         self.terms
             .iter()
             .find(|(name, _, equal)| name == field && *equal)

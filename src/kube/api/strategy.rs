@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::defaults::items;
+use crate::defaults::items_mut;
 use crate::object::{
     self, annotation, at, condition, copy, flag, int, list, remove, set, set_annotation,
     set_default, text,
@@ -12,7 +12,7 @@ use crate::object::{
 pub(crate) mod pod;
 
 /// The circumstances of a write.
-pub(crate) struct Write<'a> {
+pub(crate) struct WriteContext<'a> {
     /// The stored object; `None` on creation.
     pub(crate) old: Option<&'a Value>,
     /// Empty for the object itself.
@@ -21,10 +21,10 @@ pub(crate) struct Write<'a> {
 }
 
 /// What a kind does in addition to `Resource::prepare`.
-pub(crate) type Strategy = fn(&mut Value, &Write<'_>);
+pub(crate) type Strategy = fn(&mut Value, &WriteContext<'_>);
 
 /// The fields that describe the desired state.
-pub(crate) fn content(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+pub(crate) fn desired_state(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     const OTHERS: [&str; 4] = ["apiVersion", "kind", "metadata", "status"];
     let fields = object.as_object().into_iter().flatten();
     fields.filter(|(field, _)| !OTHERS.contains(&field.as_str()))
@@ -59,28 +59,28 @@ pub(crate) fn next_generation(new: &mut Value, old: &Value) {
 }
 
 /// Starts a new generation if the field at `path` changes.
-pub(crate) fn count_changes(new: &mut Value, write: &Write<'_>, path: &str) {
+pub(crate) fn bump_generation_on_change(new: &mut Value, write: &WriteContext<'_>, path: &str) {
     if let Some(old) = write.old.filter(|old| at(old, path) != at(new, path)) {
         next_generation(new, old);
     }
 }
 
 /// For kinds whose metadata can't be changed through `status`.
-pub(crate) fn status_only(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn status_only(new: &mut Value, write: &WriteContext<'_>) {
     if let (Some(old), "status") = (write.old, write.subresource) {
         keep_metadata(old, new);
     }
 }
 
-pub(crate) fn deployment(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn deployment(new: &mut Value, write: &WriteContext<'_>) {
     match (write.old, write.subresource) {
         (Some(old), "status") => copy(old, new, "metadata.labels"),
         // The controller has to copy annotations to the ReplicaSet.
-        _ => count_changes(new, write, "metadata.annotations"),
+        _ => bump_generation_on_change(new, write, "metadata.annotations"),
     }
 }
 
-pub(crate) fn daemon_set(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn daemon_set(new: &mut Value, write: &WriteContext<'_>) {
     const KEY: &str = "deprecated.daemonset.template.generation";
     let old = write.old.unwrap_or(new);
     let generation: i64 = annotation(old, KEY).parse().unwrap_or(1).max(1);
@@ -93,7 +93,7 @@ pub(crate) fn daemon_set(new: &mut Value, write: &Write<'_>) {
 }
 
 /// Generates a new Job's selector and Pod labels, unless `manualSelector` is set.
-pub(crate) fn job(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn job(new: &mut Value, write: &WriteContext<'_>) {
     const LABELS: &str = "spec.template.metadata.labels";
     if write.old.is_some() || flag(new, "spec.manualSelector") {
         return;
@@ -136,7 +136,7 @@ fn push(object: &mut Value, path: &str, item: Value) {
     }
 }
 
-pub(crate) fn namespace(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn namespace(new: &mut Value, write: &WriteContext<'_>) {
     const FINALIZERS: &str = "spec.finalizers";
     let own = json!("kubernetes");
     match write.old {
@@ -146,7 +146,7 @@ pub(crate) fn namespace(new: &mut Value, write: &Write<'_>) {
     }
 }
 
-pub(crate) fn service(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn service(new: &mut Value, write: &WriteContext<'_>) {
     if write.subresource.is_empty() && text(new, "spec.type") != "LoadBalancer" {
         set(new, "status.loadBalancer", json!({}));
     }
@@ -156,7 +156,7 @@ pub(crate) fn service(new: &mut Value, write: &Write<'_>) {
     }
 }
 
-pub(crate) fn persistent_volume(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn persistent_volume(new: &mut Value, write: &WriteContext<'_>) {
     const SINCE: &str = "status.lastPhaseTransitionTime";
     let old = write.old.unwrap_or(&Value::Null);
     inherit(old, new, SINCE);
@@ -167,7 +167,7 @@ pub(crate) fn persistent_volume(new: &mut Value, write: &Write<'_>) {
 
 /// Keeps `dataSource` and `dataSourceRef` in sync. On its own, the older `dataSource` is dropped
 /// unless it refers to a claim or snapshot.
-pub(crate) fn claim(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn claim(new: &mut Value, write: &WriteContext<'_>) {
     const SOURCE: &str = "spec.dataSource";
     const REFERENCE: &str = "spec.dataSourceRef";
     let in_use = write.old.is_some_and(|old| at(old, SOURCE).is_object());
@@ -190,13 +190,13 @@ pub(crate) fn claim(new: &mut Value, write: &Write<'_>) {
 }
 
 /// A request can't be changed, and only `approval` approves or denies it.
-pub(crate) fn signing_request(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn signing_request(new: &mut Value, write: &WriteContext<'_>) {
     let Some(old) = write.old else { return };
     copy(old, new, "spec");
     if write.subresource == "approval" {
         copy(old, new, "status.certificate");
     }
-    for this in items(new, "status.conditions") {
+    for this in items_mut(new, "status.conditions") {
         let decides = matches!(text(this, "type"), "Approved" | "Denied");
         match condition(old, text(this, "type")) {
             Some(before) if decides && write.subresource == "status" => this.clone_from(before),
@@ -211,6 +211,6 @@ pub(crate) fn signing_request(new: &mut Value, write: &Write<'_>) {
 }
 
 /// A PriorityClass stays in its first generation.
-pub(crate) fn priority_class(new: &mut Value, _: &Write<'_>) {
+pub(crate) fn priority_class(new: &mut Value, _: &WriteContext<'_>) {
     set(new, "metadata.generation", json!(1));
 }

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use crate::jsonpath::{JsonPath, JsonPathError};
 use crate::object::{self, at, int, list, text};
 
-pub(crate) mod flow;
+pub(crate) mod autoscaler;
+pub(crate) mod flow_control;
 pub(crate) mod pod;
 pub(crate) mod rows;
-pub(crate) mod scaler;
 pub(crate) mod storage;
 pub(crate) mod workload;
 
@@ -207,7 +207,7 @@ impl Printer {
     }
 
     /// Describes the first column that could never show anything.
-    pub(crate) fn problem(&self) -> Option<String> {
+    pub(crate) fn column_error(&self) -> Option<String> {
         self.columns.iter().find_map(|column| {
             let reason = match &column.source {
                 Source::Path(path) => parse_path(path).err()?.to_string(),

@@ -37,7 +37,7 @@ fn parse(word: &'static str) -> Option<Tag> {
 
 /// The fields of a definition such as `io.k8s.api.core.v1.Pod` or `core.v1.Pod`, in Go's order;
 /// empty if it isn't built in.
-pub(crate) fn of(definition: &str) -> &'static [Tag] {
+pub(crate) fn for_definition(definition: &str) -> &'static [Tag] {
     static STRUCTS: LazyLock<HashMap<&str, Vec<Tag>>> = LazyLock::new(|| {
         let lines = include_str!("protobuf/fields.txt").lines();
         lines
@@ -54,13 +54,15 @@ pub(crate) fn of(definition: &str) -> &'static [Tag] {
 
 /// A field's position in a definition, from 1. The second number is its position within an
 /// embedded struct.
-pub(crate) fn place(definition: &str, field: &str) -> Option<(u64, u64)> {
-    (1..).zip(of(definition)).find_map(|(index, tag)| {
-        if tag.name == field {
-            return Some((index, 0));
-        }
-        Some((index, place(tag.inline?, field)?.0))
-    })
+pub(crate) fn field_position(definition: &str, field: &str) -> Option<(u64, u64)> {
+    (1..)
+        .zip(for_definition(definition))
+        .find_map(|(index, tag)| {
+            if tag.name == field {
+                return Some((index, 0));
+            }
+            Some((index, field_position(tag.inline?, field)?.0))
+        })
 }
 
 #[cfg(test)]
@@ -74,7 +76,7 @@ mod tests {
             // Only disabled fields have alpha types.
             Type::Struct(shape) if !shape.name.contains("alpha") => {
                 for (field, kind) in &shape.fields {
-                    let known = super::place(&shape.name, field).is_some();
+                    let known = super::field_position(&shape.name, field).is_some();
                     assert!(
                         known || field == "kind" || field == "apiVersion",
                         "{}.{field}",

@@ -16,7 +16,7 @@ pub fn patch(original: &Value, modified: &Value, current: &Value, shape: Option<
     let nothing = Map::new();
     let map = |v: &Value| v.as_object().cloned().unwrap_or_default();
     let (original, modified, current) = (map(original), map(modified), map(current));
-    let patch = maps(&original, &modified, &current, shape, shape.is_some());
+    let patch = diff_maps(&original, &modified, &current, shape, shape.is_some());
     Value::Object(if patch.is_empty() { nothing } else { patch })
 }
 
@@ -27,7 +27,7 @@ fn as_map(value: Option<&Value>) -> Map<String, Value> {
         .unwrap_or_default()
 }
 
-fn maps(
+fn diff_maps(
     original: &Map<String, Value>,
     modified: &Map<String, Value>,
     current: &Map<String, Value>,
@@ -40,7 +40,7 @@ fn maps(
         match (new, live) {
             (Value::Object(new), Some(Value::Object(live))) => {
                 let inner = shape.and_then(|s| field_struct(s, key));
-                let mut below = maps(
+                let mut below = diff_maps(
                     &as_map(original.get(key)),
                     new,
                     live,
@@ -64,7 +64,7 @@ fn maps(
                         let old = original.get(key).and_then(Value::as_array);
                         let old = old.map_or(&[][..], Vec::as_slice);
                         let inner = shape.and_then(|s| item_struct(s, key));
-                        lists(
+                        diff_lists(
                             key,
                             old,
                             new,
@@ -93,7 +93,7 @@ fn maps(
     patch
 }
 
-fn lists(
+fn diff_lists(
     field: &str,
     original: &[Value],
     modified: &[Value],
@@ -128,7 +128,7 @@ fn lists(
             continue;
         };
         let old = same(original, new);
-        let below = maps(
+        let below = diff_maps(
             &as_map(old.as_ref()),
             &as_map(Some(new)),
             &as_map(Some(&live)),

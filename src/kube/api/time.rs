@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn times_go_there_and_back() {
+    fn times_round_trip() {
         assert_eq!(rfc3339(0), "1970-01-01T00:00:00Z");
         assert_eq!(
             parse("2026-11-21T09:53:28Z").map(rfc3339).as_deref(),

@@ -22,7 +22,7 @@ pub(crate) mod endpoints;
 mod env;
 pub(crate) mod event;
 mod field;
-pub(crate) mod flow;
+pub(crate) mod flow_control;
 mod format;
 pub(crate) mod ingress;
 mod internal;
@@ -49,7 +49,7 @@ pub(crate) mod service;
 pub(crate) mod signing;
 pub(crate) mod status;
 pub(crate) mod storage;
-mod unified;
+mod unified_diff;
 mod volume;
 mod volume_source;
 pub(crate) mod warnings;
@@ -90,9 +90,9 @@ impl FieldError {
             reason: "FieldValueInvalid",
             field: field.into(),
             message: if detail.is_empty() {
-                format!("Invalid value: {}", shown(value))
+                format!("Invalid value: {}", format_value(value))
             } else {
-                format!("Invalid value: {}: {detail}", shown(value))
+                format!("Invalid value: {}: {detail}", format_value(value))
             },
         }
     }
@@ -133,13 +133,13 @@ impl FieldError {
         FieldError {
             reason: "FieldValueDuplicate",
             field: field.into(),
-            message: format!("Duplicate value: {}", shown(value)),
+            message: format!("Duplicate value: {}", format_value(value)),
         }
     }
 }
 
 /// A value as Go's error texts show it.
-fn shown(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::String(text) => go::quote(text),
         other => go::json::compact(other),

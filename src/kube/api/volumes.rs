@@ -83,7 +83,7 @@ pub fn reserve(volume: &Value, claim: &Value) -> Value {
 }
 
 /// For a claim that names no volume: the smallest that matches, preferring one reserved for it.
-pub fn best(claim: &Value, volumes: &[Arc<Value>]) -> Option<Arc<Value>> {
+pub fn best_match(claim: &Value, volumes: &[Arc<Value>]) -> Option<Arc<Value>> {
     let rank = |volume: &Value| (!is_reserved(volume), size(at(volume, "spec.capacity")));
     volumes
         .iter()
@@ -135,6 +135,6 @@ fn fits(claim: &Value, volume: &Value) -> bool {
         || LabelSelector::from_object(selector).matches(at(volume, "metadata.labels"));
     is_wanted
         && is_free_for(claim, volume)
-        && !object::deleting(volume)
+        && !object::is_deleting(volume)
         && mismatch(claim, volume).is_none()
 }

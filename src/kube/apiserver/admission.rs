@@ -93,7 +93,7 @@ impl<'a> Request<'a> {
         self.validate(object).await
     }
 
-    fn creates(&self) -> bool {
+    fn is_create(&self) -> bool {
         self.operation == Operation::Create
     }
 
@@ -134,7 +134,7 @@ pub fn name_of(object: &Value) -> &str {
 }
 
 /// Appends to the list at `path`, unless it has the item.
-fn add(object: &mut Value, path: &str, item: Value) {
+fn append_unique(object: &mut Value, path: &str, item: Value) {
     let mut items = list(object, path).to_vec();
     if !items.contains(&item) {
         items.push(item);

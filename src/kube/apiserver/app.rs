@@ -14,9 +14,9 @@ use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
 use crate::caches::Caches;
-use crate::etcd::{Etcd, EtcdError, Written};
-use crate::fresh::Fresh;
+use crate::etcd::{Etcd, EtcdError, WriteResult};
 use crate::kinds::Kinds;
+use crate::reloading::Reloading;
 use crate::status::Failure;
 use crate::webhook::Webhook;
 
@@ -42,7 +42,7 @@ pub struct Settings {
 }
 
 /// The kinds of each CustomResourceDefinition by its name, with what they were built from.
-pub type Served = std::collections::BTreeMap<String, (Value, Vec<Arc<Resource>>)>;
+pub type CustomKinds = std::collections::BTreeMap<String, (Value, Vec<Arc<Resource>>)>;
 
 /// The server's shared parts.
 pub struct App {
@@ -51,7 +51,7 @@ pub struct App {
     /// The kinds that are served.
     pub kinds: Kinds,
     /// Held while the definitions are synced.
-    pub definitions: tokio::sync::Mutex<Served>,
+    pub definitions: tokio::sync::Mutex<CustomKinds>,
     /// Storage.
     pub etcd: Etcd,
     pub caches: Arc<Caches>,
@@ -63,7 +63,7 @@ pub struct App {
     /// `None` without an audit log.
     pub auditor: Option<Arc<Auditor>>,
     /// The TLS configuration for connections to kubelets.
-    pub kubelet_tls: Fresh<ClientConfig>,
+    pub kubelet_tls: Reloading<ClientConfig>,
     /// Whether the bootstrap objects are in place.
     pub bootstrapped: AtomicBool,
     /// Held while a cluster IP or node port is chosen and written.
@@ -100,11 +100,11 @@ impl From<EtcdError> for Failure {
 impl App {
     /// The cache of a resource.
     pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
-        self.caches.of(resource)
+        self.caches.for_resource(resource)
     }
 
     /// A resource's cache, after briefly waiting for it to catch up with etcd.
-    pub async fn fresh(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
+    pub async fn synced_cache(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
         self.cache(resource).start();
         let revision = self.etcd.revision(&resource.key_prefix("")).await?;
         self.cache_at(resource, revision).await
@@ -145,8 +145,12 @@ impl App {
             0
         };
         loop {
-            match self.etcd.put(&key, stored(object), revision, lease).await {
-                Ok(Written::Done(revision)) => {
+            match self
+                .etcd
+                .put(&key, encode_for_storage(object), revision, lease)
+                .await
+            {
+                Ok(WriteResult::Done(revision)) => {
                     set(
                         object,
                         "metadata.resourceVersion",
@@ -154,7 +158,7 @@ impl App {
                     );
                     return Ok(true);
                 }
-                Ok(Written::Lost) => return Ok(false),
+                Ok(WriteResult::Conflict) => return Ok(false),
                 // As in Kubernetes, the record of owners is given up to make the object fit.
                 Err(EtcdError::Other(why))
                     if why.contains("large")
@@ -191,7 +195,7 @@ impl App {
         namespace: &str,
         name: &str,
     ) -> Result<Option<Arc<Value>>, Failure> {
-        let cache = self.caches.settled(resource).await;
+        let cache = self.caches.synced(resource).await;
         if let Some(found) = cache.get(&resource.key(namespace, name)) {
             return Ok(Some(found));
         }
@@ -201,7 +205,7 @@ impl App {
 }
 
 /// The bytes an object is stored as: JSON without its revision, with a final newline.
-pub fn stored(object: &Value) -> Vec<u8> {
+pub fn encode_for_storage(object: &Value) -> Vec<u8> {
     let mut object = object.clone();
     kube_api::object::remove(&mut object, "metadata.resourceVersion");
     let mut bytes = object.to_string().into_bytes();

@@ -13,7 +13,7 @@ use kube_api::time::rfc3339_micro;
 use net::http::Body;
 use serde_json::{Value, json};
 
-use crate::authn::impersonation::Assumed;
+use crate::authn::impersonation::Impersonated;
 use crate::authz::{Attributes, Decision, non_empty};
 use crate::config_file;
 use crate::notes::Notes;
@@ -62,7 +62,7 @@ impl Auditor {
         user: Option<&User>,
         wanted: &Attributes,
         notes: &Arc<Notes>,
-    ) -> Option<Trail> {
+    ) -> Option<RequestAudit> {
         let rule = self.policy.rule_for(user, wanted)?;
         let header = |name: &str| {
             origin
@@ -121,7 +121,7 @@ impl Auditor {
         } else {
             "ResponseStarted"
         };
-        let mut trail = Trail {
+        let mut trail = RequestAudit {
             auditor: Arc::clone(self),
             notes: Arc::clone(notes),
             rule,
@@ -138,7 +138,7 @@ impl Auditor {
 
 /// The events of one request. Dropping it writes the last one, so that a client can't avoid the
 /// log by disconnecting.
-pub struct Trail {
+pub struct RequestAudit {
     auditor: Arc<Auditor>,
     notes: Arc<Notes>,
     rule: policy::Rule,
@@ -148,9 +148,9 @@ pub struct Trail {
     last_stage: &'static str,
 }
 
-impl Trail {
-    pub fn record_decision(&mut self, impersonated: Option<&Assumed>, decision: &Decision) {
-        if let Some(Assumed { user, constraint }) = impersonated {
+impl RequestAudit {
+    pub fn record_decision(&mut self, impersonated: Option<&Impersonated>, decision: &Decision) {
+        if let Some(Impersonated { user, constraint }) = impersonated {
             if let Some(mode) = constraint {
                 self.event["authenticationMetadata"]["impersonationConstraint"] =
                     json!(format!("impersonate:{mode}"));
@@ -246,7 +246,7 @@ impl Trail {
     }
 }
 
-impl Drop for Trail {
+impl Drop for RequestAudit {
     fn drop(&mut self) {
         let closed = json!({"metadata": {}, "status": "Success", "message": "Connection closed early", "code": 200});
         set_default(&mut self.event, "responseStatus", closed);

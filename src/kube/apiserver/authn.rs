@@ -19,7 +19,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::caches::Caches;
 use crate::config_file::{aggregate, read};
-use crate::fresh::Fresh;
+use crate::reloading::Reloading;
 use crate::user::User;
 use crate::webhook::Webhook;
 
@@ -32,8 +32,8 @@ const CREDENTIAL_ID: &str = "authentication.kubernetes.io/credential-id";
 
 /// The configured authentication methods.
 pub struct Authenticator {
-    clients: Option<Fresh<Roots>>,
-    front_proxy: Option<Fresh<Roots>>,
+    clients: Option<Reloading<Roots>>,
+    front_proxy: Option<Reloading<Roots>>,
     /// For the `--requestheader-*` lists.
     flags: Flags,
     static_tokens: HashMap<String, User>,
@@ -52,7 +52,7 @@ impl Authenticator {
     pub fn new(flags: &Flags, tokens: Tokens, caches: Arc<Caches>) -> Result<Self, String> {
         let roots = |name: &str| {
             let path = flags.get(name).map(PathBuf::from);
-            path.map(|path| Fresh::new(vec![path.clone()], move || Roots::load(&path)))
+            path.map(|path| Reloading::new(vec![path.clone()], move || Roots::load(&path)))
                 .transpose()
         };
         let static_tokens = match flags.get("token-auth-file") {
@@ -90,7 +90,7 @@ impl Authenticator {
     ) -> Option<User> {
         let mut errors = Vec::new();
         if let Some((leaf, chain)) = certificates.split_first() {
-            if let Some(user) = self.proxied(leaf, chain, headers) {
+            if let Some(user) = self.front_proxy_user(leaf, chain, headers) {
                 return Some(user.with_implied_group());
             }
             match self
@@ -167,7 +167,7 @@ impl Authenticator {
     }
 
     /// The user that a trusted front proxy names in its headers.
-    fn proxied(
+    fn front_proxy_user(
         &self,
         leaf: &Certificate,
         chain: &[Certificate],
@@ -250,7 +250,7 @@ fn extra(headers: &HeaderMap, prefix: &str) -> BTreeMap<String, Vec<String>> {
 
 /// The user of a client certificate; `None` if it is valid but has no common name.
 fn verify(
-    roots: &Fresh<Roots>,
+    roots: &Reloading<Roots>,
     leaf: &Certificate,
     chain: &[Certificate],
 ) -> Result<Option<User>, String> {

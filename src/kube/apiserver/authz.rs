@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::caches::Caches;
 use crate::config_file::aggregate;
-use crate::fresh::Fresh;
+use crate::reloading::Reloading;
 use crate::request::{Query, RequestInfo};
 use crate::status::Failure;
 use crate::user::User;
@@ -44,7 +44,13 @@ pub struct Attributes {
 
 impl Attributes {
     /// An action on an object.
-    pub fn of(verb: &str, group: &str, resource: &str, namespace: &str, name: &str) -> Self {
+    pub fn for_object(
+        verb: &str,
+        group: &str,
+        resource: &str,
+        namespace: &str,
+        name: &str,
+    ) -> Self {
         Self {
             verb: verb.into(),
             group: group.into(),
@@ -55,7 +61,7 @@ impl Attributes {
         }
     }
 
-    pub fn of_request(info: &RequestInfo, query: &Query) -> Self {
+    pub fn from_request(info: &RequestInfo, query: &Query) -> Self {
         Self {
             version: info.version.clone(),
             subresource: info.subresource.clone(),
@@ -65,7 +71,7 @@ impl Attributes {
                 .unwrap_or("")
                 .to_owned(),
             path: info.path.clone(),
-            ..Self::of(
+            ..Self::for_object(
                 &info.verb,
                 &info.group,
                 &info.resource,
@@ -174,7 +180,7 @@ type Chain = Arc<Vec<(String, Mode)>>;
 
 /// The authorizers of `--authorization-mode` or `--authorization-config`.
 pub struct Authorizer {
-    chain: Fresh<Chain>,
+    chain: Reloading<Chain>,
     caches: Arc<Caches>,
     /// Escalation checks use RBAC whatever the modes are.
     pub rbac: rbac::Rbac,
@@ -232,7 +238,7 @@ impl Authorizer {
         let (mut rules, mut errors, mut incomplete) = (Vec::new(), Vec::new(), false);
         for (_, mode) in self.chain.current().iter() {
             match mode {
-                Mode::AlwaysAllow => rules.extend(rbac::everything()),
+                Mode::AlwaysAllow => rules.extend(rbac::cluster_admin_rules()),
                 Mode::AlwaysDeny => {}
                 Mode::Abac(policies) => rules.extend(policies.rules(user, namespace)),
                 Mode::Rbac => {

@@ -15,17 +15,17 @@ use kube_api::rbac::reconcile;
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
-use crate::app::{App, stored};
-use crate::etcd::{EtcdError, Written};
+use crate::app::{App, encode_for_storage};
+use crate::etcd::{EtcdError, WriteResult};
 
 mod endpoints;
 pub mod identity;
 
 /// How often a running server renews its leases and restores its objects.
-const RENEWAL: Duration = Duration::from_secs(10);
+const RENEW_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Adds what the server assigns to a new object.
-pub fn complete(resource: &Resource, mut object: Value) -> Value {
+pub fn with_server_fields(resource: &Resource, mut object: Value) -> Value {
     set(&mut object, "apiVersion", json!(resource.api_version()));
     set(&mut object, "kind", json!(resource.kind));
     set(&mut object, "metadata.uid", json!(uuid()));
@@ -39,10 +39,10 @@ pub fn complete(resource: &Resource, mut object: Value) -> Value {
 }
 
 /// The objects that come back if they are deleted, without a restart.
-fn essentials(app: &App) -> Vec<(Arc<Resource>, Value)> {
+fn essential_objects(app: &App) -> Vec<(Arc<Resource>, Value)> {
     let mut objects = Vec::new();
     let mut add = |resource: &Arc<Resource>, object: Value| {
-        objects.push((Arc::clone(resource), complete(resource, object)));
+        objects.push((Arc::clone(resource), with_server_fields(resource, object)));
     };
     for name in ["default", "kube-system", "kube-public", "kube-node-lease"] {
         add(&resources::NAMESPACES, json!({"metadata": {"name": name}}));
@@ -60,9 +60,9 @@ fn essentials(app: &App) -> Vec<(Arc<Resource>, Value)> {
 }
 
 fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
-    let mut objects = essentials(app);
+    let mut objects = essential_objects(app);
     let mut add = |resource: &Arc<Resource>, object: Value| {
-        objects.push((Arc::clone(resource), complete(resource, object)));
+        objects.push((Arc::clone(resource), with_server_fields(resource, object)));
     };
     for (name, value, description) in [
         (
@@ -100,7 +100,7 @@ pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
         let repair: Repair = match resource.group.as_str() {
             "rbac.authorization.k8s.io" => reconcile::repaired,
             _ if resource.is(&resources::SERVICES) => {
-                |old, new| replaced(old, new, &["spec.ports", "spec.type"])
+                |old, new| replace_paths(old, new, &["spec.ports", "spec.type"])
             }
             _ => |_, _| None,
         };
@@ -113,8 +113,8 @@ pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
 /// Keeps the system namespaces, the Service `kubernetes` and its endpoints in place forever.
 pub async fn maintain(app: Arc<App>) {
     loop {
-        tokio::time::sleep(RENEWAL).await;
-        for (resource, object) in essentials(&app) {
+        tokio::time::sleep(RENEW_INTERVAL).await;
+        for (resource, object) in essential_objects(&app) {
             if let Err(error) = ensure_cached(&app, &resource, &object, |_, _| None).await {
                 go::klog::error(&format!(
                     "unable to create {} {}: {error}",
@@ -131,7 +131,7 @@ pub async fn maintain(app: Arc<App>) {
 type Repair = fn(&Value, &Value) -> Option<Value>;
 
 /// A [`Repair`] that takes the values at `paths` from `new`.
-fn replaced(old: &Value, new: &Value, paths: &[&str]) -> Option<Value> {
+fn replace_paths(old: &Value, new: &Value, paths: &[&str]) -> Option<Value> {
     let mut merged = old.clone();
     for path in paths {
         object::copy(new, &mut merged, path);
@@ -150,8 +150,8 @@ async fn ensure_cached(
     let done = match app.cache(resource).get(&key) {
         Some(current) => repair(&current, object).is_none(),
         None => matches!(
-            app.etcd.put(&key, stored(object), 0, 0).await?,
-            Written::Done(_)
+            app.etcd.put(&key, encode_for_storage(object), 0, 0).await?,
+            WriteResult::Done(_)
         ),
     };
     if done {
@@ -178,7 +178,11 @@ pub async fn ensure(
             }
         };
         let Some(new) = new else { return Ok(()) };
-        if let Written::Done(_) = app.etcd.put(&key, stored(&new), revision, 0).await? {
+        if let WriteResult::Done(_) = app
+            .etcd
+            .put(&key, encode_for_storage(&new), revision, 0)
+            .await?
+        {
             return Ok(());
         }
     }

@@ -55,7 +55,7 @@ pub struct Cache {
 }
 
 /// A list at a revision.
-pub struct Listed {
+pub struct Listing {
     /// Keys and objects in key order.
     pub items: Vec<Arc<Value>>,
     /// The list's revision.
@@ -66,7 +66,7 @@ pub struct Listed {
 /// hand that is not JSON, or has a number too large for its field.
 pub fn decode(kv: &KeyValue) -> Option<Value> {
     let mut value: Value = serde_json::from_slice(&kv.value).ok()?;
-    if !value.is_object() || has_wide_number(&value) && !fits_its_kind(&value) {
+    if !value.is_object() || has_large_number(&value) && !numbers_fit_schema(&value) {
         return None;
     }
     object::set(
@@ -78,17 +78,17 @@ pub fn decode(kv: &KeyValue) -> Option<Value> {
 }
 
 /// Whether any number needs more than 32 bits. Few objects have one, so only those are checked.
-fn has_wide_number(value: &Value) -> bool {
+fn has_large_number(value: &Value) -> bool {
     match value {
         Value::Number(number) => number.as_i64().is_none_or(|n| i32::try_from(n).is_err()),
-        Value::Array(items) => items.iter().any(has_wide_number),
-        Value::Object(fields) => fields.values().any(has_wide_number),
+        Value::Array(items) => items.iter().any(has_large_number),
+        Value::Object(fields) => fields.values().any(has_large_number),
         _ => false,
     }
 }
 
 /// Clients rely on the ranges of a built-in kind's fields.
-fn fits_its_kind(value: &Value) -> bool {
+fn numbers_fit_schema(value: &Value) -> bool {
     let mut kinds = Registry::builtin().iter();
     let kind =
         kinds.find(|one| value["kind"] == *one.kind && value["apiVersion"] == one.api_version());
@@ -121,7 +121,7 @@ impl Cache {
     /// Starts the feeding task once.
     pub fn start(self: &Arc<Self>) {
         self.feeder
-            .get_or_init(|| Some(tokio::spawn(Arc::clone(self).feed()).abort_handle()));
+            .get_or_init(|| Some(tokio::spawn(Arc::clone(self).run()).abort_handle()));
     }
 
     pub fn is_started(&self) -> bool {
@@ -140,11 +140,11 @@ impl Cache {
         self.state.lock().revision
     }
 
-    async fn feed(self: Arc<Self>) {
+    async fn run(self: Arc<Self>) {
         let mut pause = Duration::from_millis(20);
         loop {
             let ready = self.state.lock().ready;
-            if !ready && let Err(error) = self.fill().await {
+            if !ready && let Err(error) = self.relist().await {
                 go::klog::warning(&format!(
                     "cacher ({}): unexpected ListAndWatch error: {error}; reinitializing...",
                     self.prefix
@@ -155,7 +155,7 @@ impl Cache {
                 pause = (pause * 2).min(Duration::from_secs(1));
                 continue;
             }
-            match self.follow().await {
+            match self.follow_watch().await {
                 // The stream ended or broke: go on from where we are.
                 Ok(()) => pause = Duration::from_millis(20),
                 Err(EtcdError::Compacted) => {
@@ -171,7 +171,7 @@ impl Cache {
     }
 
     /// Relists all objects. Open watches expire, because the events in between are unknown.
-    async fn fill(&self) -> Result<(), EtcdError> {
+    async fn relist(&self) -> Result<(), EtcdError> {
         let mut objects = BTreeMap::new();
         let mut start = String::new();
         let mut revision = 0;
@@ -202,7 +202,7 @@ impl Cache {
         Ok(())
     }
 
-    async fn follow(&self) -> Result<(), EtcdError> {
+    async fn follow_watch(&self) -> Result<(), EtcdError> {
         let from = self.state.lock().revision + 1;
         let (sender, mut stream) = self.etcd.watch(&self.prefix, from).await?;
         self.state.lock().progress = Some(sender);
@@ -234,7 +234,7 @@ impl Cache {
                 (state.objects.remove(&key), None)
             } else {
                 // Values that can't be decrypted or decoded are skipped.
-                let opened = self.etcd.open(kv.clone()).ok();
+                let opened = self.etcd.decrypt(kv.clone()).ok();
                 let Some(value) = opened.as_ref().and_then(decode).map(Arc::new) else {
                     continue;
                 };
@@ -262,10 +262,10 @@ impl Cache {
     }
 
     /// Waits until the cache has reached `revision` (at least to its first list). False if that did
-    /// not happen within `patience`.
-    pub async fn wait(self: &Arc<Self>, revision: i64, patience: Duration) -> bool {
+    /// not happen within `max_wait`.
+    pub async fn wait(self: &Arc<Self>, revision: i64, max_wait: Duration) -> bool {
         self.start();
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + max_wait;
         let mut reached = self.reached.subscribe();
         loop {
             let progress = {
@@ -293,7 +293,7 @@ impl Cache {
     }
 
     /// The objects whose keys begin with `prefix`.
-    pub fn list(&self, prefix: &str) -> Listed {
+    pub fn list(&self, prefix: &str) -> Listing {
         let state = self.state.lock();
         let items = state
             .objects
@@ -301,7 +301,7 @@ impl Cache {
             .take_while(|(key, _)| key.starts_with(prefix))
             .map(|(_, value)| Arc::clone(value))
             .collect();
-        Listed {
+        Listing {
             items,
             revision: state.revision,
         }

@@ -28,7 +28,7 @@ impl Caches {
     }
 
     /// The cache of a resource's prefix.
-    pub fn of(&self, resource: &Resource) -> Arc<Cache> {
+    pub fn for_resource(&self, resource: &Resource) -> Arc<Cache> {
         let prefix = resource.key_prefix("");
         let mut caches = self.by_prefix.lock();
         let cache = caches
@@ -50,8 +50,11 @@ impl Caches {
 
     /// A kind's cache, once it has this server's own writes. That costs no request to etcd, yet a
     /// new role or LimitRange applies to the very next request. Gives up waiting if etcd is down.
-    pub fn settled(&self, kind: &Resource) -> BoxFuture<'static, Arc<Cache>> {
-        let (cache, revision) = (self.of(kind), self.etcd.last_write(&kind.key_prefix("")));
+    pub fn synced(&self, kind: &Resource) -> BoxFuture<'static, Arc<Cache>> {
+        let (cache, revision) = (
+            self.for_resource(kind),
+            self.etcd.last_write(&kind.key_prefix("")),
+        );
         Box::pin(async move {
             cache.wait(revision, Duration::from_secs(3)).await;
             cache
@@ -60,14 +63,14 @@ impl Caches {
 
     /// The objects in a namespace, or everywhere if it is empty; `None` if they couldn't be loaded.
     pub async fn list(&self, kind: &Resource, namespace: &str) -> Option<Vec<Arc<Value>>> {
-        let listed = self.settled(kind).await.list(&kind.key_prefix(namespace));
+        let listed = self.synced(kind).await.list(&kind.key_prefix(namespace));
         (listed.revision > 0).then_some(listed.items)
     }
 
     /// An object from the cache, or else from etcd; `None` if it is missing or can't be read.
     pub async fn find(&self, kind: &Resource, namespace: &str, name: &str) -> Option<Arc<Value>> {
         let key = kind.key(namespace, name);
-        match self.settled(kind).await.get(&key) {
+        match self.synced(kind).await.get(&key) {
             None => cache::decode(&Box::pin(self.etcd.get(&key)).await.ok()?.0?).map(Arc::new),
             found => found,
         }

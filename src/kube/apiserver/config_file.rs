@@ -24,7 +24,7 @@ pub fn parse(source: &str) -> Result<Value, String> {
 }
 
 /// Checks that a document is a `kind` in one of `versions`.
-pub fn expect(document: &Value, kind: &str, versions: &[&str]) -> Result<(), String> {
+pub fn check_type(document: &Value, kind: &str, versions: &[&str]) -> Result<(), String> {
     match (text(document, "kind"), text(document, "apiVersion")) {
         ("", _) => Err(format!("Object 'Kind' is missing in '{document}'")),
         (_, "") => Err(format!("Object 'apiVersion' is missing in '{document}'")),

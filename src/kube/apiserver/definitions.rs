@@ -10,11 +10,11 @@ use kube_api::resources::custom::{self, definition};
 use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS as DEFINITIONS, Registry, Resource};
 use serde_json::{Value, json};
 
-use crate::app::{App, Served};
+use crate::app::{App, CustomKinds};
 use crate::status::Failure;
 
 /// How soon to try again after an error, or while finalizers hold a definition's objects.
-const RETRY: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Serves the cached definitions at once, and follows their changes from then on.
 pub async fn start(app: &Arc<App>) {
@@ -29,7 +29,7 @@ pub async fn start(app: &Arc<App>) {
             });
             tokio::select! {
                 _ = changes.changed() => {}
-                () = tokio::time::sleep(RETRY), if !done => {}
+                () = tokio::time::sleep(RETRY_DELAY), if !done => {}
             }
         }
     });
@@ -57,7 +57,7 @@ async fn reconcile(app: &App) -> Result<bool, Failure> {
 /// Brings the served kinds and all statuses up to date, and returns the definitions.
 pub async fn sync(app: &App) -> Result<Vec<Arc<Value>>, Failure> {
     let mut served = app.definitions.lock().await;
-    app.caches.settled(&DEFINITIONS).await;
+    app.caches.synced(&DEFINITIONS).await;
     let mut all = cached(app);
     // All servers must give a contested name to the same definition.
     all.sort_by_key(|definition| revision(definition));
@@ -100,7 +100,7 @@ fn with_status(old: &Value, status: Value, time: &str) -> Value {
 }
 
 /// Kinds whose definition hasn't changed keep their identity, and so their watches.
-fn publish(app: &App, served: &mut Served, all: &[Arc<Value>]) {
+fn publish(app: &App, served: &mut CustomKinds, all: &[Arc<Value>]) {
     let (mut before, mut changed) = (std::mem::take(served), false);
     for definition in all {
         let name = object::name(definition);
@@ -110,13 +110,13 @@ fn publish(app: &App, served: &mut Served, all: &[Arc<Value>]) {
             "status.acceptedNames",
         ]
         .map(|path| at(definition, path));
-        let inputs = json!([inputs, object::condition_true(definition, "Established")]);
+        let inputs = json!([inputs, object::is_condition_true(definition, "Established")]);
         let known = before.remove(name).filter(|(old, _)| *old == inputs);
         changed |= known.is_none();
         let build = || {
             (
                 inputs,
-                custom::served(definition)
+                custom::served_versions(definition)
                     .into_iter()
                     .map(Arc::new)
                     .collect(),
@@ -171,17 +171,17 @@ async fn finalize(app: &App, definition: &Value) -> Result<bool, Failure> {
 
 /// Returns whether all objects are gone.
 async fn delete_objects(app: &App, kind: &Resource) -> Result<bool, Failure> {
-    for item in app.fresh(kind).await?.list("").items {
+    for item in app.synced_cache(kind).await?.list("").items {
         if object::list(&item, "metadata.finalizers").is_empty() {
             let key = kind.key(object::namespace(&item), object::name(&item));
             app.etcd.delete(&key, revision(&item)).await?;
-        } else if !object::deleting(&item) {
+        } else if !object::is_deleting(&item) {
             let mut marked = Value::clone(&item);
             kind.mark_deleted(&mut marked, 0, component::now());
             app.write(kind, &mut marked, revision(&item)).await?;
         }
     }
-    Ok(app.fresh(kind).await?.list("").items.is_empty())
+    Ok(app.synced_cache(kind).await?.list("").items.is_empty())
 }
 
 /// Refuses a new object of a kind whose definition is being deleted.
@@ -193,7 +193,7 @@ pub fn allow_creation(app: &App, resource: &Resource, name: &str) -> Result<(), 
         .cache(&DEFINITIONS)
         .get(&DEFINITIONS.key("", &resource.qualified()))
     {
-        Some(definition) if !object::deleting(&definition) => Ok(()),
+        Some(definition) if !object::is_deleting(&definition) => Ok(()),
         _ => Err(Failure::forbidden(
             resource,
             name,

@@ -25,7 +25,7 @@ use kube_api::{object, resources};
 use serde_json::Value;
 
 /// What every encrypted value begins with.
-const MARK: &[u8] = b"k8s:enc:";
+const VALUE_PREFIX: &[u8] = b"k8s:enc:";
 
 /// Why a value can't be encrypted or decrypted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -155,7 +155,7 @@ impl Encryption {
             why,
         };
         let providers = self.rule(key).map_or(&[][..], |rule| &rule.providers);
-        if !stored.starts_with(MARK) {
+        if !stored.starts_with(VALUE_PREFIX) {
             let plain = providers.is_empty()
                 || providers
                     .iter()
@@ -193,7 +193,7 @@ impl Encryption {
     /// Whether the value wasn't written with the current write provider and key.
     pub fn is_stale(&self, key: &str, stored: &[u8]) -> bool {
         match self.rule(key).and_then(|rule| rule.providers.first()) {
-            None | Some(Provider::Identity) => stored.starts_with(MARK),
+            None | Some(Provider::Identity) => stored.starts_with(VALUE_PREFIX),
             Some(Provider::Sealed { prefix, .. }) => !stored.starts_with(prefix.as_bytes()),
         }
     }
@@ -334,7 +334,7 @@ fn prefixes_of(name: &str) -> Option<Vec<String>> {
     let (plural, group) = name.split_once('.').unwrap_or((name, ""));
     let mut found: Vec<String> = resources::Registry::builtin()
         .iter()
-        .filter(|one| one.stored() && one.group == group)
+        .filter(|one| one.is_stored() && one.group == group)
         .filter(|one| plural == "*" || one.plural == plural)
         .map(|one| one.key_prefix(""))
         .collect();
@@ -435,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sealed_opens_and_is_marked() {
+    fn encrypted_values_round_trip_and_have_a_prefix() {
         for (kind, length) in [
             ("aescbc", 16),
             ("aescbc", 24),
@@ -477,7 +477,7 @@ mod tests {
     /// Made by openssl: `printf '{"kind":"Secret"}' | openssl enc -aes-256-cbc -K 07…07
     /// -iv 01…01`.
     #[test]
-    fn aescbc_is_what_openssl_makes_of_it() {
+    fn aescbc_matches_openssl() {
         let own = config(&json!([keys("aescbc", "key1", 7, 32)]));
         let sealed = encrypt(
             Cipher::AesCbc,
@@ -499,7 +499,7 @@ mod tests {
     const OPENSSL: &str = "7c264f617787e656daeb37af3ede9f152ee1fe940990e271827b393e93c5196b";
 
     #[test]
-    fn providers_are_tried_in_order_and_old_ways_are_stale() {
+    fn providers_are_tried_in_order_and_old_keys_are_stale() {
         let old = config(&json!([keys("aescbc", "old", 1, 32)]));
         let new = config(&json!([
             keys("secretbox", "new", 2, 32),
@@ -524,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_name_their_place() {
+    fn configuration_errors_name_their_field() {
         let parse = |resources: Value, provider: Value| {
             Encryption::parse(&json!({
                 "kind": "EncryptionConfiguration",

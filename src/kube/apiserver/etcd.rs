@@ -18,7 +18,7 @@ use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
 use crate::encryption::Encryption;
-use crate::fresh::Fresh;
+use crate::reloading::Reloading;
 
 mod compact;
 
@@ -38,11 +38,11 @@ pub enum EtcdError {
 
 /// The result of a conditional write.
 #[derive(Debug)]
-pub enum Written {
+pub enum WriteResult {
     /// Done, at this revision.
     Done(i64),
     /// The condition did not hold.
-    Lost,
+    Conflict,
 }
 
 /// One page of keys.
@@ -65,7 +65,7 @@ struct Target {
 }
 
 /// The `pods` of `/registry/pods/…`.
-fn directory(key: &str) -> &str {
+fn resource_segment(key: &str) -> &str {
     key.split('/').nth(2).unwrap_or("")
 }
 
@@ -78,7 +78,7 @@ pub struct Etcd {
     timeout: Duration,
     /// Encryption at rest.
     encryption: Arc<Encryption>,
-    /// The revision and time of the last write, by [`directory`].
+    /// The revision and time of the last write, by [`resource_segment`].
     written: Arc<parking_lot::Mutex<HashMap<String, (i64, Instant)>>>,
 }
 
@@ -122,7 +122,7 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
 impl Etcd {
     /// Prepares connections to `servers` (URLs); nothing is sent yet. `https` endpoints use the TLS
     /// configuration that is current when they connect.
-    pub fn new(servers: &[String], tls: Fresh<ClientConfig>) -> Result<Etcd, String> {
+    pub fn new(servers: &[String], tls: Reloading<ClientConfig>) -> Result<Etcd, String> {
         let tls = Arc::new(tls);
         let mut targets = Vec::new();
         for server in servers {
@@ -168,7 +168,7 @@ impl Etcd {
     ///
     /// # Errors
     /// No configured provider can decrypt it.
-    pub fn open(&self, mut pair: KeyValue) -> Result<KeyValue, EtcdError> {
+    pub fn decrypt(&self, mut pair: KeyValue) -> Result<KeyValue, EtcdError> {
         if !pair.value.is_empty() {
             let key = String::from_utf8_lossy(&pair.key).into_owned();
             pair.value = self
@@ -191,7 +191,7 @@ impl Etcd {
     }
 
     /// The address and last connection error of each failing endpoint.
-    pub fn troubles(&self) -> Vec<(&str, String)> {
+    pub fn endpoint_errors(&self) -> Vec<(&str, String)> {
         let all = self.targets.iter();
         all.filter_map(|target| Some((target.address.as_str(), target.channel.grpc_error()?)))
             .collect()
@@ -202,7 +202,7 @@ impl Etcd {
     }
 
     /// Fails over to the next endpoint.
-    pub fn rotate(&self) {
+    pub fn fail_over(&self) {
         self.current.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -231,7 +231,7 @@ impl Etcd {
             if !matches!(error, EtcdError::Unavailable(_)) || Instant::now() + pause >= deadline {
                 return Err(error);
             }
-            self.rotate();
+            self.fail_over();
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(Duration::from_millis(50));
         }
@@ -242,7 +242,7 @@ impl Etcd {
         let items = std::mem::take(&mut page.items);
         page.items = items
             .into_iter()
-            .map(|pair| self.open(pair))
+            .map(|pair| self.decrypt(pair))
             .collect::<Result<_, _>>()?;
         Ok(page)
     }
@@ -338,7 +338,7 @@ impl Etcd {
         key: &str,
         expected: i64,
         then: pb::request_op::Request,
-    ) -> Result<Written, EtcdError> {
+    ) -> Result<WriteResult, EtcdError> {
         use pb::compare::{CompareResult, CompareTarget, TargetUnion};
         let request = pb::TxnRequest {
             compare: vec![pb::Compare {
@@ -364,15 +364,15 @@ impl Etcd {
             let newest = (revision.max(self.last_write(key)), Instant::now());
             self.written
                 .lock()
-                .insert(directory(key).to_owned(), newest);
-            return Ok(Written::Done(revision));
+                .insert(resource_segment(key).to_owned(), newest);
+            return Ok(WriteResult::Done(revision));
         }
-        Ok(Written::Lost)
+        Ok(WriteResult::Conflict)
     }
 
     /// The revision of our last write to this key's resource; 0 unless it was in the last second.
     pub fn last_write(&self, key: &str) -> i64 {
-        let last = self.written.lock().get(directory(key)).copied();
+        let last = self.written.lock().get(resource_segment(key)).copied();
         last.filter(|(_, time)| time.elapsed().as_secs() == 0)
             .map_or(0, |(revision, _)| revision)
     }
@@ -384,7 +384,7 @@ impl Etcd {
         value: Vec<u8>,
         expected: i64,
         lease: i64,
-    ) -> Result<Written, EtcdError> {
+    ) -> Result<WriteResult, EtcdError> {
         let value = self
             .encryption
             .seal(key, value)
@@ -400,7 +400,7 @@ impl Etcd {
     }
 
     /// Deletes the key if its modification revision is `expected`.
-    pub async fn delete(&self, key: &str, expected: i64) -> Result<Written, EtcdError> {
+    pub async fn delete(&self, key: &str, expected: i64) -> Result<WriteResult, EtcdError> {
         let delete = pb::DeleteRangeRequest {
             key: bytes(key),
             ..Default::default()
@@ -468,11 +468,11 @@ impl Etcd {
         match tokio::time::timeout(self.timeout, opened).await {
             Ok(Ok(response)) => Ok((sender, response.into_inner())),
             Ok(Err(status)) => {
-                self.rotate();
+                self.fail_over();
                 Err(from_status(&status, &target.channel))
             }
             Err(_) => {
-                self.rotate();
+                self.fail_over();
                 Err(EtcdError::Unavailable(
                     "context deadline exceeded".to_string(),
                 ))

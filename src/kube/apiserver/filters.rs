@@ -10,7 +10,7 @@ use net::http::{Body, Incoming};
 use net::tls::Certificate;
 
 use crate::app::App;
-use crate::audit::{Origin, Trail};
+use crate::audit::{Origin, RequestAudit};
 use crate::authn::impersonation::impersonate;
 use crate::authz::Attributes;
 use crate::notes::Notes;
@@ -37,7 +37,7 @@ pub async fn handle(
     let pretty = rest::route::wants_pretty(&request);
     let query = Query::parse(uri.query().unwrap_or(""));
     let info = RequestInfo::parse(request.method(), uri.path(), &query);
-    let wanted = Attributes::of_request(&info, &query);
+    let wanted = Attributes::from_request(&info, &query);
     let id = headers
         .get("audit-id")
         .and_then(|id| id.to_str().ok())
@@ -56,7 +56,7 @@ pub async fn handle(
         .and_then(|auditor| auditor.begin(&origin, user.as_ref(), &wanted, &notes));
     let answer = match authorize(&app, user, &wanted, headers, trail.as_mut()).await {
         Ok(user) => {
-            Box::pin(server::answer(
+            Box::pin(server::respond(
                 app,
                 user,
                 info,
@@ -69,9 +69,9 @@ pub async fn handle(
         Err(failure) => Err(failure),
     };
     if request.version() < Version::HTTP_2 {
-        discard(request.into_body()).await;
+        discard_body(request.into_body()).await;
     }
-    let mut response = answer.unwrap_or_else(|failure| rest::failure(&failure, yaml));
+    let mut response = answer.unwrap_or_else(|failure| rest::error_response(&failure, yaml));
     if pretty {
         response = rest::route::indent(response).await;
     }
@@ -87,7 +87,7 @@ pub async fn handle(
 
 /// Reads a body that no handler wanted. Otherwise an HTTP/1 connection would be closed without
 /// notice, and the client's next request would fail.
-async fn discard(mut body: Incoming) {
+async fn discard_body(mut body: Incoming) {
     let to_end = async { while let Ok(Some(_)) = net::http::chunk(&mut body).await {} };
     let _ = tokio::time::timeout(Duration::from_secs(5), to_end).await;
 }
@@ -98,7 +98,7 @@ async fn authorize(
     user: Option<User>,
     wanted: &Attributes,
     headers: &HeaderMap,
-    trail: Option<&mut Trail>,
+    trail: Option<&mut RequestAudit>,
 ) -> Result<User, Failure> {
     let own = user.ok_or_else(Failure::unauthorized)?;
     let assumed = impersonate(

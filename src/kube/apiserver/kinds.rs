@@ -37,7 +37,7 @@ impl Kinds {
     }
 
     /// Returns once this very registration is gone, even if another has taken its name.
-    pub(crate) async fn removed(&self, resource: &Arc<Resource>) {
+    pub(crate) async fn wait_until_removed(&self, resource: &Arc<Resource>) {
         let gone =
             |registry: &Arc<Registry>| !registry.iter().any(|own| Arc::ptr_eq(own, resource));
         // It can't fail while `self` holds the sender.

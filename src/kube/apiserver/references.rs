@@ -16,7 +16,7 @@ pub fn containers(pod: &Value) -> Vec<&Value> {
 
 /// The names of the Secrets that a Pod uses.
 pub fn secrets(pod: &Value) -> Vec<&str> {
-    let mut names = used(pod, "secret");
+    let mut names = referenced_names(pod, "secret");
     names.extend(
         list(pod, "spec.imagePullSecrets")
             .iter()
@@ -37,11 +37,11 @@ pub fn secrets(pod: &Value) -> Vec<&str> {
 
 /// The names of the ConfigMaps that a Pod uses.
 pub fn config_maps(pod: &Value) -> Vec<&str> {
-    used(pod, "configMap")
+    referenced_names(pod, "configMap")
 }
 
 /// The references that have the same shape for `secret` and `configMap`.
-fn used<'a>(pod: &'a Value, kind: &str) -> Vec<&'a str> {
+fn referenced_names<'a>(pod: &'a Value, kind: &str) -> Vec<&'a str> {
     let mut references = Vec::new();
     for container in containers(pod) {
         references.extend(

@@ -83,7 +83,7 @@ impl RequestInfo {
         info.rest = rest.get(3..).map_or(String::new(), |rest| rest.join("/"));
         if info.name.is_empty() {
             match info.verb.as_str() {
-                "get" if query.truth("watch") => info.verb = "watch".to_string(),
+                "get" if query.is_true("watch") => info.verb = "watch".to_string(),
                 "get" => info.verb = "list".to_string(),
                 "delete" => info.verb = "deletecollection".to_string(),
                 _ => {}
@@ -93,7 +93,7 @@ impl RequestInfo {
             if matches!(info.verb.as_str(), "list" | "watch")
                 && let Some(selector) = query.get("fieldSelector")
                 && let Ok(selector) = kube_api::selector::FieldSelector::parse(selector)
-                && let Some(name) = selector.wanted("metadata.name")
+                && let Some(name) = selector.required_value("metadata.name")
             {
                 info.name = name.to_string();
             }
@@ -127,7 +127,7 @@ pub fn decode(text: &str) -> String {
 }
 
 /// Parses a boolean parameter. Everything except `0` and `false` is true, even an empty value.
-pub fn truth(value: &str) -> bool {
+pub fn parse_bool(value: &str) -> bool {
     value != "0" && !value.eq_ignore_ascii_case("false")
 }
 
@@ -159,9 +159,11 @@ impl Query {
             .map(|(_, value)| value.as_str())
             .filter(|value| !value.is_empty())
     }
-    /// Whether a boolean parameter is there and [true](truth).
-    pub fn truth(&self, name: &str) -> bool {
-        self.all(name).first().is_some_and(|value| truth(value))
+    /// Whether a boolean parameter is there and [true](is_true).
+    pub fn is_true(&self, name: &str) -> bool {
+        self.all(name)
+            .first()
+            .is_some_and(|value| parse_bool(value))
     }
     /// Every value of a parameter.
     pub fn all(&self, name: &str) -> Vec<&str> {
@@ -179,7 +181,7 @@ impl Query {
 
 /// The representation of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Shape {
+pub enum Representation {
     /// The object or list itself.
     Plain,
     /// A `Table` of that `meta.k8s.io` version.
@@ -194,7 +196,7 @@ pub enum Shape {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Accept {
     /// Its shape.
-    pub shape: Shape,
+    pub shape: Representation,
     /// YAML instead of JSON.
     pub yaml: bool,
 }
@@ -207,7 +209,7 @@ impl Accept {
     /// Picks the preferred supported media type; `None` if there is none.
     pub fn parse(headers: &HeaderMap) -> Option<Accept> {
         let plain = Accept {
-            shape: Shape::Plain,
+            shape: Representation::Plain,
             yaml: false,
         };
         let header = headers
@@ -245,10 +247,10 @@ impl Accept {
             let known =
                 parameter("g") == "meta.k8s.io" && matches!(version.as_str(), "v1" | "v1beta1");
             let shape = match parameter("as") {
-                "Table" if known => Shape::Table(version),
-                "PartialObjectMetadata" if known => Shape::Metadata(version),
-                "PartialObjectMetadataList" if known => Shape::MetadataList(version),
-                "" => Shape::Plain,
+                "Table" if known => Representation::Table(version),
+                "PartialObjectMetadata" if known => Representation::Metadata(version),
+                "PartialObjectMetadataList" if known => Representation::MetadataList(version),
+                "" => Representation::Plain,
                 _ => return None,
             };
             Some(Accept { shape, yaml })
@@ -282,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_are_taken_apart() {
+    fn request_paths_are_parsed() {
         let get = Method::GET;
         assert_eq!(
             info(get.clone(), "/api/v1/namespaces/a/pods/b/log", ""),
@@ -317,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn accept_picks_the_first_that_can_be_made() {
+    fn accept_picks_the_first_supported_media_type() {
         let accept = |text: &str| {
             let mut headers = HeaderMap::new();
             headers.insert("accept", text.parse().expect("a header"));
@@ -325,11 +327,11 @@ mod tests {
         };
         assert_eq!(
             accept("application/json;as=Table;v=v1;g=meta.k8s.io,application/json"),
-            Some(Shape::Table("v1".to_string()))
+            Some(Representation::Table("v1".to_string()))
         );
         assert_eq!(
             accept("application/vnd.kubernetes.protobuf,application/json"),
-            Some(Shape::Plain)
+            Some(Representation::Plain)
         );
         assert_eq!(accept("application/vnd.kubernetes.protobuf"), None);
     }

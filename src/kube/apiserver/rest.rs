@@ -42,7 +42,7 @@ pub mod watch;
 /// A response's body.
 pub type Body = net::http::Body;
 /// A handler's result.
-pub type Answer = Result<Response<Body>, Failure>;
+pub type HandlerResult = Result<Response<Body>, Failure>;
 
 /// The context of one request.
 #[derive(Clone)]
@@ -71,7 +71,7 @@ pub fn body(bytes: impl Into<Bytes>) -> Body {
 }
 
 /// A response of plain text.
-pub fn text(code: u16, content: impl Into<String>) -> Response<Body> {
+pub fn text_response(code: u16, content: impl Into<String>) -> Response<Body> {
     let mut response = Response::new(body(content.into()));
     *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
     let headers = response.headers_mut();
@@ -87,8 +87,8 @@ pub fn text(code: u16, content: impl Into<String>) -> Response<Body> {
 }
 
 /// The response for a path outside all served APIs.
-pub fn page_not_found() -> Answer {
-    Ok(text(404, "404 page not found\n"))
+pub fn page_not_found() -> HandlerResult {
+    Ok(text_response(404, "404 page not found\n"))
 }
 
 /// A response of JSON.
@@ -111,8 +111,8 @@ pub fn json_response(code: u16, value: &Value) -> Response<Body> {
 }
 
 /// An error response in JSON or YAML.
-pub fn failure(failure: &Failure, yaml: bool) -> Response<Body> {
-    let mut response = formatted(failure.code, &failure.to_value(), yaml);
+pub fn error_response(failure: &Failure, yaml: bool) -> Response<Body> {
+    let mut response = formatted_response(failure.code, &failure.to_value(), yaml);
     if let Some(seconds) = failure
         .details
         .get("retryAfterSeconds")
@@ -125,7 +125,7 @@ pub fn failure(failure: &Failure, yaml: bool) -> Response<Body> {
 }
 
 /// A value as JSON or YAML.
-pub fn formatted(code: u16, value: &Value, yaml: bool) -> Response<Body> {
+pub fn formatted_response(code: u16, value: &Value, yaml: bool) -> Response<Body> {
     if !yaml {
         return json_response(code, value);
     }
@@ -158,7 +158,7 @@ pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
 
 impl Context {
     /// The field manager of a write: the parameter, or the client's name.
-    pub fn manager(&self) -> String {
+    pub fn field_manager(&self) -> String {
         self.query
             .get("fieldManager")
             .map_or_else(|| self.agent.chars().take(128).collect(), str::to_string)

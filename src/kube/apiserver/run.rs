@@ -25,8 +25,8 @@ use crate::caches::Caches;
 use crate::encryption::Encryption;
 use crate::etcd::Etcd;
 use crate::filters::{self, Peer};
-use crate::fresh::Fresh;
 use crate::kinds::Kinds;
+use crate::reloading::Reloading;
 use crate::{admission, bootstrap, definitions};
 
 mod certificates;
@@ -150,7 +150,7 @@ const FLAGS: Table = Table {
         ("tls-private-key-file", Kind::Value),
         ("token-auth-file", Kind::Value),
     ],
-    beyond: include_str!("flags/kube-apiserver.txt"),
+    other_flags: include_str!("flags/kube-apiserver.txt"),
 };
 
 /// Runs `kube-apiserver`.
@@ -260,7 +260,7 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
     .map_err(|e| format!("service account keys: {e}"))
 }
 
-fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
+fn build(flags: &Flags) -> Result<(App, Reloading<ServerConfig>), String> {
     let settings = settings(flags)?;
     let etcd = etcd_client(flags)?;
     let caches = Caches::new(etcd.clone());
@@ -307,7 +307,7 @@ async fn serve(flags: Flags, mut stop: BoxFuture<'static, ()>) -> Result<(), Str
         let why = format!("listen tcp {address}: bind: {}", go::errno(&e));
         format!("failed to create listener: failed to listen on {address}: {why}")
     })?;
-    fill_caches(&app).await;
+    warm_caches(&app).await;
     definitions::start(&app).await;
     let interval = Duration::from_millis(flags.duration_ms("etcd-compaction-interval", 300_000));
     tokio::spawn(app.etcd.clone().compact_every(interval));
@@ -360,7 +360,7 @@ async fn populate(app: Arc<App>, flags: Flags) {
 
 /// Warms the authentication and authorization caches, so that the first requests aren't denied.
 /// Gives up quickly if etcd is down.
-async fn fill_caches(app: &App) {
+async fn warm_caches(app: &App) {
     let kinds = [
         &resources::CLUSTER_ROLES,
         &resources::CLUSTER_ROLE_BINDINGS,
@@ -389,10 +389,10 @@ async fn wait_for_etcd(app: &App) -> Result<(), String> {
         if app.etcd.probe(Duration::from_secs(1)).await.is_ok() {
             return Ok(());
         }
-        for (address, trouble) in app.etcd.troubles() {
+        for (address, cause) in app.etcd.endpoint_errors() {
             klog::warning(&format!(
                 "[core] grpc: addrConn.createTransport failed to connect to {{Addr: {address:?}, \
-                 ServerName: {address:?}, }}. Err: {trouble}"
+                 ServerName: {address:?}, }}. Err: {cause}"
             ));
         }
     }

@@ -7,8 +7,8 @@ use net::http::Incoming;
 
 use crate::app::App;
 use crate::notes::Notes;
-use crate::request::{Accept, Query, RequestInfo, Shape};
-use crate::rest::{Answer, Context, route};
+use crate::request::{Accept, Query, Representation, RequestInfo};
+use crate::rest::{Context, HandlerResult, route};
 use crate::user::User;
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
@@ -19,14 +19,14 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
 }
 
 /// Answers a request that `user` may make.
-pub async fn answer(
+pub async fn respond(
     app: Arc<App>,
     user: User,
     info: RequestInfo,
     query: Query,
     notes: Arc<Notes>,
     request: &mut Request<Incoming>,
-) -> Answer {
+) -> HandlerResult {
     let headers = request.headers();
     // Discovery forms carry parameters that no object has.
     let special = !info.is_resource;
@@ -39,7 +39,7 @@ pub async fn answer(
             ) =>
         {
             Accept {
-                shape: Shape::Plain,
+                shape: Representation::Plain,
                 yaml: false,
             }
         }

@@ -90,9 +90,9 @@ impl Config {
         let bytes = tls::read_file(path).map_err(Error::Config)?;
         let parsed = kubeconfig::parse(&file, &String::from_utf8_lossy(&bytes));
         let mut parsed = parsed.map_err(|error| Error::Config(error.to_string()))?;
-        kubeconfig::anchor_files(&mut parsed, path.parent().unwrap_or(Path::new("/")));
+        kubeconfig::make_paths_absolute(&mut parsed, path.parent().unwrap_or(Path::new("/")));
         let mut context =
-            kubeconfig::choose(&parsed, &Overrides::default()).map_err(|e| invalid(&e))?;
+            kubeconfig::resolve_context(&parsed, &Overrides::default()).map_err(|e| invalid(&e))?;
         if field(&context.cluster, "server").is_none() {
             return Err(invalid(&"the cluster has no server"));
         }

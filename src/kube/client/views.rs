@@ -84,12 +84,12 @@ impl<'a> Pod<'a> {
 
     /// Whether the Pod is neither finished nor being deleted.
     pub fn is_active(self) -> bool {
-        !self.is_finished() && !object::deleting(self.0)
+        !self.is_finished() && !object::is_deleting(self.0)
     }
 
     /// Whether the condition `Ready` is true.
     pub fn is_ready(self) -> bool {
-        object::condition_true(self.0, "Ready")
+        object::is_condition_true(self.0, "Ready")
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) async fn claim(
         if owned_by(&child, object::uid(set)) {
             if matches {
                 mine.push(child);
-            } else if !object::deleting(set) {
+            } else if !object::is_deleting(set) {
                 // Its labels no longer match, so release it.
                 let mut owners = list(&child, "metadata.ownerReferences").to_vec();
                 owners.retain(|owner| text(owner, "uid") != object::uid(set));
@@ -41,7 +41,7 @@ pub(super) async fn claim(
         } else if matches
             && object::controller_of(&child).is_none()
             && is_live(sets, set)
-            && !object::deleting(&child)
+            && !object::is_deleting(&child)
         {
             let mut owners = list(&child, "metadata.ownerReferences").to_vec();
             owners.push(owner(set, &sets.resource));
@@ -60,7 +60,7 @@ pub(super) async fn claim(
 /// False once an owner's deletion has begun, which can happen during a sync.
 pub(super) fn is_live(sets: &Informer, set: &Value) -> bool {
     sets.get(&object::key(set))
-        .is_some_and(|now| object::uid(&now) == object::uid(set) && !object::deleting(&now))
+        .is_some_and(|now| object::uid(&now) == object::uid(set) && !object::is_deleting(&now))
 }
 
 /// Patches a child's metadata and returns the result; `None` if the child is gone.

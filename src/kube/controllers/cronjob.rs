@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kube_api::cron::{self, Zone};
-use kube_api::object::{self, at, condition_true, int, list, text};
+use kube_api::object::{self, at, int, is_condition_true, list, text};
 use kube_api::resources::{CRON_JOBS, JOBS};
 use kube_api::time::rfc3339;
 use kube_client::Result;
@@ -99,11 +99,14 @@ fn expired<'a>(cron: &Value, jobs: &'a [Arc<Value>]) -> Vec<&'a Arc<Value>> {
         ("Complete", "spec.successfulJobsHistoryLimit"),
         ("Failed", "spec.failedJobsHistoryLimit"),
     ] {
-        let mut jobs: Vec<_> = jobs.iter().filter(|job| condition_true(job, end)).collect();
+        let mut jobs: Vec<_> = jobs
+            .iter()
+            .filter(|job| is_condition_true(job, end))
+            .collect();
         jobs.sort_by_key(|job| (text(job, "status.startTime"), object::name(job)));
         let limit = int(cron, limit).and_then(|limit| usize::try_from(limit).ok());
         jobs.truncate(limit.map_or(0, |limit| jobs.len().saturating_sub(limit)));
-        expired.extend(jobs.into_iter().filter(|job| !object::deleting(job)));
+        expired.extend(jobs.into_iter().filter(|job| !object::is_deleting(job)));
     }
     expired
 }
@@ -121,7 +124,7 @@ struct Timing {
 fn timing(cron: &Value, now: i64) -> std::result::Result<Timing, (&'static str, String)> {
     let name = at(cron, "spec.timeZone").as_str().unwrap_or("UTC");
     let unknown = || format!("invalid timeZone: {name:?}: unknown time zone {name}");
-    let zone = Zone::named(name).ok_or_else(|| ("UnknownTimeZone", unknown()))?;
+    let zone = Zone::from_name(name).ok_or_else(|| ("UnknownTimeZone", unknown()))?;
     let line = text(cron, "spec.schedule");
     let unparseable = |why| format!("unparseable schedule: {line:?} : {why}");
     let schedule = cron::parse(line).map_err(|why| ("UnparseableSchedule", unparseable(why)))?;
@@ -154,7 +157,7 @@ async fn start_if_due(cron: &mut CronJob, active: &mut Vec<Value>) -> Result<Opt
         line: text(spec, "schedule").to_owned(),
         time_zone: text(spec, "timeZone").to_owned(),
     });
-    if spec["suspend"] == true || object::deleting(&cron.object) {
+    if spec["suspend"] == true || object::is_deleting(&cron.object) {
         return Ok(None);
     }
     let timing = timing(&cron.object, cron.now);

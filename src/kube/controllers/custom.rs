@@ -35,7 +35,7 @@ impl CustomKinds {
 
     fn update(&self, name: &str, definition: Option<&Value>, client: &Client) {
         let wanted = definition.and_then(|definition| {
-            kube_api::resources::custom::served(definition)
+            kube_api::resources::custom::served_versions(definition)
                 .into_iter()
                 .next()
         });

@@ -53,7 +53,7 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 async fn sync(daemon: &mut DaemonSet) -> Result<()> {
-    if object::deleting(&daemon.object) {
+    if object::is_deleting(&daemon.object) {
         return Ok(());
     }
     let nodes = daemon.shared.store(&NODES);
@@ -210,7 +210,7 @@ fn slots<'a>(daemon: &Value, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) ->
     }
     for pod in pods {
         if let Some(node) =
-            node_of(pod).filter(|_| !(Pod(pod).is_finished() && object::deleting(pod)))
+            node_of(pod).filter(|_| !(Pod(pod).is_finished() && object::is_deleting(pod)))
         {
             let here = &mut slots.entry(node).or_default().pods;
             here.push(pod);
@@ -250,7 +250,7 @@ fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a>
             plan.create.push(node);
         }
         let (mut old, mut new) = (None, None);
-        for &pod in slot.pods.iter().filter(|pod| !object::deleting(pod)) {
+        for &pod in slot.pods.iter().filter(|pod| !object::is_deleting(pod)) {
             let has_room = surging || old.or(new).is_none();
             let is_new = object::label(pod, REVISION_LABEL) == hash;
             let kept = if is_new { &mut new } else { &mut old };

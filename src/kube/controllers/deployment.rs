@@ -70,7 +70,7 @@ async fn sync(deployment: &mut Workload) -> Result<()> {
         .iter()
         .map(|set| REPLICA_SETS.with_type_meta(set))
         .collect();
-    if object::deleting(&deployment.object) {
+    if object::is_deleting(&deployment.object) {
         let new = find_new(&deployment.object, &sets);
         return write_status(deployment, &sets, new, None).await;
     }
@@ -401,7 +401,7 @@ async fn cleanup(deployment: &Workload, sets: &[Value], new: usize) -> Result<()
     let mut old: Vec<&Value> = sets
         .iter()
         .enumerate()
-        .filter(|(index, set)| *index != new && !object::deleting(set))
+        .filter(|(index, set)| *index != new && !object::is_deleting(set))
         .map(|(_, set)| set)
         .collect();
     old.sort_by_key(|set| revision(set));

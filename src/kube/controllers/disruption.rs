@@ -75,7 +75,7 @@ async fn sync(shared: &Shared, key: &str) -> Result<bool> {
     ] {
         shared.store(kind).synced().await;
     }
-    let Some(budget) = budgets.get(key).filter(|b| !object::deleting(b)) else {
+    let Some(budget) = budgets.get(key).filter(|b| !object::is_deleting(b)) else {
         return Ok(false);
     };
     let selector = LabelSelector::from_object(at(&budget, "spec.selector"));
@@ -162,7 +162,7 @@ fn status_of(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Valu
         let since_seconds = since.as_str().and_then(kube_api::time::parse).unwrap_or(0);
         let stays = pods
             .iter()
-            .any(|pod| object::name(pod) == name && !object::deleting(pod));
+            .any(|pod| object::name(pod) == name && !object::is_deleting(pod));
         if stays && now - since_seconds < PATIENCE {
             evicted.insert(name.clone(), since.clone());
         }
@@ -170,7 +170,7 @@ fn status_of(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Valu
     let healthy = pods
         .iter()
         .filter(|pod| {
-            !object::deleting(pod)
+            !object::is_deleting(pod)
                 && !evicted.contains_key(object::name(pod))
                 && Pod(pod).is_ready()
         })

@@ -192,7 +192,10 @@ async fn delete(shared: &Shared, store: &Informer, old: &Value) -> Result<()> {
 fn subsets(service: &Value, pods: &[Arc<Value>]) -> Vec<Value> {
     let publish = object::flag(service, "spec.publishNotReadyAddresses");
     let mut by_port = Vec::new();
-    for pod in pods.iter().filter(|pod| publish || !object::deleting(pod)) {
+    for pod in pods
+        .iter()
+        .filter(|pod| publish || !object::is_deleting(pod))
+    {
         let mut address = describe_pod(pod, service);
         address["ip"] = at(pod, "status.podIP").clone();
         let is_ready = publish || Pod(pod).is_ready();

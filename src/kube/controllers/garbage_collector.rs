@@ -52,7 +52,7 @@ fn watch(shared: &Arc<Shared>, queue: &Arc<Queue>, store: &Informer) {
     let wake = move |kind: &Resource, key: String| queue.add(format!("{} {key}", kind.qualified()));
     store.on_change(move |old, new| match (old, new) {
         (_, Some(object)) => {
-            if !list(object, "metadata.ownerReferences").is_empty() || object::deleting(object) {
+            if !list(object, "metadata.ownerReferences").is_empty() || object::is_deleting(object) {
                 wake(&kind, object::key(object));
             }
         }
@@ -139,7 +139,7 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
     let Some(object) = store.get(key) else {
         return Ok(());
     };
-    if object::deleting(&object) {
+    if object::is_deleting(&object) {
         if has_finalizer(&object, "orphan") {
             return orphan(shared, &store, &object).await;
         }
@@ -298,7 +298,7 @@ async fn foreground(
                 .iter()
                 .any(|o| text(o, "uid") == uid && flag(o, "blockOwnerDeletion"));
             blocked |= blocks;
-            if object::deleting(&dependent) {
+            if object::is_deleting(&dependent) {
                 continue;
             }
             let done = shared

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use kube_api::object::{self, condition_true, int, text};
+use kube_api::object::{self, int, is_condition_true, text};
 use kube_api::resources::{JOBS, PODS};
 use kube_client::{Queue, Result};
 use serde_json::{Value, json};
@@ -55,7 +55,7 @@ pub fn start(shared: &Arc<Shared>) {
 pub fn outcome(job: &Value) -> Option<&Value> {
     let kind = ["Complete", "Failed"]
         .into_iter()
-        .find(|kind| condition_true(job, kind));
+        .find(|kind| is_condition_true(job, kind));
     object::condition(job, kind?)
 }
 
@@ -107,7 +107,7 @@ async fn scale(job: &Job, plan: &plan::Plan<'_>) -> Result<()> {
 
 /// Records an event for each condition that has changed.
 fn announce(job: &Job, before: &Value) {
-    match [before, &job.object].map(|job| condition_true(job, "Suspended")) {
+    match [before, &job.object].map(|job| is_condition_true(job, "Suspended")) {
         [false, true] => job.note("Suspended", "Job suspended"),
         [true, false] => job.note("Resumed", "Job resumed"),
         _ => {}
@@ -167,7 +167,7 @@ fn expires_at(job: &Value) -> Option<i64> {
 }
 
 async fn expire(job: &mut Workload) -> Result<()> {
-    match expires_at(&job.object).filter(|_| !object::deleting(&job.object)) {
+    match expires_at(&job.object).filter(|_| !object::is_deleting(&job.object)) {
         Some(time) if time > job.now => job.wake_at(time),
         Some(_) => {
             // The TTL may have just been extended.

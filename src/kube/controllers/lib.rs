@@ -184,7 +184,7 @@ const FLAGS: Table = Table {
         ),
         ("use-service-account-credentials", Kind::Switch),
     ],
-    beyond: include_str!("flags.txt"),
+    other_flags: include_str!("flags.txt"),
 };
 
 /// A controller's client, and the state that all controllers share.

@@ -22,7 +22,7 @@ pub fn start(shared: &Arc<Shared>) {
     let store = shared.store(&resources::NAMESPACES);
     let wake = Arc::clone(&queue);
     store.on_change(move |_, new| {
-        if let Some(namespace) = new.filter(|n| object::deleting(n)) {
+        if let Some(namespace) = new.filter(|n| object::is_deleting(n)) {
             // With the UID, a late wake-up can't shorten the wait of a successor of the same name.
             let (name, uid) = (object::name(namespace), object::uid(namespace));
             wake.add_after(format!("{name}/{uid}"), GRACE_PERIOD);

@@ -243,7 +243,7 @@ impl Controller {
                 "node.kubernetes.io/network-unavailable",
             ),
         ] {
-            if object::condition_true(node, kind) {
+            if object::is_condition_true(node, kind) {
                 wanted.push((key, "NoSchedule"));
             }
         }
@@ -341,7 +341,7 @@ impl Controller {
         let Some(pod) = self.pods.get(key) else {
             return Ok(());
         };
-        if object::deleting(&pod) {
+        if object::is_deleting(&pod) {
             return Ok(());
         }
         let node_name = text(&pod, "spec.nodeName");

@@ -18,7 +18,7 @@ pub fn start(shared: &Arc<Shared>) {
     let (queue, pods) = (Queue::new(), shared.store(&PODS));
     let wake = Arc::clone(&queue);
     pods.on_change(move |_, new| {
-        if let Some(pod) = new.filter(|pod| object::deleting(pod)) {
+        if let Some(pod) = new.filter(|pod| object::is_deleting(pod)) {
             wake.add(object::key(pod));
         }
     });

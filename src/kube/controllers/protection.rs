@@ -51,7 +51,7 @@ pub fn start_volumes(shared: &Arc<Shared>) {
 fn watch(shared: &Shared, queue: &Arc<Queue>, kind: &Arc<Resource>, finalizer: &'static str) {
     let wake = Arc::clone(queue);
     shared.store(kind).on_change(move |_, new| {
-        if let Some(object) = new.filter(|o| object::deleting(o) == protected(o, finalizer)) {
+        if let Some(object) = new.filter(|o| object::is_deleting(o) == protected(o, finalizer)) {
             wake.add(object::key(object));
         }
     });
@@ -69,7 +69,7 @@ async fn sync(shared: &Shared, kind: &Arc<Resource>, finalizer: &str, key: &str)
     let Some(current) = store.get(key) else {
         return Ok(());
     };
-    let ending = object::deleting(&current);
+    let ending = object::is_deleting(&current);
     if ending != protected(&current, finalizer) || ending && in_use(shared, &current).await? {
         return Ok(());
     }

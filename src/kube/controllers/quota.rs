@@ -82,7 +82,7 @@ impl Controller {
             let mut used = self.count(old).await;
             let mut charged = read(old, "status.used");
             charged.retain(|name, _| key.starts_with(RAISE) && used.contains_key(name));
-            pod_resources::raise(&mut used, charged);
+            pod_resources::max_each(&mut used, charged);
             let hard = read(old, "spec.hard");
             let mut new = old.clone();
             for (path, amounts) in [("status.hard", hard), ("status.used", used)] {
@@ -110,7 +110,7 @@ impl Controller {
             .into_iter()
             .map(|store| (Arc::clone(&store.resource), Some(store)));
         for (kind, custom) in builtin.chain(custom).collect::<Vec<_>>() {
-            let names = quota::names(own, "spec.hard", &kind);
+            let names = quota::counted_names(own, "spec.hard", &kind);
             if names.is_empty() || !quota::is_countable(&kind) {
                 continue;
             }

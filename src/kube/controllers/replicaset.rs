@@ -34,7 +34,7 @@ async fn sync(set: &mut Workload) -> Result<()> {
 }
 
 async fn scale(set: &Workload, pods: &[Arc<Value>]) -> Result<()> {
-    if object::deleting(&set.object) {
+    if object::is_deleting(&set.object) {
         return Ok(());
     }
     let wanted = usize::try_from(int(&set.object, "spec.replicas").unwrap_or(1)).unwrap_or(0);

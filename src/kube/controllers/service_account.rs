@@ -52,7 +52,7 @@ pub fn start(shared: &Arc<Shared>) {
     shared
         .store(&resources::NAMESPACES)
         .on_change(move |_, new| {
-            if let Some(namespace) = new.filter(|n| !object::deleting(n)) {
+            if let Some(namespace) = new.filter(|n| !object::is_deleting(n)) {
                 wake.add(object::name(namespace));
             }
         });
@@ -84,7 +84,7 @@ async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result
     let alive = shared
         .store(&resources::NAMESPACES)
         .get(namespace)
-        .is_some_and(|n| !object::deleting(&n));
+        .is_some_and(|n| !object::is_deleting(&n));
     if !alive {
         return Ok(());
     }

@@ -41,9 +41,9 @@ pub fn start(shared: &Arc<Shared>) {
 
 /// Whether a request is approved, and neither issued nor failed.
 fn waits(request: &Value) -> bool {
-    object::condition_true(request, "Approved")
-        && !object::condition_true(request, "Denied")
-        && !object::condition_true(request, "Failed")
+    object::is_condition_true(request, "Approved")
+        && !object::is_condition_true(request, "Denied")
+        && !object::is_condition_true(request, "Failed")
         && text(request, "status.certificate").is_empty()
 }
 

@@ -28,7 +28,7 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 async fn sync(set: &mut Workload) -> Result<()> {
-    if object::deleting(&set.object) {
+    if object::is_deleting(&set.object) {
         return Ok(());
     }
     let history = History::record(set, "controller.kubernetes.io/hash").await?;
@@ -125,7 +125,7 @@ async fn create_claims(set: &Workload, pod: &Value) -> Result<()> {
     for claim in replica::claims(&set.object, pod) {
         let name = object::name(&claim);
         if let Some(existing) = store.get(&object::key(&claim)) {
-            if object::deleting(&existing) {
+            if object::is_deleting(&existing) {
                 return Err(Error::Config(format!("pvc {name} is being deleted")));
             }
         } else if let Err(error) = set.create(&CLAIMS, claim.clone()).await {

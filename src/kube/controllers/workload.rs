@@ -183,7 +183,7 @@ impl<M> Workload<M> {
     ) -> Result<Vec<Arc<Value>>> {
         let all = self.shared.store(kind);
         let mine = adoption::claim(&self.shared, &self.store, &all, &self.object, eligible).await?;
-        if !object::deleting(&self.object) && !adoption::is_live(&self.store, &self.object) {
+        if !object::is_deleting(&self.object) && !adoption::is_live(&self.store, &self.object) {
             // Don't replace the children that the garbage collector has just taken.
             return Err(Error::Config("the object has just been deleted".into()));
         }
@@ -214,7 +214,7 @@ impl<M> Workload<M> {
         let options = json!({"preconditions": {"uid": object::uid(child)}, "propagationPolicy": "Background"});
         let path = kind.path(object::namespace(child), object::name(child));
         match self.shared.client.delete_path(&path, &options).await {
-            Ok(left) if object::deleting(&left) => self.shared.store(kind).observe(&left),
+            Ok(left) if object::is_deleting(&left) => self.shared.store(kind).observe(&left),
             Ok(_) => {}
             Err(error) if error.is_not_found() || error.is_conflict() => return Ok(false),
             Err(error) => return Err(error),

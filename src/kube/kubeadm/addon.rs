@@ -9,7 +9,7 @@ use kube_api::{
 use kube_client::Client;
 use serde_json::Value;
 
-use super::{cluster, images, line::Line};
+use super::{cluster, command_line::CommandLine, images};
 
 /// Each add-on's command, and its name in messages.
 const ADDONS: [(&str, &str); 2] = [("coredns", "CoreDNS"), ("kube-proxy", "kube-proxy")];
@@ -27,7 +27,7 @@ pub struct AddonSettings<'a> {
 pub type RenderAddon = fn(&str, &AddonSettings<'_>) -> Vec<String>;
 
 /// `name` is an add-on or `all`.
-pub fn install(name: &str, line: &Line, render: RenderAddon) -> Result<String, String> {
+pub fn install(name: &str, line: &CommandLine, render: RenderAddon) -> Result<String, String> {
     let is_chosen = |addon: &&(&str, &str)| name == "all" || name == addon.0;
     let chosen: Vec<_> = ADDONS.iter().filter(is_chosen).collect();
     if chosen.is_empty() {

@@ -6,15 +6,15 @@ use std::{path::Path, time::Duration};
 use kube_api::resources;
 use kube_client::Client;
 
-use super::line::Line;
+use super::command_line::CommandLine;
 
 const ADMIN: &str = "/etc/kubernetes/admin.conf";
 
 /// kubeadm retries for about half a second; a healthy server responds at once.
-const PATIENCE: Duration = Duration::from_secs(1);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A client with the kubeconfig that the command line names, or else the administrator's.
-pub fn client(line: &Line) -> Result<Client, String> {
+pub fn client(line: &CommandLine) -> Result<Client, String> {
     Client::from_kubeconfig(
         Path::new(line.kubeconfig.as_deref().unwrap_or(ADMIN)),
         &component::version().user_agent("kubeadm"),
@@ -23,11 +23,11 @@ pub fn client(line: &Line) -> Result<Client, String> {
 
 /// The lines that precede the output of `kubeadm certs PART`. Empty without a kubeconfig or with
 /// `--config`, since the API isn't queried then.
-pub fn preamble(part: &str, line: &Line) -> String {
+pub fn preamble(part: &str, line: &CommandLine) -> String {
     let Some(client) = client(line).ok().filter(|_| line.config.is_none()) else {
         return String::new();
     };
-    let failed = if is_there(client) {
+    let failed = if has_configuration(client) {
         String::new()
     } else {
         format!(
@@ -44,7 +44,7 @@ pub fn preamble(part: &str, line: &Line) -> String {
 }
 
 /// Whether the API serves the configuration.
-fn is_there(client: Client) -> bool {
+fn has_configuration(client: Client) -> bool {
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -52,7 +52,7 @@ fn is_there(client: Client) -> bool {
         return false;
     };
     let path = resources::CONFIG_MAPS.path("kube-system", "kubeadm-config");
-    let answer = async { tokio::time::timeout(PATIENCE, client.get_path(&path)).await };
+    let answer = async { tokio::time::timeout(RETRY_TIMEOUT, client.get_path(&path)).await };
     runtime
         .block_on(answer)
         .is_ok_and(|answered| answered.is_ok())

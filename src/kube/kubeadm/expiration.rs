@@ -7,15 +7,15 @@ use kube_api::object;
 use rustls_pki_types::{CertificateDer, pem::PemObject};
 use serde_json::{Value, json};
 
-use super::{cluster, line::Line, structured};
+use super::{cluster, command_line::CommandLine, format_structured};
 
 /// The directory of kubeadm's certificates and kubeconfigs.
 pub const DIR: &str = "/etc/kubernetes";
 
 /// A certificate that kubeadm manages: its name, its path relative to [`DIR`], and its CA.
-pub type Known = (&'static str, &'static str, &'static str);
+pub type ManagedCertificate = (&'static str, &'static str, &'static str);
 
-pub const CERTIFICATES: [Known; 11] = [
+pub const CERTIFICATES: [ManagedCertificate; 11] = [
     ("admin.conf", "admin.conf", "ca"),
     ("apiserver", "pki/apiserver.crt", "ca"),
     (
@@ -45,14 +45,14 @@ pub const CERTIFICATES: [Known; 11] = [
     ("super-admin.conf", "super-admin.conf", "ca"),
 ];
 
-const AUTHORITIES: [Known; 3] = [
+const AUTHORITIES: [ManagedCertificate; 3] = [
     ("ca", "pki/ca.crt", ""),
     ("etcd-ca", "pki/etcd/ca.crt", ""),
     ("front-proxy-ca", "pki/front-proxy-ca.crt", ""),
 ];
 
 /// When a certificate expires, in seconds since 1970; `None` if its file is missing.
-fn end_of(file: &str) -> Result<Option<i64>, String> {
+fn expiry(file: &str) -> Result<Option<i64>, String> {
     let path = PathBuf::from(DIR).join(file);
     let wrong = |why: String| format!("failed to load certificate {}: {why}", path.display());
     let mut text = match std::fs::read(&path) {
@@ -85,7 +85,7 @@ pub fn decode(data: &str) -> Option<Vec<u8>> {
 }
 
 /// One unit only (apimachinery 1.32 `util/duration` ShortHumanDuration).
-fn residual(seconds: i64) -> String {
+fn residual_time(seconds: i64) -> String {
     match seconds {
         ..-1 => "<invalid>".into(),
         -1 => "0s".into(),
@@ -106,19 +106,21 @@ fn date(seconds: i64) -> String {
 }
 
 /// Columns at least 10 characters wide, three spaces apart.
-fn columns(rows: &[Vec<String>]) -> String {
+fn align_columns(rows: &[Vec<String>]) -> String {
     go::tabwriter::Layout::spaces(10, 3).table(rows)
 }
 
 /// The expiry time of each certificate in `kinds`.
-fn ends(kinds: &[Known]) -> Result<Vec<(Known, Option<i64>)>, String> {
+fn expiries(
+    kinds: &[ManagedCertificate],
+) -> Result<Vec<(ManagedCertificate, Option<i64>)>, String> {
     kinds
         .iter()
-        .map(|known| Ok((*known, end_of(known.1)?)))
+        .map(|known| Ok((*known, expiry(known.1)?)))
         .collect()
 }
 
-fn table(heads: &[&str], found: &[(Known, Option<i64>)], now: i64) -> String {
+fn table(heads: &[&str], found: &[(ManagedCertificate, Option<i64>)], now: i64) -> String {
     let mut rows = vec![
         heads
             .iter()
@@ -127,7 +129,7 @@ fn table(heads: &[&str], found: &[(Known, Option<i64>)], now: i64) -> String {
     ];
     for ((name, _, authority), end) in found {
         let mut row = match end {
-            Some(end) => vec![(*name).to_owned(), date(*end), residual(end - now)],
+            Some(end) => vec![(*name).to_owned(), date(*end), residual_time(end - now)],
             None => vec![format!("!MISSING! {name}"), String::new(), String::new()],
         };
         if !authority.is_empty() {
@@ -144,14 +146,14 @@ fn table(heads: &[&str], found: &[(Known, Option<i64>)], now: i64) -> String {
         });
         rows.push(row);
     }
-    columns(&rows)
+    align_columns(&rows)
 }
 
 /// `kubeadm certs check-expiration`.
-pub fn check(line: &Line) -> Result<String, String> {
+pub fn check(line: &CommandLine) -> Result<String, String> {
     // Round up, so that only whole remaining seconds count.
     let now = jiff::Timestamp::now().as_second() + 1;
-    let (certificates, authorities) = (ends(&CERTIFICATES)?, ends(&AUTHORITIES)?);
+    let (certificates, authorities) = (expiries(&CERTIFICATES)?, expiries(&AUTHORITIES)?);
     let output = line.output.as_str();
     if output.is_empty() || output == "text" {
         let head = cluster::preamble("check-expiration", line);
@@ -178,7 +180,7 @@ pub fn check(line: &Line) -> Result<String, String> {
         );
         return Ok(format!("{head}{first}\n{second}"));
     }
-    let items = |found: &[(Known, Option<i64>)]| -> Vec<Value> {
+    let items = |found: &[(ManagedCertificate, Option<i64>)]| -> Vec<Value> {
         found
             .iter()
             .map(|((name, _, authority), end)| {
@@ -204,7 +206,7 @@ pub fn check(line: &Line) -> Result<String, String> {
         "certificates": items(&certificates),
         "kind": "CertificateExpirationInfo",
     });
-    structured(output, &info)
+    format_structured(output, &info)
 }
 
 #[cfg(test)]
@@ -212,20 +214,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rest_of_a_life_is_said_in_one_unit() {
+    fn residual_time_is_shown_in_one_unit() {
         for (seconds, text) in [
             (-5, "<invalid>"),
             (59, "59s"),
             (86400 * 364, "364d"),
             (31_536_000 * 9 + 1, "9y"),
         ] {
-            assert_eq!(residual(seconds), text);
+            assert_eq!(residual_time(seconds), text);
         }
         assert_eq!(date(0), "Jan 01, 1970 00:00 UTC");
     }
 
     #[test]
-    fn missing_ones_are_named() {
+    fn missing_certificates_are_listed() {
         let text = table(
             &[
                 "CERTIFICATE AUTHORITY",

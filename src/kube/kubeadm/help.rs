@@ -87,7 +87,7 @@ Flags:
 ";
 
 /// The help for the command in `words`, which must not contain flags.
-pub fn of(words: &[&str]) -> String {
+pub fn for_command(words: &[&str]) -> String {
     match words {
         ["certs" | "certificates"] => CERTS.to_owned(),
         ["certs" | "certificates", "check-expiration", ..] => CHECK_EXPIRATION.to_owned(),
@@ -101,14 +101,14 @@ pub fn of(words: &[&str]) -> String {
 }
 
 /// What `kubeadm certs renew NAME` renews.
-fn object(name: &str) -> Option<&'static str> {
+fn renewal_subject(name: &str) -> Option<&'static str> {
     if name == "all" {
         return Some("all available certificates");
     }
     CERTIFICATES
         .iter()
         .find(|(known, _, _)| *known == name)
-        .map(|(known, _, _)| super::renew::long_name(known))
+        .map(|(known, _, _)| super::renew::description(known))
 }
 
 fn renew() -> String {
@@ -124,14 +124,14 @@ fn renew() -> String {
     let mut names: Vec<&str> = names.chain(["all"]).collect();
     names.sort_unstable();
     for name in names {
-        let what = object(name).unwrap_or_default();
+        let what = renewal_subject(name).unwrap_or_default();
         text += &format!("  {name:<24} Renew the {what}\n").replace("the all", "all");
     }
     text + "\nFlags:\n  -h, --help   help for renew\n"
 }
 
 fn renew_one(name: &str) -> Option<String> {
-    let what = object(name)?;
+    let what = renewal_subject(name)?;
     Some(
         format!(
             "Renew the {what}.\n\nUsage:\n  kubeadm certs renew {name} [flags]\n\n\
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_command_has_a_help_of_its_own() {
+    fn each_command_has_its_own_help() {
         for (words, expected) in [
             (&[][..], "Usage:\n  kubeadm [command]\n"),
             (&["certs"], "\n  renew            Renew certificates"),
@@ -170,7 +170,7 @@ mod tests {
             (&["version"], "'short'"),
             (&["nonsense"], "Usage:\n  kubeadm [command]\n"),
         ] {
-            let text = of(words);
+            let text = for_command(words);
             assert!(text.contains(expected), "{words:?}\n{text}");
         }
     }

@@ -4,7 +4,7 @@
 use kube_api::version::{REGISTRY, Version};
 use serde_json::json;
 
-use super::structured;
+use super::format_structured;
 
 /// Parses the value of `--kubernetes-version`.
 pub fn parse_version(text: &str) -> Result<Version, String> {
@@ -36,7 +36,7 @@ pub fn list(version: Option<&str>, output: &str) -> Result<String, String> {
         "images": images,
         "kind": "Images",
     });
-    structured(output, &object)
+    format_structured(output, &object)
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
-//! The applet `kubeadm`: the commands for an existing cluster. It can't create one.
+//! The `kubeadm` program: the commands for an existing cluster. It can't create one.
 #![forbid(unsafe_code)]
 
 mod addon;
 mod cluster;
+mod command_line;
 mod expiration;
 mod help;
 mod images;
-mod line;
 mod renew;
 
 use std::{ffi::OsString, process::ExitCode};
@@ -14,7 +14,7 @@ use std::{ffi::OsString, process::ExitCode};
 use serde_json::{Value, json};
 
 pub use addon::{AddonSettings, RenderAddon};
-use line::Line;
+use command_line::CommandLine;
 
 /// All commands of the real kubeadm.
 const COMMANDS: [&str; 10] = [
@@ -30,14 +30,14 @@ const COMMANDS: [&str; 10] = [
     "version",
 ];
 
-/// The applet `kubeadm`; `args[0]` is its name.
+/// The `kubeadm` program; `args[0]` is its name.
 pub fn run(args: Vec<OsString>, render: RenderAddon) -> ExitCode {
     let words: Vec<String> = args
         .into_iter()
         .skip(1)
         .map(|arg| arg.to_string_lossy().into_owned())
         .collect();
-    match answer(&words, render) {
+    match execute(&words, render) {
         Ok(text) => {
             print!("{text}");
             ExitCode::SUCCESS
@@ -50,19 +50,19 @@ pub fn run(args: Vec<OsString>, render: RenderAddon) -> ExitCode {
     }
 }
 
-fn answer(words: &[String], render: RenderAddon) -> Result<String, String> {
-    let line = Line::parse(words);
+fn execute(words: &[String], render: RenderAddon) -> Result<String, String> {
+    let line = CommandLine::parse(words);
     let plain: Vec<&str> = line.plain.iter().map(String::as_str).collect();
-    let known = || line.trouble.clone().map_or(Ok(()), Err);
+    let known = || line.error.clone().map_or(Ok(()), Err);
     match plain[..] {
-        [] => known().map(|()| help::of(&[])),
-        _ if line.wants_help => Ok(help::of(&plain)),
+        [] => known().map(|()| help::for_command(&[])),
+        _ if line.wants_help => Ok(help::for_command(&plain)),
         ["version", ref rest @ ..] => {
-            known().and_then(|()| nothing(rest, "version"))?;
+            known().and_then(|()| reject_arguments(rest, "version"))?;
             version(&line.output)
         }
         ["certs" | "certificates", "check-expiration", ref rest @ ..] => {
-            known().and_then(|()| nothing(rest, "certs check-expiration"))?;
+            known().and_then(|()| reject_arguments(rest, "certs check-expiration"))?;
             expiration::check(&line)
         }
         ["certs" | "certificates", "renew", ref names @ ..] => {
@@ -72,21 +72,23 @@ fn answer(words: &[String], render: RenderAddon) -> Result<String, String> {
                 cluster::preamble("renew", &line)
             })
         }
-        ["certs" | "certificates"] | ["config"] | ["config", "images"] => Ok(help::of(&plain)),
-        ["certs" | "certificates", other, ..] => Err(refusal(&format!("certs {other}"))),
+        ["certs" | "certificates"] | ["config"] | ["config", "images"] => {
+            Ok(help::for_command(&plain))
+        }
+        ["certs" | "certificates", other, ..] => Err(unsupported(&format!("certs {other}"))),
         ["config", "images", "list", ref rest @ ..] => {
-            known().and_then(|()| nothing(rest, "config images list"))?;
+            known().and_then(|()| reject_arguments(rest, "config images list"))?;
             images::list(line.kubernetes_version.as_deref(), &line.output)
         }
-        ["config", "images", other, ..] => Err(refusal(&format!("config images {other}"))),
-        ["init", "phase", "addon"] => Ok(help::of(&plain)),
+        ["config", "images", other, ..] => Err(unsupported(&format!("config images {other}"))),
+        ["init", "phase", "addon"] => Ok(help::for_command(&plain)),
         ["init", "phase", "addon", name, ref rest @ ..] => {
-            known().and_then(|()| nothing(rest, &format!("init phase addon {name}")))?;
+            known().and_then(|()| reject_arguments(rest, &format!("init phase addon {name}")))?;
             addon::install(name, &line, render)
         }
         [command, ..] if COMMANDS.contains(&command) => {
             let shown: Vec<&str> = plain.iter().copied().take(2).collect();
-            Err(refusal(&shown.join(" ")))
+            Err(unsupported(&shown.join(" ")))
         }
         [other, ..] => Err(go::cobra::unknown_command(
             other.as_bytes(),
@@ -97,7 +99,7 @@ fn answer(words: &[String], render: RenderAddon) -> Result<String, String> {
 }
 
 /// Rejects positional arguments.
-fn nothing(words: &[&str], command: &str) -> Result<(), String> {
+fn reject_arguments(words: &[&str], command: &str) -> Result<(), String> {
     match words {
         [] => Ok(()),
         [word, ..] => Err(format!(
@@ -106,7 +108,7 @@ fn nothing(words: &[&str], command: &str) -> Result<(), String> {
     }
 }
 
-fn refusal(what: &str) -> String {
+fn unsupported(what: &str) -> String {
     format!(
         "kubeadm {what} is not part of kubedrill: the lab has already set up its cluster. \
          Supported: version, certs check-expiration, certs renew, config images list, \
@@ -114,7 +116,7 @@ fn refusal(what: &str) -> String {
     )
 }
 
-fn structured(output: &str, value: &Value) -> Result<String, String> {
+fn format_structured(output: &str, value: &Value) -> Result<String, String> {
     match output {
         "json" => Ok(go::json::pretty(value) + "\n"),
         "yaml" => Ok(go::yaml::to_string(value)),
@@ -132,7 +134,7 @@ fn version(output: &str) -> Result<String, String> {
             "{{\n  \"clientVersion\": {}\n}}\n",
             info.json("  ")
         )),
-        other => structured(other, &json!({ "clientVersion": info.to_value() })),
+        other => format_structured(other, &json!({ "clientVersion": info.to_value() })),
     }
 }
 
@@ -144,11 +146,11 @@ mod tests {
 
     fn run(words: &str) -> Result<String, String> {
         let words: Vec<String> = words.split_whitespace().map(str::to_owned).collect();
-        answer(&words, |_, _| Vec::new())
+        execute(&words, |_, _| Vec::new())
     }
 
     #[test]
-    fn the_version_is_said_in_every_form() {
+    fn the_version_is_printed_in_every_format() {
         assert_eq!(run("version -o short").unwrap(), format!("{VERSION}\n"));
         assert_eq!(
             run("version --output=short").unwrap(),
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_is_refused_by_name() {
+    fn unsupported_commands_are_refused_by_name() {
         for line in ["config print init-defaults", "config images pull"] {
             let error = run(line).unwrap_err();
             assert!(error.contains("is not part of kubedrill"), "{error}");
@@ -179,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn help_and_images_are_of_what_was_asked() {
+    fn help_and_images_follow_the_arguments() {
         assert!(
             run("certs renew --help")
                 .unwrap()

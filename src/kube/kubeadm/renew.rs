@@ -5,16 +5,16 @@ use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
 use pki::certificate::{self, Validity};
 
-use super::expiration::{CERTIFICATES, DIR, Known, decode};
+use super::expiration::{CERTIFICATES, DIR, ManagedCertificate, decode};
 
 /// kubeadm's `CertificateValidityPeriod`.
 const VALID_SECONDS: i64 = 365 * 86_400;
 
-const LAST: &str = "\nDone renewing certificates. You must restart the kube-apiserver, \
+const RESTART_NOTICE: &str = "\nDone renewing certificates. You must restart the kube-apiserver, \
     kube-controller-manager, kube-scheduler and etcd, so that they can use the new certificates.\n";
 
 /// kubeadm's description of each certificate.
-pub fn long_name(name: &str) -> &'static str {
+pub fn description(name: &str) -> &'static str {
     match name {
         "admin.conf" => {
             "certificate embedded in the kubeconfig file for the admin to use and for kubeadm itself"
@@ -49,26 +49,26 @@ pub fn run(
     let Some((&name, rest)) = names.split_first() else {
         return Err("missing subcommand; \"renew\" is not meant to be run on its own".into());
     };
-    let chosen: Vec<&Known> = CERTIFICATES
+    let chosen: Vec<&ManagedCertificate> = CERTIFICATES
         .iter()
         .filter(|(known, _, _)| name == "all" || *known == name)
         .collect();
     if chosen.is_empty() {
         return Err(format!("invalid subcommand: {name:?}"));
     }
-    super::nothing(rest, &format!("certs renew {name}"))?;
+    super::reject_arguments(rest, &format!("certs renew {name}"))?;
     let mut text = preamble();
     for (known, file, authority) in chosen {
         let path = dir.join(file);
         if !path.exists() {
-            text += &format!("MISSING! {}\n", long_name(known));
+            text += &format!("MISSING! {}\n", description(known));
             continue;
         }
         renew(&path, &dir.join(authority_file(authority)), now)
             .map_err(|why| format!("failed to renew certificate {known}: {why}"))?;
-        text += &format!("{} renewed\n", long_name(known));
+        text += &format!("{} renewed\n", description(known));
     }
-    Ok(text + if name == "all" { LAST } else { "" })
+    Ok(text + if name == "all" { RESTART_NOTICE } else { "" })
 }
 
 fn authority_file(authority: &str) -> &'static str {
@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_kubeadm_knows_is_renewed() {
+    fn only_kubeadms_certificates_are_renewed() {
         let dir = tempfile::tempdir().unwrap();
         assert!(
             run(&[], dir.path(), 0, String::new)
@@ -160,11 +160,14 @@ mod tests {
         let text = run(&["etcd-server"], dir.path(), 0, String::new).unwrap();
         assert!(text.ends_with(missing), "{text}");
         let text = run(&["all"], dir.path(), 0, String::new).unwrap();
-        assert!(text.contains(missing) && text.ends_with(LAST), "{text}");
+        assert!(
+            text.contains(missing) && text.ends_with(RESTART_NOTICE),
+            "{text}"
+        );
     }
 
     #[test]
-    fn a_kubeconfig_keeps_everything_but_its_pair() {
+    fn renewing_a_kubeconfig_changes_only_its_certificate_and_key() {
         let text = "users:\n- name: x\n  user:\n    client-certificate-data: QQ==\n    client-key-data: Qg==\n";
         assert_eq!(field(text, "client-certificate-data"), Some("QQ=="));
         assert_eq!(field(text, "client-key-data"), Some("Qg=="));

@@ -33,12 +33,12 @@ pub struct Command {
 }
 
 /// A command in progress.
-pub type Running<'a> = Pin<Box<dyn Future<Output = Outcome> + 'a>>;
+pub type CommandFuture<'a> = Pin<Box<dyn Future<Output = Outcome> + 'a>>;
 
 /// What a command does.
 pub enum Action {
     /// Calls an async function: `Run(|cx| Box::pin(run(cx)))`.
-    Run(fn(&Cx) -> Running<'_>),
+    Run(fn(&Cx) -> CommandFuture<'_>),
     /// Calls a function that doesn't need the server.
     Local(fn(&Cx) -> Outcome),
     /// Only holds subcommands.
@@ -104,7 +104,7 @@ impl Command {
     }
 
     /// The subcommands that help and completion list.
-    pub fn listed(&self) -> impl Iterator<Item = &'static Command> {
+    pub fn listed_subcommands(&self) -> impl Iterator<Item = &'static Command> {
         self.children
             .iter()
             .copied()

@@ -49,7 +49,7 @@ impl Cx {
         self.flags.bool(name)
     }
 
-    fn chosen(&self) -> Outcome<&ResolvedContext> {
+    fn resolved_context(&self) -> Outcome<&ResolvedContext> {
         if let Some(chosen) = self.chosen.get() {
             return Ok(chosen);
         }
@@ -60,12 +60,12 @@ impl Cx {
             user: self.flags.global("user").to_owned(),
             namespace: self.flags.global("namespace").to_owned(),
         };
-        let mut chosen = match kubeconfig::choose(&config, &overrides) {
+        let mut chosen = match kubeconfig::resolve_context(&config, &overrides) {
             // A context without its cluster is like no configuration at all.
             Err(kubeconfig::KubeconfigError::NoCluster(_))
                 if overrides.cluster.is_empty() && self.flags.global("server").is_empty() =>
             {
-                kubeconfig::choose(&kubeconfig::empty(), &Overrides::default())
+                kubeconfig::resolve_context(&kubeconfig::empty(), &Overrides::default())
             }
             other => other,
         }?;
@@ -89,7 +89,7 @@ impl Cx {
                 }
             }
         }
-        if self.flags.given("insecure-skip-tls-verify") {
+        if self.flags.is_given("insecure-skip-tls-verify") {
             let skip = self.bool("insecure-skip-tls-verify");
             chosen
                 .cluster
@@ -118,7 +118,7 @@ impl Cx {
 
     /// The effective namespace.
     pub fn namespace(&self) -> Outcome<String> {
-        Ok(self.chosen()?.namespace.clone())
+        Ok(self.resolved_context()?.namespace.clone())
     }
 
     /// Whether `--namespace` was given.
@@ -132,7 +132,7 @@ impl Cx {
             return Ok(client);
         }
         let mut config = kube_client::Config::from_context(
-            self.chosen()?,
+            self.resolved_context()?,
             &component::version().user_agent("kubectl"),
         )?;
         if !self.text("as").is_empty() {
@@ -162,12 +162,12 @@ impl Cx {
         }
         if ["as-group", "as-uid", "as-user-extra"]
             .iter()
-            .any(|flag| self.flags.given(flag))
+            .any(|flag| self.flags.is_given(flag))
             && self.text("as").is_empty()
         {
             return fail(format!(
                 "requesting uid, groups or user-extra for {} without impersonating a user",
-                self.chosen()?.user_name
+                self.resolved_context()?.user_name
             ));
         }
         let timeout = self.text("request-timeout");
@@ -219,12 +219,12 @@ fn in_cluster(chosen: &mut ResolvedContext) {
 }
 
 /// Writes to standard output and flushes.
-pub fn put(text: &str) -> Outcome {
-    put_bytes(text.as_bytes())
+pub fn write_out(text: &str) -> Outcome {
+    write_out_bytes(text.as_bytes())
 }
 
 /// Writes bytes to standard output and flushes.
-pub fn put_bytes(bytes: &[u8]) -> Outcome {
+pub fn write_out_bytes(bytes: &[u8]) -> Outcome {
     let mut out = std::io::stdout().lock();
     out.write_all(bytes)?;
     out.flush()?;
@@ -232,13 +232,13 @@ pub fn put_bytes(bytes: &[u8]) -> Outcome {
 }
 
 /// Writes a line to standard output.
-pub fn say(text: impl std::fmt::Display) -> Outcome {
-    put(&format!("{text}\n"))
+pub fn write_line(text: impl std::fmt::Display) -> Outcome {
+    write_out(&format!("{text}\n"))
 }
 
 /// Asks a question; only `y` means yes.
 pub fn confirm(question: &str) -> Outcome<bool> {
-    put(&format!("{question} (y/N): "))?;
+    write_out(&format!("{question} (y/N): "))?;
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
     Ok(answer.trim().eq_ignore_ascii_case("y"))

@@ -6,7 +6,7 @@
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome};
-use crate::files::write_whole;
+use crate::files::write_atomically;
 use go::quote;
 use kube_api::object::{list, text};
 use kube_api::resources::{Registry, discovery};
@@ -14,20 +14,20 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::Duration;
 
-const GOOD_FOR: Duration = Duration::from_secs(6 * 3600);
+const CACHE_TTL: Duration = Duration::from_secs(6 * 3600);
 
-/// Like [`ask`], unless the cache is fresh.
+/// Like [`fetch_groups`], unless the cache is fresh.
 ///
 /// # Errors
 /// The last attempt's error.
-pub async fn ensure(cx: &Cx, tries: usize) -> Outcome {
-    let file = cache(cx)?;
+pub async fn ensure_cached(cx: &Cx, tries: usize) -> Outcome {
+    let file = cache_path(cx)?;
     let fresh = std::fs::metadata(&file)
         .and_then(|meta| meta.modified())
-        .is_ok_and(|at| at.elapsed().is_ok_and(|age| age < GOOD_FOR));
+        .is_ok_and(|at| at.elapsed().is_ok_and(|age| age < CACHE_TTL));
     match fresh {
         true => Ok(()),
-        false => ask(cx, tries).await,
+        false => fetch_groups(cx, tries).await,
     }
 }
 
@@ -36,15 +36,15 @@ pub async fn ensure(cx: &Cx, tries: usize) -> Outcome {
 ///
 /// # Errors
 /// The last attempt's error.
-pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
-    let file = cache(cx)?;
+pub async fn fetch_groups(cx: &Cx, tries: usize) -> Outcome {
+    let file = cache_path(cx)?;
     let mut last = Ok(());
     for _ in 0..tries {
         match discover(cx).await {
             Ok(all) => {
                 let groups = go::json::compact(&groups(all));
                 // Without the cache the next command asks again: nothing is lost.
-                let _ = write_whole(&file, groups.as_bytes());
+                let _ = write_atomically(&file, groups.as_bytes());
                 return Ok(());
             }
             // A user who can't run discovery may still be allowed to run the command.
@@ -64,7 +64,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
 }
 
 /// The cache file, at the same path as in upstream kubectl.
-fn cache(cx: &Cx) -> Outcome<PathBuf> {
+fn cache_path(cx: &Cx) -> Outcome<PathBuf> {
     let root = match cx.text("cache-dir") {
         "" => match std::env::var_os("KUBECACHEDIR") {
             Some(directory) => PathBuf::from(directory),
@@ -123,13 +123,18 @@ pub async fn discover(cx: &Cx) -> Outcome<&Registry> {
         if text(&answer, "kind") == "APIGroupDiscoveryList" {
             discovery::read_aggregated(&mut found, &answer);
         } else {
-            one_by_one(cx, path, &answer, &mut found).await?;
+            discover_unaggregated(cx, path, &answer, &mut found).await?;
         }
     }
     Ok(cx.discovered.get_or_init(|| found))
 }
 
-async fn one_by_one(cx: &Cx, path: &str, answer: &Value, found: &mut Registry) -> Outcome {
+async fn discover_unaggregated(
+    cx: &Cx,
+    path: &str,
+    answer: &Value,
+    found: &mut Registry,
+) -> Outcome {
     let client = cx.client()?;
     let versions: Vec<String> = if path == "/api" {
         list(answer, "versions")

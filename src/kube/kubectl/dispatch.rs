@@ -4,10 +4,10 @@
 mod tests;
 
 use crate::command::{Action, Command, help};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{Flags, usage};
-use crate::verbs::{KUBECTL, kuberc, plugin, worse};
+use crate::flags::{Flags, usage_error};
+use crate::verbs::{KUBECTL, as_diff_failure, kuberc, plugin};
 use go::cobra;
 use go::pflag::FlagSet;
 
@@ -26,7 +26,7 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
             eprintln!(
                 "Unknown help topic [`{}`]\n\n{}",
                 words[at],
-                help::of(&KUBECTL)
+                help::for_command(&KUBECTL)
             );
             return Ok(());
         }
@@ -44,7 +44,7 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
         eprintln!("{notice}");
     }
     if flags.boolean("help") {
-        return put(&help::of(command));
+        return write_out(&help::for_command(command));
     }
     cobra::check_required(&flags).map_err(Error::Message)?;
     let cx = Cx::new(command.path, Flags::new(flags));
@@ -75,7 +75,7 @@ fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
     let mut flags = command.flag_set();
     match flags.parse(&rest) {
         Ok(()) => Ok((command, flags)),
-        Err(error) if path == "diff" => usage(path, error).map_err(worse),
+        Err(error) if path == "diff" => usage_error(path, error).map_err(as_diff_failure),
         Err(error) if command.is_root() => {
             fail(format!("{error}\nSee 'kubectl --help' for usage."))
         }
@@ -110,10 +110,10 @@ fn unknown_command(first_word: &str, name: &str) -> Error {
 /// Runs a group. Upstream's groups differ in where they print their help and how they exit.
 fn without_subcommand(group: &Command, args: &[String]) -> Outcome {
     match (group.path, args) {
-        ("" | "certificate", _) => put(&help::of(group)),
-        ("rollout", []) => put(&help::of(group)).and(Err(Error::Exit(1))),
-        (_, []) => Err(Error::Verbatim(help::of(group))),
-        (path, _) => usage(
+        ("" | "certificate", _) => write_out(&help::for_command(group)),
+        ("rollout", []) => write_out(&help::for_command(group)).and(Err(Error::Exit(1))),
+        (_, []) => Err(Error::Verbatim(help::for_command(group))),
+        (path, _) => usage_error(
             path,
             format!("unknown command {}", go::quote(&args.join(" "))),
         ),

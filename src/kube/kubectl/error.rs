@@ -120,11 +120,6 @@ impl Error {
         self.reason() == "Conflict"
     }
 
-    /// Whether the server says that the object already exists.
-    pub fn is_already_exists(&self) -> bool {
-        self.reason() == "AlreadyExists"
-    }
-
     /// The same error, printed without `error: `.
     #[must_use]
     pub fn unprefixed(self) -> Self {
@@ -136,7 +131,7 @@ impl Error {
 
     /// Prefixes the message, like error wrapping in Go.
     #[must_use]
-    pub fn behind(self, words: &str) -> Self {
+    pub fn context(self, words: &str) -> Self {
         Self::Message(format!("{words} {self}"))
     }
 
@@ -168,14 +163,14 @@ impl Error {
                     .iter()
                     .map(|e| match e {
                         Self::Many(_) => e.report().0,
-                        _ => e.standard().unwrap_or_else(|| e.to_string()),
+                        _ => e.standard_message().unwrap_or_else(|| e.to_string()),
                     })
                     .collect();
                 (lines.join("\n"), 1)
             }
             Self::Verbatim(text) => (text.clone(), 1),
             other => {
-                let message = other.standard().unwrap_or_else(|| {
+                let message = other.standard_message().unwrap_or_else(|| {
                     let message = other.to_string();
                     if message.starts_with("error: ") {
                         message
@@ -189,7 +184,7 @@ impl Error {
     }
 
     /// kubectl's standard message for an API or connection error.
-    fn standard(&self) -> Option<String> {
+    fn standard_message(&self) -> Option<String> {
         match self {
             Self::Status(status) => {
                 let message = text(status, "message");
@@ -205,7 +200,7 @@ impl Error {
                 "The connection to the server {host} was refused - did you specify the right host or port?"
             )),
             Self::Connect(why) => Some(format!("Unable to connect to the server: {why}")),
-            Self::Unreached(_, why) => why.standard(),
+            Self::Unreached(_, why) => why.standard_message(),
             _ => None,
         }
     }

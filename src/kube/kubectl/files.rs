@@ -69,7 +69,7 @@ pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> 
                 .ok()
                 .and_then(|p| p.parent().map(Path::to_owned))
         {
-            kubeconfig::anchor_files(&mut value, &directory);
+            kubeconfig::make_paths_absolute(&mut value, &directory);
         }
         files.push((path.clone(), value));
     }
@@ -85,7 +85,7 @@ pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> 
 ///
 /// # Errors
 /// The directory or file can't be created.
-pub fn write_whole(path: &Path, content: &[u8]) -> Outcome {
+pub fn write_atomically(path: &Path, content: &[u8]) -> Outcome {
     let directory = path
         .parent()
         .filter(|d| !d.as_os_str().is_empty())

@@ -29,7 +29,7 @@ impl Flags {
     }
 
     /// Whether the flag is on the command line.
-    pub fn given(&self, name: &str) -> bool {
+    pub fn is_given(&self, name: &str) -> bool {
         self.set.changed(name)
     }
 
@@ -54,7 +54,7 @@ impl Flags {
     }
 
     /// The arguments, then the flags with their values, as `--record` stores them.
-    pub fn spelled_out(&self) -> String {
+    pub fn to_command_line(&self) -> String {
         let flags = self
             .set
             .uses()
@@ -114,7 +114,7 @@ impl Flags {
 }
 
 /// Fails with a usage error that points to the command's help.
-pub fn usage<T>(command: &str, message: impl std::fmt::Display) -> Outcome<T> {
+pub fn usage_error<T>(command: &str, message: impl std::fmt::Display) -> Outcome<T> {
     Err(Error::Message(format!(
         "{message}\nSee 'kubectl {command} -h' for help and examples"
     )))

@@ -12,13 +12,13 @@ use serde_json::Value;
 use std::sync::Arc;
 
 /// A built-in or discovered resource.
-pub type Res = Arc<Resource>;
+pub type SharedResource = Arc<Resource>;
 
 /// Resolves a type name entered by the user.
 ///
 /// # Errors
 /// The server has no such resource type.
-pub async fn by_name(cx: &Cx, word: &str) -> Outcome<Res> {
+pub async fn by_name(cx: &Cx, word: &str) -> Outcome<SharedResource> {
     if let Some(known) = Registry::builtin().by_name(word) {
         return Ok(known.clone());
     }
@@ -45,7 +45,7 @@ pub async fn by_name(cx: &Cx, word: &str) -> Outcome<Res> {
 ///
 /// # Errors
 /// As [`by_name`].
-pub async fn by_word(cx: &Cx, word: &str) -> Outcome<Vec<Res>> {
+pub async fn by_name_or_category(cx: &Cx, word: &str) -> Outcome<Vec<SharedResource>> {
     if Registry::builtin().by_name(word).is_none() {
         let category = Registry::builtin().by_category(word);
         if !category.is_empty() {
@@ -55,7 +55,7 @@ pub async fn by_word(cx: &Cx, word: &str) -> Outcome<Vec<Res>> {
             custom.retain(|res| !category.iter().any(|known| known.is(res)));
             return Ok([category, custom].concat());
         }
-        discovery::ask(cx, 3).await?;
+        discovery::fetch_groups(cx, 3).await?;
         let discovered = discover(cx).await?.by_category(word);
         if !discovered.is_empty() {
             return Ok(discovered);
@@ -68,7 +68,7 @@ pub async fn by_word(cx: &Cx, word: &str) -> Outcome<Vec<Res>> {
 ///
 /// # Errors
 /// The server does not serve the object's kind.
-pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<Res> {
+pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<SharedResource> {
     let (version, kind) = (text(object, "apiVersion"), text(object, "kind"));
     if let Some(known) = Registry::builtin().by_kind(version, kind) {
         return Ok(known.clone());
@@ -88,12 +88,12 @@ pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<Res> {
 }
 
 /// `deployment.apps/name`, as results name an object.
-pub fn display(res: &Res, name: &str) -> String {
-    format!("{}/{name}", res.printed())
+pub fn display(res: &SharedResource, name: &str) -> String {
+    format!("{}/{name}", res.qualified_singular())
 }
 
 /// Like [`Resource::path`], for a namespace and a name that may contain any character.
-pub fn path(res: &Res, namespace: &str, name: &str) -> String {
+pub fn path(res: &SharedResource, namespace: &str, name: &str) -> String {
     let escape = |segment| kube_api::request::escape(segment).replace("%3A", ":");
     res.path(&escape(namespace), &escape(name))
 }

@@ -12,7 +12,7 @@ pub const CHANGE_CAUSE: &str = "kubernetes.io/change-cause";
 /// The command line, if `--record` asks for it to be kept.
 pub fn cause(cx: &Cx) -> Option<String> {
     let asked = cx.flags.has("record") && cx.bool("record");
-    asked.then(|| format!("kubectl {} {}", cx.command, cx.flags.spelled_out()))
+    asked.then(|| format!("kubectl {} {}", cx.command, cx.flags.to_command_line()))
 }
 
 /// Writes the command line into the object, if `--record` asks for it.
@@ -27,7 +27,7 @@ pub fn record(cx: &Cx, object: &mut Value) {
 ///
 /// # Errors
 /// A request fails.
-pub async fn record_there(cx: &Cx, item: &Item) -> Outcome {
+pub async fn record_on_server(cx: &Cx, item: &Item) -> Outcome {
     if let Some(cause) = cause(cx) {
         let patch = json!({"metadata": {"annotations": {CHANGE_CAUSE: cause}}});
         let client = cx.client()?;

@@ -7,20 +7,20 @@ pub mod manifest;
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::mapping::{self, Res};
+use crate::mapping::{self, SharedResource};
 use go::quote;
 use kube_api::object::text;
 use kube_api::request::Target;
 use serde_json::Value;
 
 /// The error when no objects are specified.
-pub const NOTHING_NAMED: &str = "You must provide one or more resources by argument or filename.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'\n   '<resource> <name>'\n   '<resource>'";
+pub const NO_OBJECTS_MESSAGE: &str = "You must provide one or more resources by argument or filename.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'\n   '<resource> <name>'\n   '<resource>'";
 
 /// An object that a command operates on.
 #[derive(Debug, Clone)]
 pub struct Item {
     /// Its resource.
-    pub res: Res,
+    pub res: SharedResource,
     /// Its namespace; empty for cluster-scoped objects.
     pub namespace: String,
     /// Its name; empty when the server will generate it.
@@ -43,7 +43,7 @@ impl Item {
     /// The request fails.
     pub async fn get(&self, cx: &Cx) -> Outcome<Value> {
         match cx.client()?.get(&self.path()).await {
-            Err(e) => Err(blame_namespace(cx, &self.namespace, e).await),
+            Err(e) => Err(missing_namespace_error(cx, &self.namespace, e).await),
             found => found,
         }
     }
@@ -96,7 +96,12 @@ pub fn wrong_namespace(own: &str, expected: &str) -> Error {
 ///
 /// # Errors
 /// The object's namespace contradicts `--namespace`.
-pub fn settle(cx: &Cx, res: &Res, mut object: Value, source: &str) -> Outcome<Item> {
+pub fn resolve_namespace(
+    cx: &Cx,
+    res: &SharedResource,
+    mut object: Value,
+    source: &str,
+) -> Outcome<Item> {
     let mut namespace = String::new();
     let local = cx.flags.has("local") && cx.bool("local");
     if local {
@@ -136,7 +141,7 @@ pub enum Selection {
     /// Objects by name.
     Named(Vec<Item>),
     /// All objects of these kinds that match the selectors.
-    Kinds(Vec<Res>),
+    Kinds(Vec<SharedResource>),
 }
 
 /// Resolves `TYPE NAME…`, `TYPE/NAME…`, `TYPE[,TYPE…]`.
@@ -150,25 +155,25 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
         return Ok(Selection::Named(items));
     };
     if args.iter().any(|arg| arg.contains('/')) {
-        discovery::ensure(cx, 4).await?;
+        discovery::ensure_cached(cx, 4).await?;
         if !args.iter().all(|arg| arg.contains('/')) {
             return fail(
                 "there is no need to specify a resource type as a separate argument when passing arguments in resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of 'kubectl get resource resource/<resource_name>'",
             );
         }
         for arg in args {
-            items.push(by_slash(cx, arg).await?);
+            items.push(parse_type_and_name(cx, arg).await?);
         }
         return Ok(Selection::Named(items));
     }
     // One more attempt for each word that may be a category.
-    discovery::ensure(cx, 4 + words.split(',').count()).await?;
-    let mut kinds: Vec<Res> = Vec::new();
+    discovery::ensure_cached(cx, 4 + words.split(',').count()).await?;
+    let mut kinds: Vec<SharedResource> = Vec::new();
     for word in words.split(',') {
         if word.is_empty() && !names.is_empty() {
             return fail(INCOMPLETE);
         }
-        for res in mapping::by_word(cx, word).await? {
+        for res in mapping::by_name_or_category(cx, word).await? {
             if !kinds.contains(&res) {
                 kinds.push(res);
             }
@@ -179,7 +184,7 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
     }
     for res in &kinds {
         for name in names {
-            items.push(named(cx, res, name)?);
+            items.push(named_item(cx, res, name)?);
         }
     }
     Ok(Selection::Named(items))
@@ -187,17 +192,17 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
 
 const INCOMPLETE: &str = "arguments in resource/name form must have a single resource and name";
 
-async fn by_slash(cx: &Cx, arg: &str) -> Outcome<Item> {
+async fn parse_type_and_name(cx: &Cx, arg: &str) -> Outcome<Item> {
     match arg.split('/').collect::<Vec<_>>()[..] {
         [kind, name] if !kind.is_empty() && !kind.contains(',') && !name.is_empty() => {
-            named(cx, &mapping::by_name(cx, kind).await?, name)
+            named_item(cx, &mapping::by_name(cx, kind).await?, name)
         }
         [_, _] => fail(INCOMPLETE),
         _ => fail("arguments in resource/name form may not have more than one slash"),
     }
 }
 
-fn named(cx: &Cx, res: &Res, name: &str) -> Outcome<Item> {
+fn named_item(cx: &Cx, res: &SharedResource, name: &str) -> Outcome<Item> {
     check_name(name)?;
     if res.namespaced && cx.bool("all-namespaces") {
         return fail("a resource cannot be retrieved by name across all namespaces");
@@ -219,10 +224,10 @@ fn named(cx: &Cx, res: &Res, name: &str) -> Outcome<Item> {
 ///
 /// # Errors
 /// The argument is invalid, or the request fails.
-pub async fn fetch(cx: &Cx, default: &Res, arg: &str) -> Outcome<Item> {
+pub async fn fetch(cx: &Cx, default: &SharedResource, arg: &str) -> Outcome<Item> {
     let mut item = match arg.contains('/') {
-        true => by_slash(cx, arg).await?,
-        false => named(cx, default, arg)?,
+        true => parse_type_and_name(cx, arg).await?,
+        false => named_item(cx, default, arg)?,
     };
     item.object = item.get(cx).await?;
     Ok(item)
@@ -232,7 +237,7 @@ pub async fn fetch(cx: &Cx, default: &Res, arg: &str) -> Outcome<Item> {
 ///
 /// # Errors
 /// A request fails.
-pub async fn list(cx: &Cx, res: &Res, all_namespaces: bool) -> Outcome<Vec<Item>> {
+pub async fn list(cx: &Cx, res: &SharedResource, all_namespaces: bool) -> Outcome<Vec<Item>> {
     let selector = |flag: &str| match cx.flags.has(flag) {
         true => cx.text(flag),
         false => "",
@@ -247,7 +252,7 @@ pub async fn list(cx: &Cx, res: &Res, all_namespaces: bool) -> Outcome<Vec<Item>
 /// A request fails.
 pub async fn list_by(
     cx: &Cx,
-    res: &Res,
+    res: &SharedResource,
     all_namespaces: bool,
     fields: &str,
     labels: &str,
@@ -267,7 +272,7 @@ pub async fn list_by(
 /// A request fails.
 pub async fn list_in(
     cx: &Cx,
-    res: &Res,
+    res: &SharedResource,
     namespace: &str,
     fields: &str,
     labels: &str,
@@ -276,15 +281,15 @@ pub async fn list_in(
     let mut more = String::new();
     loop {
         let path = Target::new(mapping::path(res, namespace, ""))
-            .with_some("fieldSelector", fields)
-            .with_some("labelSelector", labels)
+            .with_non_empty("fieldSelector", fields)
+            .with_non_empty("labelSelector", labels)
             .with("limit", "500")
-            .with_some("continue", &more)
+            .with_non_empty("continue", &more)
             .finish();
         let answer = cx.client()?.get(&path).await;
-        let answer = answer.map_err(|e| not_listed(e, res, fields, labels))?;
+        let answer = answer.map_err(|e| list_error(e, res, fields, labels))?;
         for object in kube_api::object::list(&answer, "items") {
-            items.push(fetched(res, object.clone()));
+            items.push(from_list_entry(res, object.clone()));
         }
         text(&answer, "metadata.continue").clone_into(&mut more);
         if more.is_empty() {
@@ -294,7 +299,7 @@ pub async fn list_in(
 }
 
 /// Wraps a list error as kubectl does.
-pub fn not_listed(e: Error, res: &Res, fields: &str, labels: &str) -> Error {
+pub fn list_error(e: Error, res: &SharedResource, fields: &str, labels: &str) -> Error {
     match e {
         Error::Status(mut status)
             if matches!(text(&status, "reason"), "BadRequest" | "NotFound") =>
@@ -317,7 +322,7 @@ pub fn not_listed(e: Error, res: &Res, fields: &str, labels: &str) -> Error {
 }
 
 /// An object from a list, which lacks the kind that single objects have.
-pub fn fetched(res: &Res, mut object: Value) -> Item {
+pub fn from_list_entry(res: &SharedResource, mut object: Value) -> Item {
     if let Some(map) = object.as_object_mut() {
         map.entry("apiVersion")
             .or_insert_with(|| Value::from(res.api_version()));
@@ -335,7 +340,7 @@ pub fn fetched(res: &Res, mut object: Value) -> Item {
 
 /// Options of [`resolve`].
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Wanted {
+pub struct ResolveOptions {
     /// Allow selectors and `--all` instead of names.
     pub by_selector: bool,
     /// Fetch each named object's present state.
@@ -347,9 +352,13 @@ pub struct Wanted {
 ///
 /// # Errors
 /// The command line doesn't specify any objects.
-pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<Item>, Vec<Error>)> {
+pub async fn resolve(
+    cx: &Cx,
+    args: &[String],
+    wanted: ResolveOptions,
+) -> Outcome<(Vec<Item>, Vec<Error>)> {
     let from_file =
-        cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.given("kustomize");
+        cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.is_given("kustomize");
     // The selector of `expose` is the new Service's.
     let selects = |flag: &str| cx.flags.has(flag) && !cx.text(flag).is_empty();
     let selector = cx.command != "expose" && (selects("selector") || selects("field-selector"));
@@ -370,7 +379,7 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
                 return fail(if all || selector {
                     "at least one resource must be specified to use a selector"
                 } else {
-                    NOTHING_NAMED
+                    NO_OBJECTS_MESSAGE
                 });
             }
             Selection::Named(_) if selector != all => {
@@ -419,7 +428,7 @@ fn type_means_all(cx: &Cx) -> bool {
 }
 
 /// If an object wasn't found because its namespace is missing, returns that error instead.
-pub async fn blame_namespace(cx: &Cx, namespace: &str, error: Error) -> Error {
+pub async fn missing_namespace_error(cx: &Cx, namespace: &str, error: Error) -> Error {
     let path = mapping::path(&kube_api::resources::NAMESPACES, "", namespace);
     if error.is_not_found()
         && !matches!(namespace, "" | "default")

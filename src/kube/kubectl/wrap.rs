@@ -53,7 +53,7 @@ mod tests {
     use super::wrap;
 
     #[test]
-    fn lines_break_at_blanks() {
+    fn lines_break_at_spaces() {
         assert_eq!(wrap("aaa bbb ccc", 7), "aaa bbb\nccc");
         assert_eq!(wrap("aaa bbb\nccc\n", 20), "aaa bbb\nccc\n");
         assert_eq!(wrap("aaaaaaaaaaaa bb", 7), "aaaaaaaaaaaa\nbb");

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use kube_api::object::{self, list, strings, text};
 use kube_api::volumes::{
-    best, check_owner, claim_name, claim_names, is_reserved, is_usable_on, reserve, waits_for_pod,
+    best_match, check_owner, claim_name, claim_names, is_reserved, is_usable_on, reserve,
+    waits_for_pod,
 };
 use kube_client::{Node, Pod};
 use serde_json::Value;
@@ -65,7 +66,7 @@ pub fn for_pod(
                 "{what} bound to non-existent persistentvolume {volume:?}"
             ));
         }
-        if object::deleting(&claim) {
+        if object::is_deleting(&claim) {
             return Err(format!("{what} is being deleted"));
         }
         if is_ephemeral {
@@ -115,7 +116,7 @@ pub fn reservations(
             }
             continue;
         }
-        let volume = best(claim, &free).filter(|volume| is_usable_on(volume, node.json()));
+        let volume = best_match(claim, &free).filter(|volume| is_usable_on(volume, node.json()));
         let volume = volume.ok_or(VolumeConflict::NoVolume)?;
         free.retain(|other| !Arc::ptr_eq(other, &volume));
         if !is_reserved(&volume) {

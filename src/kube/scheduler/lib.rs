@@ -51,7 +51,7 @@ const FLAGS: Table = Table {
         ("profiling", Kind::AcceptedSwitch("there is no profiler")),
         ("secure-port", Kind::Int),
     ],
-    beyond: include_str!("flags.txt"),
+    other_flags: include_str!("flags.txt"),
 };
 
 struct Scheduler {

@@ -13,5 +13,5 @@ pub mod port_forward;
 pub mod spdy;
 mod upgrade;
 
-pub use link::{Link, Reader, Role, Writer, drain};
+pub use link::{Link, Reader, Role, Writer, copy_and_shut_down};
 pub use upgrade::refuse;

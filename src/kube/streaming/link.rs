@@ -51,7 +51,7 @@ impl Link {
         };
         drive(
             Box::pin(read),
-            Box::pin(async move { drain(&mut to_send, &mut sink).await }),
+            Box::pin(async move { copy_and_shut_down(&mut to_send, &mut sink).await }),
         );
         link
     }
@@ -105,7 +105,7 @@ pub(crate) fn spawn(task: BoxFuture<'static, ()>) {
 
 /// Writes everything from `reader` to `sink`, then shuts `sink` down. If a write fails, closes
 /// `reader`, so that its data doesn't hold up the connection's other streams.
-pub fn drain<'a>(
+pub fn copy_and_shut_down<'a>(
     reader: &'a mut Reader,
     sink: &'a mut (dyn AsyncWrite + Send + Unpin),
 ) -> BoxFuture<'a, ()> {

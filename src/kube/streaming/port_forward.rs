@@ -9,7 +9,7 @@ use http::{Request, Response};
 use net::BoxFuture;
 use net::http::{Body, Incoming};
 
-use crate::link::{Link, Writer, drain, spawn};
+use crate::link::{Link, Writer, copy_and_shut_down, spawn};
 use crate::{spdy, upgrade};
 
 /// How long the Pod may keep sending after the client has finished, as in containerd.
@@ -67,7 +67,7 @@ async fn forward(connecting: Connecting, mut data: spdy::Stream, errors: Writer)
         Ok(socket) => {
             let (mut source, mut sink) = tokio::io::split(socket);
             let (up, down) = (
-                drain(&mut data.reader, &mut sink),
+                copy_and_shut_down(&mut data.reader, &mut sink),
                 data.writer.send_all(&mut source),
             );
             if let Either::Left(((), down)) = select(up, down).await {

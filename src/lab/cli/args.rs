@@ -77,7 +77,7 @@ pub enum Format {
 }
 
 /// A suggestion to print after clap's own error, if there is one.
-pub fn advice(error: &clap::Error) -> Option<String> {
+pub fn suggestion(error: &clap::Error) -> Option<String> {
     match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) else {
@@ -121,7 +121,7 @@ fn name_and_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// Checks that `text` names an executable file and returns its absolute path.
-fn program(text: &str) -> Result<PathBuf, String> {
+fn parse_executable(text: &str) -> Result<PathBuf, String> {
     let path = fs::canonicalize(text).map_err(|error| error.to_string())?;
     let metadata = fs::metadata(&path).map_err(|error| error.to_string())?;
     if metadata.is_dir() {
@@ -137,16 +137,16 @@ fn program(text: &str) -> Result<PathBuf, String> {
 #[derive(Debug, Clone, Default, Group)]
 pub struct BinaryOverrides {
     /// Use this etcd instead of the built-in one
-    #[arg(long, value_name = "PATH", value_parser = program)]
+    #[arg(long, value_name = "PATH", value_parser = parse_executable)]
     pub etcd: Option<PathBuf>,
     /// Use this etcdctl instead of the built-in one
-    #[arg(long, value_name = "PATH", value_parser = program)]
+    #[arg(long, value_name = "PATH", value_parser = parse_executable)]
     pub etcdctl: Option<PathBuf>,
     /// Use this etcdutl instead of the built-in one
-    #[arg(long, value_name = "PATH", value_parser = program)]
+    #[arg(long, value_name = "PATH", value_parser = parse_executable)]
     pub etcdutl: Option<PathBuf>,
     /// Use this kubectl instead of the built-in one
-    #[arg(long, value_name = "PATH", value_parser = program)]
+    #[arg(long, value_name = "PATH", value_parser = parse_executable)]
     pub kubectl: Option<PathBuf>,
 }
 
@@ -464,7 +464,7 @@ pub struct Lint {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Described {
+pub enum SchemaKind {
     /// `lab.toml`
     Lab,
     /// An exam pack's file
@@ -483,7 +483,7 @@ pub enum Described {
 pub struct Schema {
     /// Which schema to print
     #[arg(value_enum)]
-    pub what: Described,
+    pub what: SchemaKind,
 }
 
 #[derive(Debug, Group)]

@@ -20,7 +20,7 @@ use crate::{
     error::{Error, status},
     events,
     page::Page,
-    question, render,
+    prompt, render,
 };
 
 /// How long to keep retrying while a lab is starting.
@@ -28,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends `request` to the lab at `socket`, prints the response and returns the exit status. If the
 /// lab wants confirmation, asks the user and, on yes, sends the request again.
-fn ask(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
+fn send_request(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
     let reply = match as_json {
         true => control::send(socket, request, &|_| ())?,
         false => events::with_progress("checking", |on_event| {
@@ -38,12 +38,12 @@ fn ask(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
     if let (Response::Confirm(question), Request::Leave { command, .. }) =
         (&reply.response, request)
     {
-        if !question::sure(question) {
+        if !prompt::confirm(question) {
             eprintln!("Nothing was changed.");
             return Ok(status::NOT_SOLVED);
         }
         let (command, can_ask) = (command.clone(), false);
-        return ask(socket, &Request::Leave { command, can_ask }, as_json);
+        return send_request(socket, &Request::Leave { command, can_ask }, as_json);
     }
     let mut page = Page::for_stdout();
     page.paint.on &= !reply.no_color;
@@ -60,10 +60,10 @@ fn ask(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
 ///
 /// # Errors
 /// The lab doesn't respond.
-pub fn ask_running(session: &Session, request: &Request, as_json: bool) -> Result<u8, Error> {
+pub fn send_to_session(session: &Session, request: &Request, as_json: bool) -> Result<u8, Error> {
     let begun = Instant::now();
     loop {
-        match ask(&session.socket(), request, as_json) {
+        match send_request(&session.socket(), request, as_json) {
             Err(_) if begun.elapsed() < TIMEOUT && session.is_running() => {
                 std::thread::sleep(Duration::from_millis(50));
             }
@@ -112,7 +112,7 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
         args.remove(0);
         return run_lab_command(args);
     }
-    let reply = control::send(&socket_of_node(), &Request::Mode, &|_| ()).ok();
+    let reply = control::send(&node_socket(), &Request::Mode, &|_| ()).ok();
     let output =
         reply.and_then(|reply| render::response(reply.response, false, Page::for_stdout()).ok());
     let silent = "This node's lab is not responding. Run kubedrill in another terminal on your\n\
@@ -136,7 +136,7 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
 /// All lab commands.
 const LAB_COMMANDS: &[&str] = &["task", "hint", "check", "next", "skip", "goto", "finish"];
 
-fn socket_of_node() -> PathBuf {
+fn node_socket() -> PathBuf {
     Path::new(LAB_DIR).join("lab.sock")
 }
 
@@ -151,7 +151,7 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
         println!("{}", usage(&word));
         return ExitCode::SUCCESS;
     }
-    let json = word == "check" && takes_json(&mut rest);
+    let json = word == "check" && take_json_flag(&mut rest);
     let most = usize::from(matches!(word.as_str(), "hint" | "goto" | "task" | "check"));
     if rest.len() > most || rest.iter().any(|arg| arg.starts_with('-')) {
         eprintln!(
@@ -164,7 +164,7 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
     let Some(request) = request(&word, rest.pop()) else {
         return ExitCode::from(status::USAGE);
     };
-    match ask(&socket_of_node(), &request, json) {
+    match send_request(&node_socket(), &request, json) {
         // Block until the node shuts down, so that the shell doesn't read input meant for the next
         // lab.
         Ok(status::DONE) if matches!(request, Request::Leave { .. }) => loop {
@@ -179,7 +179,7 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
 }
 
 /// Removes `--format json` from the arguments and returns whether it was there.
-fn takes_json(args: &mut Vec<String>) -> bool {
+fn take_json_flag(args: &mut Vec<String>) -> bool {
     let at = args.iter().position(|arg| arg == "--format=json");
     if let Some(at) = at {
         args.remove(at);

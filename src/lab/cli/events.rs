@@ -8,9 +8,9 @@ use crate::{page::Page, progress_line::ProgressLine};
 pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
     let line = ProgressLine::on_stderr(doing);
     work(&|event| match event {
-        Event::Starting(step) => line.at(&step_name(step)),
-        Event::Checking(name) => line.at(&name),
-        other => announce(other),
+        Event::Starting(step) => line.set_step(&step_name(step)),
+        Event::Checking(name) => line.set_step(&name),
+        other => print_event(other),
     })
 }
 
@@ -27,7 +27,7 @@ fn step_name(step: StartStep) -> String {
 }
 
 /// Prints an event, unless it only reports progress.
-pub fn announce(event: Event) {
+pub fn print_event(event: Event) {
     let text = match event {
         Event::Starting(_) | Event::Checking(_) => return,
         Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
@@ -43,6 +43,6 @@ pub fn announce(event: Event) {
         Event::Node(node, NodeChange::Up) => format!("{node} is up again."),
     };
     for line in text.split('\n') {
-        eprintln!("{}", Page::for_stderr().hang("", "", line));
+        eprintln!("{}", Page::for_stderr().wrap_hanging("", "", line));
     }
 }

@@ -12,10 +12,10 @@ use crate::error::Error;
 
 /// The directories of labs that the user chose, or that came with the program, in order of
 /// precedence: `$KUBEDRILL_LABS` and the built-in labs.
-fn trusted_shelves() -> Vec<PathBuf> {
+fn trusted_dirs() -> Vec<PathBuf> {
     let chosen = env::var_os("KUBEDRILL_LABS").map(PathBuf::from);
-    let shelves = chosen.into_iter().chain([standard::BUILTIN.into()]);
-    shelves.filter(|shelf| standard::is_dir(shelf)).collect()
+    let dirs = chosen.into_iter().chain([standard::BUILTIN.into()]);
+    dirs.filter(|labs_dir| standard::is_dir(labs_dir)).collect()
 }
 
 /// Checks `$KUBEDRILL_LABS`, so that a typing mistake doesn't select a built-in lab instead.
@@ -34,26 +34,26 @@ pub fn check_environment() -> Result<(), Error> {
 
 /// The search path for labs. `./labs` comes last: the current directory may be anybody's, so it can
 /// add labs but never replace one.
-fn shelves() -> Vec<PathBuf> {
-    let mut shelves = trusted_shelves();
-    shelves.extend(Some(PathBuf::from(LABS)).filter(|labs| labs.is_dir()));
-    shelves
+fn search_path() -> Vec<PathBuf> {
+    let mut dirs = trusted_dirs();
+    dirs.extend(Some(PathBuf::from(LABS)).filter(|labs| labs.is_dir()));
+    dirs
 }
 
 const LABS: &str = "labs";
 
 /// Resolves a path from the command line. If there is no `./labs`, a leading `labs` means the first
-/// of the [`shelves`].
+/// of the [`search_path`].
 pub fn path(typed: &str) -> PathBuf {
-    match (Path::new(typed).strip_prefix(LABS), shelves().first()) {
-        (Ok(below), Some(shelf)) if !Path::new(LABS).is_dir() => shelf.join(below),
+    match (Path::new(typed).strip_prefix(LABS), search_path().first()) {
+        (Ok(below), Some(labs_dir)) if !Path::new(LABS).is_dir() => labs_dir.join(below),
         _ => typed.into(),
     }
 }
 
-/// Whether `path` stays in `shelf` after resolving links. Tells the user if it doesn't.
-fn stays_in(shelf: &Path, path: &Path) -> bool {
-    let leads_out = path.is_symlink() && !standard::is_inside(shelf, path);
+/// Whether `path` stays in `labs_dir` after resolving links. Tells the user if it doesn't.
+fn check_inside(labs_dir: &Path, path: &Path) -> bool {
+    let leads_out = path.is_symlink() && !standard::is_inside(labs_dir, path);
     if leads_out {
         let path = path.display();
         eprintln!("kubedrill: ignoring {path}: it is a link that leads out of its directory");
@@ -63,7 +63,7 @@ fn stays_in(shelf: &Path, path: &Path) -> bool {
 
 /// Canonicalizes `path`, unless it is built in.
 fn absolute(path: &Path) -> Result<PathBuf, Error> {
-    if standard::holds(path) {
+    if standard::is_builtin(path) {
         return Ok(path.components().collect());
     }
     fs::canonicalize(path).map_err(|source| Error::Io {
@@ -79,16 +79,16 @@ fn absolute(path: &Path) -> Result<PathBuf, Error> {
 /// An `order.toml` is invalid.
 pub fn order() -> Result<Order, Error> {
     let mut all = Order::default();
-    for shelf in shelves() {
-        all.groups.extend(Order::load(&shelf)?.groups);
+    for labs_dir in search_path() {
+        all.groups.extend(Order::load(&labs_dir)?.groups);
     }
     Ok(all)
 }
 
 /// The labs in a directory, sorted by name.
-pub fn labs_in(shelf: &Path) -> Vec<PathBuf> {
-    let mut labs = standard::entries(shelf);
-    labs.retain(|dir| is_lab(dir) && stays_in(shelf, dir));
+pub fn labs_in(labs_dir: &Path) -> Vec<PathBuf> {
+    let mut labs = standard::entries(labs_dir);
+    labs.retain(|dir| is_lab(dir) && check_inside(labs_dir, dir));
     labs
 }
 
@@ -98,12 +98,15 @@ fn is_lab(dir: &Path) -> bool {
 
 /// All labs on the search path; the first of each name wins.
 pub fn all() -> Vec<PathBuf> {
-    nearest_of_each(labs_in)
+    collect_from_search_path(labs_in)
 }
 
 /// Collects what `on` finds in each directory of the search path; the first of each name wins.
-fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
-    let mut found: Vec<PathBuf> = shelves().iter().flat_map(|shelf| on(shelf)).collect();
+fn collect_from_search_path(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
+    let mut found: Vec<PathBuf> = search_path()
+        .iter()
+        .flat_map(|labs_dir| on(labs_dir))
+        .collect();
     let mut names = BTreeSet::new();
     found.retain(|path| names.insert(path.file_name().map(ToOwned::to_owned)));
     found
@@ -114,9 +117,9 @@ fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
 /// # Errors
 /// There is no such lab.
 pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
-    let dir = without_file(path(wanted));
-    if let Some(lab) = lab_by_name(&shelves(), wanted) {
-        mention_namesake(&lab, wanted);
+    let dir = strip_lab_file(path(wanted));
+    if let Some(lab) = lab_by_name(&search_path(), wanted) {
+        warn_if_shadowed(&lab, wanted);
         return absolute(&lab);
     }
     if is_lab(&dir) {
@@ -152,10 +155,10 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
 /// # Errors
 /// There is no such lab.
 pub fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
-    if let Some(lab) = lab_by_name(&trusted_shelves(), wanted) {
+    if let Some(lab) = lab_by_name(&trusted_dirs(), wanted) {
         return absolute(&lab);
     }
-    let dir = without_file(wanted.into());
+    let dir = strip_lab_file(wanted.into());
     if wanted.parse::<Name>().is_err() && is_lab(&dir) {
         return absolute(&dir);
     }
@@ -171,24 +174,24 @@ pub fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
 }
 
 /// The directory of `path` if that names a `lab.toml`, and otherwise `path`.
-fn without_file(path: PathBuf) -> PathBuf {
+fn strip_lab_file(path: PathBuf) -> PathBuf {
     match path.ends_with("lab.toml") {
         true => path.with_file_name("."),
         false => path,
     }
 }
 
-fn lab_by_name(shelves: &[PathBuf], wanted: &str) -> Option<PathBuf> {
+fn lab_by_name(dirs: &[PathBuf], wanted: &str) -> Option<PathBuf> {
     let name: Name = wanted.parse().ok()?;
-    let shelf = shelves.iter().find(|shelf| {
-        let dir = shelf.join(&name);
-        is_lab(&dir) && stays_in(shelf, &dir)
+    let labs_dir = dirs.iter().find(|labs_dir| {
+        let dir = labs_dir.join(&name);
+        is_lab(&dir) && check_inside(labs_dir, &dir)
     });
-    Some(shelf?.join(name))
+    Some(labs_dir?.join(name))
 }
 
 /// Tells the user if the current directory has a different lab of the same name as `chosen`.
-fn mention_namesake(chosen: &Path, name: &str) {
+fn warn_if_shadowed(chosen: &Path, name: &str) {
     let text = |dir: &Path| standard::read(dir, &dir.join("lab.toml")).ok();
     let namesakes = [Path::new(LABS).join(name), Path::new(".").join(name)];
     let differs = |dir: &&PathBuf| is_lab(dir) && text(dir) != text(chosen);
@@ -204,10 +207,10 @@ fn pack_by_name(wanted: &str) -> Option<PathBuf> {
 }
 
 /// The exam packs that belong to a directory of labs, sorted by name.
-pub fn packs_in(shelf: &Path) -> Vec<PathBuf> {
-    let dir = shelf.join(PACKS);
+pub fn packs_in(labs_dir: &Path) -> Vec<PathBuf> {
+    let dir = labs_dir.join(PACKS);
     let mut packs = standard::entries(&dir);
-    let is_inside = stays_in(shelf, &dir);
+    let is_inside = check_inside(labs_dir, &dir);
     packs.retain(|file| is_inside && is_pack(file));
     packs
 }
@@ -223,7 +226,7 @@ fn is_pack(file: &Path) -> bool {
 
 /// All exam packs on the search path; the first of each name wins.
 pub fn all_packs() -> Vec<PathBuf> {
-    nearest_of_each(packs_in)
+    collect_from_search_path(packs_in)
 }
 
 /// The file of the exam pack `wanted`, a name or a path.
@@ -267,7 +270,7 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
     if standard::is_dir(&path) {
         let inside = path.file_name().is_some_and(|name| name == PACKS);
         return match path.parent().filter(|_| inside) {
-            Some(shelf) => packs_in(shelf),
+            Some(labs_dir) => packs_in(labs_dir),
             None => Vec::new(),
         };
     }
@@ -284,7 +287,7 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
 /// No lab matches.
 pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
     let path = path(wanted);
-    if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(&shelves(), wanted).is_none() {
+    if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(&search_path(), wanted).is_none() {
         let labs = labs_in(&path);
         if labs.is_empty() {
             return Err(Error::Usage(format!(

@@ -12,7 +12,7 @@ pub struct Part {
 
 impl Part {
     /// A part that is never truncated. It is omitted if `text` is empty.
-    pub fn whole(text: impl Into<String>) -> Self {
+    pub fn fixed(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
             rest: None,
@@ -20,7 +20,7 @@ impl Part {
     }
 
     /// A part that gets the remaining space, and ends with `rest` if it is truncated.
-    pub fn cut(text: impl Into<String>, rest: impl Into<String>) -> Self {
+    pub fn flexible(text: impl Into<String>, rest: impl Into<String>) -> Self {
         Self {
             text: text.into(),
             rest: Some(rest.into()),
@@ -32,7 +32,7 @@ impl Part {
 /// prompt; later parts get space first.
 pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
     parts.retain(|part| !part.text.trim().is_empty());
-    if let Some(room) = page.room() {
+    if let Some(room) = page.available_rows() {
         let rows = |text: &str| text.lines().map(|line| rows(line, page)).sum::<usize>();
         let fixed = parts.iter().filter(|part| part.rest.is_none());
         let fixed: usize = fixed.map(|part| rows(part.text.trim_end())).sum();
@@ -89,7 +89,7 @@ fn clip(text: &str, room: usize, rest: &str, page: Page) -> String {
 }
 
 /// The beginning of `text` on one line of at most `width` columns, cut between two words.
-pub fn gist(text: &str, width: usize) -> String {
+pub fn excerpt(text: &str, width: usize) -> String {
     let mut line = String::new();
     let mut words = text.split_whitespace().peekable();
     while let Some(word) = words.next() {
@@ -121,7 +121,7 @@ mod tests {
     };
 
     #[test]
-    fn a_wide_word_takes_several_rows_and_colours_none() {
+    fn long_lines_wrap_and_colour_codes_have_no_width() {
         for (line, taken) in [
             ("", 1),
             ("1234567890", 1),
@@ -134,14 +134,14 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_lower_is_served_first() {
+    fn later_parts_get_space_first() {
         let parts = || {
             vec![
-                Part::whole("title"),
-                Part::cut("intro 1\nintro 2\nintro 3", "… intro"),
-                Part::whole(""),
-                Part::cut("task 1\ntask 2", "… task"),
-                Part::whole("end"),
+                Part::fixed("title"),
+                Part::flexible("intro 1\nintro 2\nintro 3", "… intro"),
+                Part::fixed(""),
+                Part::flexible("task 1\ntask 2", "… task"),
+                Part::fixed("end"),
             ]
         };
         let all = "title\n\nintro 1\nintro 2\nintro 3\n\ntask 1\ntask 2\n\nend\n";
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_says_so() {
+    fn truncated_parts_end_with_a_notice() {
         let text = "a\nb\n\nc\nd";
         for (room, shown) in [
             (5, text),
@@ -177,7 +177,7 @@ mod tests {
             (8, "one …"),
             (4, ""),
         ] {
-            assert_eq!(gist("one two\nsix", width), shown, "{width}");
+            assert_eq!(excerpt("one two\nsix", width), shown, "{width}");
         }
     }
 }

@@ -32,7 +32,7 @@ impl Script {
         }
         let mut bytes = Vec::new();
         stdin.read_to_end(&mut bytes)?;
-        if let Some(unix) = with_unix_ends(&bytes) {
+        if let Some(unix) = with_unix_line_endings(&bytes) {
             eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
             bytes = unix;
         }
@@ -53,7 +53,7 @@ impl Script {
 }
 
 /// The text without its carriage returns if every line ends with one; else `None`.
-fn with_unix_ends(bytes: &[u8]) -> Option<Vec<u8>> {
+fn with_unix_line_endings(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut unix = Vec::with_capacity(bytes.len());
     let mut lines = bytes.split_inclusive(|byte| *byte == b'\n').peekable();
     let mut any = false;
@@ -76,10 +76,10 @@ fn with_unix_ends(bytes: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use super::with_unix_ends;
+    use super::with_unix_line_endings;
 
     #[test]
-    fn only_a_file_from_windows_is_changed() {
+    fn only_crlf_files_are_converted() {
         for (text, unix) in [
             ("a\r\nb\r\n", Some("a\nb\n")),
             ("a\r\nb", Some("a\nb")),
@@ -91,7 +91,7 @@ mod tests {
             ("a", None),
             ("", None),
         ] {
-            let found = with_unix_ends(text.as_bytes());
+            let found = with_unix_line_endings(text.as_bytes());
             assert_eq!(found.as_deref(), unix.map(str::as_bytes), "{text:?}");
         }
     }

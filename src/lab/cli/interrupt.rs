@@ -49,14 +49,14 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const CHILDREN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether a signal is ending the program.
-static ENDING: AtomicBool = AtomicBool::new(false);
+static IS_TERMINATING: AtomicBool = AtomicBool::new(false);
 
 /// Installs handlers that exit cleanly on SIGHUP, SIGINT and SIGTERM. `kept` returns instructions
 /// for resuming the session, or `None` to have it deleted.
 ///
 /// # Errors
 /// The handlers can't be installed.
-pub fn arm(
+pub fn install_handlers(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
@@ -69,7 +69,7 @@ pub fn arm(
     let terminal = tcgetattr(io::stdin()).ok();
     thread::spawn(move || {
         if let Some(signal) = signals.forever().next() {
-            ENDING.store(true, Ordering::SeqCst);
+            IS_TERMINATING.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
                 // In a background job, `tcsetattr` would otherwise suspend us.
                 let _ = SigSet::from(Signal::SIGTTOU).thread_block();
@@ -77,7 +77,7 @@ pub fn arm(
             }
             if let Some(how) = kept().filter(|_| !has_parent) {
                 eprintln!();
-                error::tell(&format!("interrupted; {how}"));
+                error::print_message(&format!("interrupted; {how}"));
             } else {
                 // Other threads are still setting the lab up and would recreate what we delete, so
                 // re-exec to get rid of them. Block the signals first: a second Ctrl-C, or another
@@ -94,11 +94,12 @@ pub fn arm(
         }
     });
     if let Some(parent) = parent {
-        let trouble = |error| Error::Failed(format!("could not watch the parent process: {error}"));
-        prctl::set_pdeathsig(Signal::SIGTERM).map_err(trouble)?;
+        let to_error =
+            |error| Error::Failed(format!("could not watch the parent process: {error}"));
+        prctl::set_pdeathsig(Signal::SIGTERM).map_err(to_error)?;
         if getppid().to_string() != parent {
             // The parent exited before the parent-death signal was set.
-            signal::raise(Signal::SIGTERM).map_err(trouble)?;
+            signal::raise(Signal::SIGTERM).map_err(to_error)?;
         }
     }
     Ok(())
@@ -106,7 +107,7 @@ pub fn arm(
 
 /// Blocks if a signal is ending the program, so that errors caused by the shutdown aren't reported.
 pub fn yield_to_signal() {
-    while ENDING.load(Ordering::SeqCst) {
+    while IS_TERMINATING.load(Ordering::SeqCst) {
         thread::sleep(Duration::from_millis(100));
     }
 }

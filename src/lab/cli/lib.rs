@@ -20,7 +20,7 @@ mod log;
 mod page;
 mod paint;
 mod progress_line;
-mod question;
+mod prompt;
 mod render;
 mod script_output;
 mod template_worker;
@@ -38,8 +38,8 @@ pub use template_worker::run as run_template_worker;
 
 /// Runs a command. `args[0]` is the program's name, and `labs` are the built-in labs.
 pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
-    lab_format::standard::provide(labs);
-    lab_format::template::isolate(template_worker::command);
+    lab_format::standard::register(labs);
+    lab_format::template::set_worker_command(template_worker::command);
     if let Some(status) = interrupt::clean_up(&args) {
         return ExitCode::from(status);
     }
@@ -49,10 +49,10 @@ pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
             // Help and version go to standard output, errors to standard error.
             let text = error.render().to_string();
             match error.use_stderr() {
-                true => eprint!("{}", Page::for_stderr().fold(&text)),
-                false => print!("{}", Page::for_stdout().fold(&text)),
+                true => eprint!("{}", Page::for_stderr().wrap_table(&text)),
+                false => print!("{}", Page::for_stdout().wrap_table(&text)),
             }
-            if let Some(advice) = args::advice(&error) {
+            if let Some(advice) = args::suggestion(&error) {
                 eprintln!("\n{advice}");
             }
             return ExitCode::from(if error.use_stderr() {

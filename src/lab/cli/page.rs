@@ -8,15 +8,15 @@ use std::{
 use crate::paint::Paint;
 
 /// Longer lines are hard to read, however wide the terminal is.
-const WIDEST: usize = 92;
+const MAX_COLUMNS: usize = 92;
 /// Narrower lines would wrap after nearly every word.
-const NARROWEST: usize = 24;
+const MIN_COLUMNS: usize = 24;
 /// Terminals with fewer rows scroll.
-const FEWEST: usize = 8;
+const MIN_ROWS: usize = 8;
 /// Code in backticks is kept on one line up to this length.
-const LONGEST_CODE: usize = 60;
+const MAX_UNBROKEN_CODE: usize = 60;
 /// Lines indented by at least this much are printed verbatim.
-const VERBATIM: usize = 4;
+const VERBATIM_INDENT: usize = 4;
 
 /// How text is printed.
 #[derive(Debug, Clone, Copy)]
@@ -30,14 +30,14 @@ pub struct Page {
 
 impl Page {
     pub fn for_stdout() -> Self {
-        Self::of(io::stdout(), Paint::for_stdout())
+        Self::for_stream(io::stdout(), Paint::for_stdout())
     }
 
     pub fn for_stderr() -> Self {
-        Self::of(io::stderr(), Paint::for_stderr())
+        Self::for_stream(io::stderr(), Paint::for_stderr())
     }
 
-    fn of(stream: impl IsTerminal + AsFd, paint: Paint) -> Self {
+    fn for_stream(stream: impl IsTerminal + AsFd, paint: Paint) -> Self {
         let size = match stream.is_terminal() {
             true => sandbox::window_size(&stream),
             false => None,
@@ -50,12 +50,12 @@ impl Page {
     }
 
     /// The same page with unlimited height.
-    pub fn whole(self) -> Self {
+    pub fn unlimited(self) -> Self {
         Self { rows: None, ..self }
     }
 
     /// The same page with `lines` rows reserved for other output.
-    pub fn less(self, lines: usize) -> Self {
+    pub fn reserve_rows(self, lines: usize) -> Self {
         Self {
             rows: self.rows.map(|rows| rows.saturating_sub(lines)),
             ..self
@@ -63,18 +63,18 @@ impl Page {
     }
 
     /// How many lines fit above the prompt; `None` if unlimited.
-    pub fn room(self) -> Option<usize> {
-        self.rows.map(|rows| rows.saturating_sub(1).max(FEWEST))
+    pub fn available_rows(self) -> Option<usize> {
+        self.rows.map(|rows| rows.saturating_sub(1).max(MIN_ROWS))
     }
 
     fn width(self) -> Option<usize> {
         let columns = self.columns?;
-        Some(columns.clamp(NARROWEST, WIDEST))
+        Some(columns.clamp(MIN_COLUMNS, MAX_COLUMNS))
     }
 
     /// Wraps `words` with a hanging indent: `first` precedes the first line and `rest` the others.
     /// Both must have the same visible width; only `first` may be coloured.
-    pub fn hang(self, first: &str, rest: &str, words: &str) -> String {
+    pub fn wrap_hanging(self, first: &str, rest: &str, words: &str) -> String {
         let Some(width) = self.width() else {
             return format!("{first}{words}");
         };
@@ -98,7 +98,7 @@ impl Page {
     }
 
     /// Wraps the long lines of a table, aligning continuation lines with the last column.
-    pub fn fold(self, text: &str) -> String {
+    pub fn wrap_table(self, text: &str) -> String {
         let Some(width) = self.width() else {
             return text.to_owned();
         };
@@ -107,21 +107,21 @@ impl Page {
                 return line.to_owned();
             }
             let (first, words) = line.split_at(line.rfind("  ").map_or(0, |at| at + 2));
-            self.hang(first, &" ".repeat(first.chars().count()), words)
+            self.wrap_hanging(first, &" ".repeat(first.chars().count()), words)
         };
         text.split('\n').map(fold).collect::<Vec<_>>().join("\n")
     }
 
     /// Wraps a shell command with backslashes, so that it can still be copied and run.
     pub fn command(self, indent: &str, line: &str) -> String {
-        let Some(columns) = self.columns.map(|columns| columns.max(NARROWEST)) else {
+        let Some(columns) = self.columns.map(|columns| columns.max(MIN_COLUMNS)) else {
             return format!("{indent}{line}");
         };
         let depth = line.len() - line.trim_start().len();
         let first = format!("{indent}{}", " ".repeat(depth));
         let (mut text, mut column) = (first.clone(), first.chars().count());
         let start = column;
-        for (at, word) in words_of_bash(line.trim_start()).into_iter().enumerate() {
+        for (at, word) in shell_words(line.trim_start()).into_iter().enumerate() {
             let length = word.chars().count();
             // Leave room for a space, the word and a trailing ` \`.
             if at > 0 && column > start && column + 1 + length + 2 > columns {
@@ -166,7 +166,9 @@ impl Page {
             }
             if words.is_empty() {
                 out.push(String::new());
-            } else if depth >= VERBATIM || (depth > 0 && mark.is_empty()) || words.starts_with('|')
+            } else if depth >= VERBATIM_INDENT
+                || (depth > 0 && mark.is_empty())
+                || words.starts_with('|')
             {
                 out.push(format!("{indent}{line}").trim_end().to_owned());
             } else {
@@ -194,12 +196,12 @@ struct Paragraph {
 impl Paragraph {
     fn filled(&self, page: Page, indent: &str) -> String {
         let rest = format!("{indent}{}", " ".repeat(self.hang));
-        page.hang(&format!("{indent}{}", self.first), &rest, &self.words)
+        page.wrap_hanging(&format!("{indent}{}", self.first), &rest, &self.words)
     }
 }
 
 /// Splits a command line at every unquoted space.
-fn words_of_bash(line: &str) -> Vec<&str> {
+fn shell_words(line: &str) -> Vec<&str> {
     let (mut words, mut begin, mut quote) = (Vec::new(), 0, None);
     let mut before = ' ';
     for (at, letter) in line.char_indices() {
@@ -239,11 +241,11 @@ fn pieces(words: &str) -> Vec<String> {
     while at < all.len() {
         let mut piece = all[at].to_owned();
         let mut end = at + 1;
-        while is_open(&piece) && end < all.len() && piece.len() <= LONGEST_CODE {
+        while is_open(&piece) && end < all.len() && piece.len() <= MAX_UNBROKEN_CODE {
             piece = format!("{piece} {}", all[end]);
             end += 1;
         }
-        if end > at + 1 && (is_open(&piece) || piece.chars().count() > LONGEST_CODE) {
+        if end > at + 1 && (is_open(&piece) || piece.chars().count() > MAX_UNBROKEN_CODE) {
             piece = all[at].to_owned();
             end = at + 1;
         }
@@ -279,7 +281,7 @@ by its author, with `code --of=some words` in it.
 ";
 
     #[test]
-    fn paragraphs_are_filled_and_blocks_stay() {
+    fn paragraphs_are_reflowed_and_indented_blocks_are_not() {
         let filled = "  \
 A paragraph whose lines were
   broken by its author, with
@@ -305,16 +307,16 @@ A paragraph whose lines were
         let text = "Usage: a\n\n  --one   what it is for, in a few words\n  --two  short\n";
         let folded =
             "Usage: a\n\n  --one   what it is for, in a\n          few words\n  --two  short\n";
-        assert_eq!(page(32).fold(text), folded);
+        assert_eq!(page(32).wrap_table(text), folded);
     }
 
     #[test]
-    fn no_line_of_words_is_wider_than_the_page() {
+    fn wrapped_lines_fit_the_page() {
         for columns in 10..200 {
             let text = page(columns).text("   ", &"some words, `and code` ".repeat(40));
             let widest = text.lines().map(|line| line.chars().count()).max();
             assert!(
-                widest <= Some(columns.clamp(NARROWEST, WIDEST)),
+                widest <= Some(columns.clamp(MIN_COLUMNS, MAX_COLUMNS)),
                 "{columns}"
             );
         }
@@ -335,7 +337,7 @@ A paragraph whose lines were
         let code = format!("`{}`", ["word"; 30].join(" "));
         assert!(
             page(50)
-                .hang("", "", &code)
+                .wrap_hanging("", "", &code)
                 .lines()
                 .all(|line| line.len() <= 50)
         );

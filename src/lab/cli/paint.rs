@@ -23,11 +23,11 @@ impl Paint {
 
     fn on_terminal(is_terminal: bool) -> Self {
         Self {
-            on: is_terminal && !Self::is_unwanted(),
+            on: is_terminal && !Self::is_disabled(),
         }
     }
 
-    fn is_unwanted() -> bool {
+    fn is_disabled() -> bool {
         env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
     }
 

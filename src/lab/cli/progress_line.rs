@@ -7,17 +7,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::verdict::visible;
+use grade::verdict::escape_controls;
 
 /// The delay before the line appears.
-const SILENCE: Duration = Duration::from_millis(500);
-const BETWEEN: Duration = Duration::from_millis(200);
+const INITIAL_DELAY: Duration = Duration::from_millis(500);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 /// The width to assume if the terminal reports none.
-const COLUMNS: usize = 80;
+const DEFAULT_COLUMNS: usize = 80;
 
 /// Shows the progress line after half a second, until dropped.
 pub struct ProgressLine {
-    tell: Option<Sender<String>>,
+    sender: Option<Sender<String>>,
     shown: Option<JoinHandle<()>>,
 }
 
@@ -27,23 +27,23 @@ impl ProgressLine {
         let stderr = io::stderr();
         if !stderr.is_terminal() {
             return Self {
-                tell: None,
+                sender: None,
                 shown: None,
             };
         }
-        let columns = sandbox::columns(&stderr).unwrap_or(COLUMNS);
-        let (tell, told) = mpsc::channel::<String>();
+        let columns = sandbox::columns(&stderr).unwrap_or(DEFAULT_COLUMNS);
+        let (sender, told) = mpsc::channel::<String>();
         let shown = thread::spawn(move || {
             let begun = Instant::now();
             let mut what = String::new();
             let mut width = 0_usize;
             loop {
-                match told.recv_timeout(BETWEEN) {
+                match told.recv_timeout(REFRESH_INTERVAL) {
                     Ok(now) => what = now,
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => break,
                 }
-                if begun.elapsed() >= SILENCE {
+                if begun.elapsed() >= INITIAL_DELAY {
                     let line = line(doing, &what, begun.elapsed().as_secs(), columns);
                     let length = line.chars().count();
                     let blank = " ".repeat(width.saturating_sub(length));
@@ -57,23 +57,23 @@ impl ProgressLine {
             let _ = io::stderr().flush();
         });
         Self {
-            tell: Some(tell),
+            sender: Some(sender),
             shown: Some(shown),
         }
     }
 
     /// Sets the name of the current step.
-    pub fn at(&self, what: &str) {
-        if let Some(tell) = &self.tell {
+    pub fn set_step(&self, what: &str) {
+        if let Some(sender) = &self.sender {
             // The receiving thread outlives the sender.
-            let _ = tell.send(visible(what));
+            let _ = sender.send(escape_controls(what));
         }
     }
 }
 
 impl Drop for ProgressLine {
     fn drop(&mut self) {
-        self.tell = None;
+        self.sender = None;
         if let Some(shown) = self.shown.take() {
             let _ = shown.join();
         }

@@ -21,7 +21,7 @@ pub mod status {
 pub fn grade_status(report: &Report) -> u8 {
     if report.solved() {
         status::DONE
-    } else if report.unknown() {
+    } else if report.is_inconclusive() {
         status::COULD_NOT_CHECK
     } else {
         status::NOT_SOLVED

@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::{Report, verdict::visible};
+use grade::{Report, verdict::escape_controls};
 use serde::de::DeserializeOwned;
 
 use crate::{
@@ -174,6 +174,8 @@ pub fn run_program<T: DeserializeOwned>(
 /// Quotes a run's output, with control characters escaped.
 fn quoted(transcript: &str) -> String {
     let lines = transcript.trim().lines();
-    let lines: Vec<_> = lines.map(|line| format!("  | {}", visible(line))).collect();
+    let lines: Vec<_> = lines
+        .map(|line| format!("  | {}", escape_controls(line)))
+        .collect();
     lines.join("\n")
 }

@@ -17,7 +17,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use lab_format::{Name, keep, standard};
+use lab_format::{Name, standard, state_file};
 
 /// The best result of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,7 +89,7 @@ fn shelf(home: &Path, kind: Kind) -> PathBuf {
 /// The file for the lab directory or pack file `source`; `None` if its name is invalid.
 fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
     let name = Name::from_file_stem(source).ok()?;
-    let name = match standard::holds(source) {
+    let name = match standard::is_builtin(source) {
         true => format!("{name}.json"),
         false => {
             let source = fs::canonicalize(source).unwrap_or_else(|_| source.to_owned());
@@ -101,7 +101,7 @@ fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
 }
 
 fn read(path: &Path) -> Option<History> {
-    let bytes = keep::read(path, keep::MAX_STATE_BYTES).ok()?;
+    let bytes = state_file::read(path, state_file::MAX_STATE_BYTES).ok()?;
     let history: History = serde_json::from_slice(&bytes).ok()?;
     let best = &history.best;
     (u64::from(best.earned_hundredths) <= u64::from(best.points) * 100).then_some(history)
@@ -114,7 +114,7 @@ fn read(path: &Path) -> Option<History> {
 pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Result<()> {
     let path = file(home, kind, source).ok_or(io::ErrorKind::InvalidFilename)?;
     fs::create_dir_all(shelf(home, kind))?;
-    let lock = keep::options()
+    let lock = state_file::open_options()
         .create(true)
         .truncate(false)
         .write(true)
@@ -130,7 +130,7 @@ pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Res
         .attempts
         .retain(|other| other.started_at != attempt.started_at);
     history.attempts.push(attempt);
-    keep::replace_for_good(&path, &serde_json::to_vec_pretty(&history)?)
+    state_file::replace_durably(&path, &serde_json::to_vec_pretty(&history)?)
 }
 
 /// The results of the lab directory or pack file `source`; `None` if it was never graded.

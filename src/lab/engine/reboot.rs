@@ -22,7 +22,7 @@ pub fn follow(
     on_event: OnEvent<'_>,
 ) -> Option<NodeState> {
     let boot = boots.iter().find(|boot| boot.node == node)?;
-    if !boot.is_over() || !sandbox.is_running() {
+    if !boot.is_shutting_down() || !sandbox.is_running() {
         return None;
     }
     on_event(Event::Node(node.into(), NodeChange::ShuttingDown));
@@ -65,7 +65,7 @@ pub fn settle(
     on_event: OnEvent<'_>,
 ) -> Result<(), Error> {
     let control_planes = running_lab.lab.cluster.control_plane_names();
-    for boot in boots.iter().filter(|boot| boot.is_over()) {
+    for boot in boots.iter().filter(|boot| boot.is_shutting_down()) {
         // If the whole lab has stopped, the grader says so.
         let state = running_lab.sandbox.await_shutdown(boot).ok();
         if state == Some(NodeState::Up) && control_planes.contains(&boot.node) {

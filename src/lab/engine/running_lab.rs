@@ -10,7 +10,7 @@ use std::{
 };
 
 use grade::{Baseline, Report, runner::Topology};
-use lab_format::{Lab, keep};
+use lab_format::{Lab, state_file};
 use sandbox::{Exec, Sandbox, SandboxSpec};
 use time::OffsetDateTime;
 
@@ -237,7 +237,7 @@ impl RunningLab {
             report.remark =
                 format!("another version of the lab (sha256 {before:.12}) set this run up");
         }
-        tracing::debug!(report.earned_hundredths, lost = ?report.lost(), "graded");
+        tracing::debug!(report.earned_hundredths, lost = ?report.unsolved(), "graded");
         Ok(report)
     }
 
@@ -412,7 +412,7 @@ fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
 }
 
 fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
-    let text = keep::read(path, keep::MAX_STATE_BYTES).map_err(|source| Error::Io {
+    let text = state_file::read(path, state_file::MAX_STATE_BYTES).map_err(|source| Error::Io {
         what: "read",
         path: path.into(),
         source,

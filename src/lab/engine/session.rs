@@ -25,7 +25,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use lab_format::{Name, keep};
+use lab_format::{Name, state_file};
 
 const LOCK: &str = "lock";
 const SESSIONS: &str = "sessions";
@@ -304,7 +304,7 @@ impl Session {
             return Err(Error::Missing(self.name.clone()));
         }
         let path = self.record_path();
-        let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
+        let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 return Err(Error::Missing(self.name.clone()));
@@ -324,7 +324,7 @@ impl Session {
             path: path.clone(),
             source,
         })?;
-        keep::replace(&path, &text).map_err(io_error("write", &path))
+        state_file::replace(&path, &text).map_err(io_error("write", &path))
     }
 
     /// Locks the session for this process, creating its directory if necessary.
@@ -333,7 +333,7 @@ impl Session {
     /// [`Error::Busy`] if another process has it, [`Error::Foreign`] if the directory is not ours.
     pub fn lock(&self) -> Result<Lock, Error> {
         self.claim()?;
-        self.try_lock(keep::options().create(true).truncate(false))
+        self.try_lock(state_file::open_options().create(true).truncate(false))
     }
 
     fn try_lock(&self, options: &mut fs::OpenOptions) -> Result<Lock, Error> {
@@ -351,7 +351,11 @@ impl Session {
 
     /// Whether a process is running the session.
     pub fn is_running(&self) -> bool {
-        self.is_ours() && matches!(self.try_lock(&mut keep::options()), Err(Error::Busy(_)))
+        self.is_ours()
+            && matches!(
+                self.try_lock(&mut state_file::open_options()),
+                Err(Error::Busy(_))
+            )
     }
 
     /// Like [`Self::remove`], for a caller that doesn't hold the lock.
@@ -360,7 +364,9 @@ impl Session {
     /// As for [`Self::remove`], or [`Error::Busy`].
     pub fn lock_and_remove(&self) -> Result<(), Error> {
         // A lock that can't be opened is damaged or already gone, and nobody holds it.
-        let lock = self.is_ours().then(|| self.try_lock(&mut keep::options()));
+        let lock = self
+            .is_ours()
+            .then(|| self.try_lock(&mut state_file::open_options()));
         match lock {
             Some(Err(busy @ Error::Busy(_))) => Err(busy),
             _ => self.remove(),

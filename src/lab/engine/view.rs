@@ -81,7 +81,7 @@ impl LabView {
 fn next_lab(lab: &Lab) -> Option<Name> {
     let shelf = lab.dir.parent()?;
     // If `order.toml` is invalid, suggest nothing. `list` reports the error.
-    let next: Name = Order::load(shelf).ok()?.after(&lab.id)?.parse().ok()?;
+    let next: Name = Order::load(shelf).ok()?.next_after(&lab.id)?.parse().ok()?;
     standard::is_file(&shelf.join(&next).join("lab.toml")).then_some(next)
 }
 
@@ -135,7 +135,7 @@ mod tests {
     fn an_unsolved_view_gives_nothing_away() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/etcd-backup-restore");
         let lab = grade::load(&dir, 1).unwrap();
-        let view = LabView::with_grade(&lab, &grade::lost(&lab, "unsolved"));
+        let view = LabView::with_grade(&lab, &grade::limit_exceeded(&lab, "unsolved"));
         let sent = serde_json::to_string(&view).unwrap();
         let hints = lab.tasks.iter().flat_map(|task| &task.hints);
         for secret in hints.map(|hint| &hint.text).chain([&lab.review]) {

@@ -9,7 +9,7 @@ pub enum LoadError {
     Missing { path: PathBuf, source: io::Error },
     /// All errors in the file, in order. Never empty.
     #[error("{} {} in {}", .0.len(), if .0.len() == 1 { "error" } else { "errors" }, .0.first().map_or("", |first| first.file()))]
-    Mistakes(Vec<Diagnostic>),
+    Invalid(Vec<Diagnostic>),
 }
 
 /// One error in a file.
@@ -45,14 +45,6 @@ impl Diagnostic {
             .filter(|b| **b == b'\n')
             .count()
             + 1
-    }
-
-    /// The column in characters, starting at 1.
-    pub fn column(&self) -> usize {
-        let text = self.text();
-        let before = text.get(..self.span.start).unwrap_or(text);
-        let line_start = before.rfind('\n').map_or(0, |at| at + 1);
-        before[line_start..].chars().count() + 1
     }
 
     /// Name of the file as it was given.

@@ -30,24 +30,24 @@ pub struct Group {
 }
 
 impl Order {
-    /// Loads the order of the labs in the directory `shelf`.
+    /// Loads the order of the labs in the directory `labs_dir`.
     ///
     /// # Errors
     /// The file can't be read, or has errors. All of them are returned.
-    pub fn load(shelf: &Path) -> Result<Self, LoadError> {
-        let path = shelf.join(FILE);
-        let text = match standard::read(shelf, &path) {
+    pub fn load(labs_dir: &Path) -> Result<Self, LoadError> {
+        let path = labs_dir.join(FILE);
+        let text = match standard::read(labs_dir, &path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(source) => return Err(LoadError::Missing { path, source }),
         };
         let document = Document::parse(&path.to_string_lossy(), &text)?;
-        let (order, source) = document.read(&schema::of::<Self>(), &BTreeMap::new())?;
+        let (order, source) = document.read(&schema::for_type::<Self>(), &BTreeMap::new())?;
         source.finish().map(|()| order)
     }
 
     /// The lab that comes after `lab`, whatever group it is in.
-    pub fn after(&self, lab: &str) -> Option<&str> {
+    pub fn next_after(&self, lab: &str) -> Option<&str> {
         let mut all = self.groups.iter().flat_map(|group| &group.labs);
         all.find(|one| *one == lab)?;
         all.next().map(Name::as_str)
@@ -61,9 +61,9 @@ mod tests {
     use super::*;
 
     fn order(text: &str) -> Result<Order, LoadError> {
-        let shelf = tempfile::tempdir().expect("a directory");
-        fs::write(shelf.path().join(FILE), text).expect("written");
-        Order::load(shelf.path())
+        let labs_dir = tempfile::tempdir().expect("a directory");
+        fs::write(labs_dir.path().join(FILE), text).expect("written");
+        Order::load(labs_dir.path())
     }
 
     #[test]
@@ -77,16 +77,16 @@ mod tests {
             ("three", None),
             ("other", None),
         ] {
-            assert_eq!(order.after(lab), next, "{lab}");
+            assert_eq!(order.next_after(lab), next, "{lab}");
         }
     }
 
     #[test]
-    fn mistakes_are_told_and_no_file_is_none() {
+    fn errors_are_reported_and_a_missing_file_is_allowed() {
         assert!(order("[[group]]\nlabs = [\"one\"]\n").is_err());
         assert!(order("[[groups]]\n").is_err());
-        let shelf = tempfile::tempdir().expect("a directory");
-        let none = Order::load(shelf.path()).expect("no file is no mistake");
+        let labs_dir = tempfile::tempdir().expect("a directory");
+        let none = Order::load(labs_dir.path()).expect("no file is no mistake");
         assert!(none.groups.is_empty());
     }
 }

@@ -61,7 +61,7 @@ const TOPICS: [&[&str]; 5] = [
 ];
 
 /// A warning if `competency` (`domain/topic`) is not in the CKA curriculum.
-pub fn misnamed(competency: &str) -> Option<String> {
+pub fn competency_warning(competency: &str) -> Option<String> {
     let (domain, topic) = competency.split_once('/').unwrap_or((competency, ""));
     let Some(at) = DOMAINS.iter().position(|known| *known == domain) else {
         return Some(match nearest(domain, &DOMAINS) {
@@ -144,13 +144,13 @@ pub struct Item {
 
 /// The JSON schema of a pack file.
 pub fn schema() -> Value {
-    schema::of::<PackFile>()
+    schema::for_type::<PackFile>()
 }
 
 /// The directory with the labs of the pack in `file`.
-pub(crate) fn shelf(file: &Path) -> &Path {
-    let shelf = file.parent().and_then(Path::parent);
-    shelf.unwrap_or(Path::new(".."))
+pub(crate) fn labs_dir(file: &Path) -> &Path {
+    let dir = file.parent().and_then(Path::parent);
+    dir.unwrap_or(Path::new(".."))
 }
 
 /// Loads the pack in `file`, and checks that its labs load too.
@@ -178,7 +178,7 @@ pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
     for (mut item, table) in item.into_iter().zip(&tables) {
         item.validate(table, &pack.items);
         let is_first = pack.items.iter().all(|other| other.lab != item.lab);
-        if is_first && let Some(lab) = find_lab(format, table, shelf(file), &item.lab) {
+        if is_first && let Some(lab) = find_lab(format, table, labs_dir(file), &item.lab) {
             item.resolve(table, lab);
         }
         pack.items.push(item);
@@ -235,21 +235,21 @@ impl Item {
     }
 }
 
-/// Loads the lab `name` from the directory `shelf`. Returns `None` after reporting an error.
-fn find_lab(format: &Format, table: &Table<'_>, shelf: &Path, name: &Name) -> Option<Lab> {
-    let dir = shelf.join(name);
-    if dir.is_symlink() && !standard::is_inside(shelf, &dir) {
+/// Loads the lab `name` from the directory `labs_dir`. Returns `None` after reporting an error.
+fn find_lab(format: &Format, table: &Table<'_>, labs_dir: &Path, name: &Name) -> Option<Lab> {
+    let dir = labs_dir.join(name);
+    if dir.is_symlink() && !standard::is_inside(labs_dir, &dir) {
         let message = format!("the lab `{name}` is a link that leads out of its directory");
-        let label = format!("expected a directory in {}", shelf.display());
+        let label = format!("expected a directory in {}", labs_dir.display());
         table.error("lab", "lab::unknown-lab", &message, &label);
         return None;
     }
     match format.load(&dir, 0, &BTreeMap::new()) {
         Ok(lab) => return Some(lab),
         Err(LoadError::Missing { .. }) if !standard::is_file(&dir.join("lab.toml")) => {
-            let names = lab_names(shelf);
+            let names = lab_names(labs_dir);
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            let expected = format!("expected the name of a directory in {}", shelf.display());
+            let expected = format!("expected the name of a directory in {}", labs_dir.display());
             let message = format!("there is no lab `{name}`");
             let label = did_you_mean(name, &names, &expected);
             table.error("lab", "lab::unknown-lab", &message, &label);
@@ -262,8 +262,8 @@ fn find_lab(format: &Format, table: &Table<'_>, shelf: &Path, name: &Name) -> Op
     None
 }
 
-fn lab_names(shelf: &Path) -> Vec<String> {
-    standard::entries(shelf)
+fn lab_names(labs_dir: &Path) -> Vec<String> {
+    standard::entries(labs_dir)
         .iter()
         .filter(|dir| standard::is_file(&dir.join("lab.toml")))
         .filter_map(|dir| Some(dir.file_name()?.to_str()?.to_owned()))
@@ -271,4 +271,4 @@ fn lab_names(shelf: &Path) -> Vec<String> {
 }
 
 /// Explicitly set variables, by lab and name.
-pub type Given = BTreeMap<Name, BTreeMap<String, String>>;
+pub type Overrides = BTreeMap<Name, BTreeMap<String, String>>;

@@ -10,8 +10,8 @@ use crate::{
     Name, defaults,
     diagnostic::LoadError,
     fault::{Fault, FaultKind},
+    kube_names,
     model::{Check, Cluster, Lab, Setup, Task},
-    names,
     read::Document,
     schema::{self, Shape},
     scripts::{Solution, WrongTurn},
@@ -99,7 +99,7 @@ impl From<EtcdLine> for etcd_version::Line {
 pub struct ProbeSyntax {
     /// The key that selects the probe in `[[task.check]]`.
     pub key: &'static str,
-    /// The schema of the probe's keys: [`schema::of`] for its type.
+    /// The schema of the probe's keys: [`schema::for_type`] for its type.
     pub schema: fn() -> Value,
     /// Validates the probe's keys and returns the default name of the check.
     pub validate: fn(&Value, &Table<'_>, Cluster) -> serde_json::Result<String>,
@@ -115,14 +115,14 @@ pub struct Format {
 impl Format {
     /// Messages and the reference page list the probes in the given order.
     pub fn new(probes: Vec<ProbeSyntax>) -> Self {
-        let mut schema = schema::of::<LabFile>();
+        let mut schema = schema::for_type::<LabFile>();
         let tables = &mut schema["properties"];
 
         let check = &mut tables["task"]["items"]["properties"]["check"]["items"];
         let variants = probes.iter().map(|probe| (probe.key, (probe.schema)()));
         schema::add_variants(check, "probe", variants.collect());
 
-        let kinds = schema::of::<FaultKind>();
+        let kinds = schema::for_type::<FaultKind>();
         let variants = Shape(&kinds).variants().map(|(key, variant)| {
             let mut fields = variant.field(key).0.clone();
             fields["description"] = variant.doc().into();
@@ -226,8 +226,8 @@ impl Format {
             if let Some(until) = &setup.until {
                 cluster.require_kubernetes(&table, "until");
                 let table = table.child("until");
-                names::require_object(&table, "object", &until.object);
-                names::require_condition(&table, &until.condition);
+                kube_names::require_object(&table, "object", &until.object);
+                kube_names::require_condition(&table, &until.condition);
             }
         }
         for (fault, table) in lab.faults.iter_mut().zip(root.children("fault")) {

@@ -48,23 +48,23 @@ impl<'a> Document<'a> {
         match DeTable::parse(text) {
             Ok(root) => {
                 let root = root.into_inner();
-                match screen(&root, 0, &mut diagnostics) {
+                match precheck(&root, 0, &mut diagnostics) {
                     Some(()) => Ok(Self { root, diagnostics }),
-                    None => Err(LoadError::Mistakes(diagnostics.into_sorted())),
+                    None => Err(LoadError::Invalid(diagnostics.into_sorted())),
                 }
             }
             Err(error) => {
                 let span = error.span().unwrap_or(0..0);
                 let (message, label) = syntax::explain(text, &span, error.message());
                 diagnostics.add("lab::syntax", span, message, label);
-                Err(LoadError::Mistakes(diagnostics.into_sorted()))
+                Err(LoadError::Invalid(diagnostics.into_sorted()))
             }
         }
     }
 
     /// A top-level value as written, neither checked nor rendered. Null if it is absent.
     pub fn peek(&self, key: &str) -> Value {
-        self.root.get(key).map_or(Value::Null, verbatim)
+        self.root.get(key).map_or(Value::Null, to_json)
     }
 
     /// Reads the file as a `T`, whose schema is `schema`. The value may contain placeholders:
@@ -93,7 +93,7 @@ impl<'a> Document<'a> {
             // Only if a type is stricter than its schema.
             Err(error) => {
                 reader.error("lab::wrong-type", 0..0, "invalid value", &error.to_string());
-                Err(LoadError::Mistakes(reader.diagnostics.into_sorted()))
+                Err(LoadError::Invalid(reader.diagnostics.into_sorted()))
             }
         }
     }
@@ -124,7 +124,7 @@ impl Reader {
         match (shape.kind(), item.get_ref()) {
             (Type::Boolean, DeValue::Boolean(flag)) => Some((*flag).into()),
             (Type::Integer, DeValue::Integer(_)) => {
-                self.integer(verbatim(item).as_i64(), span, shape, path)
+                self.integer(to_json(item).as_i64(), span, shape, path)
             }
             (Type::Integer, DeValue::String(text)) if shape.accepts_string() => {
                 let text = self.render(text, item.span())?;
@@ -150,7 +150,7 @@ impl Reader {
                     self.spans
                         .insert(format!("{path}/{}", key.get_ref()), value.span());
                 }
-                Some(verbatim(item))
+                Some(to_json(item))
             }
             _ => {
                 self.wrong_type(item, shape, path);
@@ -163,7 +163,7 @@ impl Reader {
         let text = self
             .templates
             .render(text, span.clone(), &mut self.diagnostics)?;
-        screen_text(&text, span, &mut self.diagnostics)?;
+        precheck_text(&text, span, &mut self.diagnostics)?;
         Some(text)
     }
 
@@ -403,14 +403,14 @@ pub(crate) fn control_character(text: &str) -> Option<char> {
 
 /// Looks at every key and value of `table`, which is nested `depth` deep. Returns `None` after
 /// reporting a control character or excessive nesting.
-fn screen(table: &DeTable<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
+fn precheck(table: &DeTable<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
     table.iter().try_for_each(|(key, item)| {
-        screen_text(key.get_ref(), key.span(), diagnostics)?;
-        screen_item(item, depth + 1, diagnostics)
+        precheck_text(key.get_ref(), key.span(), diagnostics)?;
+        precheck_item(item, depth + 1, diagnostics)
     })
 }
 
-fn screen_item(item: &Item<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
+fn precheck_item(item: &Item<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
     if depth > MAX_DEPTH {
         let label = format!("expected at most {MAX_DEPTH} levels");
         diagnostics.add(
@@ -422,16 +422,16 @@ fn screen_item(item: &Item<'_>, depth: usize, diagnostics: &mut Diagnostics) -> 
         return None;
     }
     match item.get_ref() {
-        DeValue::String(text) => screen_text(text, item.span(), diagnostics),
+        DeValue::String(text) => precheck_text(text, item.span(), diagnostics),
         DeValue::Array(items) => {
-            (items.iter()).try_for_each(|item| screen_item(item, depth + 1, diagnostics))
+            (items.iter()).try_for_each(|item| precheck_item(item, depth + 1, diagnostics))
         }
-        DeValue::Table(table) => screen(table, depth, diagnostics),
+        DeValue::Table(table) => precheck(table, depth, diagnostics),
         _ => Some(()),
     }
 }
 
-fn screen_text(text: &str, span: Range<usize>, diagnostics: &mut Diagnostics) -> Option<()> {
+fn precheck_text(text: &str, span: Range<usize>, diagnostics: &mut Diagnostics) -> Option<()> {
     let Some(found) = control_character(text) else {
         return Some(());
     };
@@ -445,17 +445,17 @@ fn screen_text(text: &str, span: Range<usize>, diagnostics: &mut Diagnostics) ->
 }
 
 /// Converts TOML to JSON. Floats and dates, which no key accepts, become null.
-fn verbatim(item: &Item<'_>) -> Value {
+fn to_json(item: &Item<'_>) -> Value {
     match item.get_ref() {
         DeValue::String(text) => text.as_ref().into(),
         DeValue::Boolean(flag) => (*flag).into(),
         DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
             .ok()
             .into(),
-        DeValue::Array(items) => items.iter().map(verbatim).collect(),
+        DeValue::Array(items) => items.iter().map(to_json).collect(),
         DeValue::Table(table) => table
             .iter()
-            .map(|(key, value)| (key.get_ref().to_string(), verbatim(value)))
+            .map(|(key, value)| (key.get_ref().to_string(), to_json(value)))
             .collect(),
         DeValue::Float(_) | DeValue::Datetime(_) => Value::Null,
     }

@@ -27,7 +27,7 @@ pub fn page(format: &Format) -> String {
     for (name, schema) in [
         ("lab.toml", format.schema()),
         ("packs/NAME.toml", &pack::schema()),
-        ("order.toml", &schema::of::<Order>()),
+        ("order.toml", &schema::for_type::<Order>()),
     ] {
         page += &format!("\n## {name}\n");
         let root = Shape(schema);

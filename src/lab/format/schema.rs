@@ -14,7 +14,7 @@ mod shape;
 pub(crate) use shape::{Shape, Type};
 
 /// The schema of `T` as written in TOML. It contains no references.
-pub fn of<T: JsonSchema>() -> Value {
+pub fn for_type<T: JsonSchema>() -> Value {
     let mut settings = SchemaSettings::default();
     settings.inline_subschemas = true;
     let mut schema = settings

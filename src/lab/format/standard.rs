@@ -9,7 +9,7 @@ use std::{
 
 use sha2::{Digest, Sha256};
 
-use crate::keep;
+use crate::state_file;
 
 /// The size limit for each file of a lab or a pack.
 pub const MAX_FILE_BYTES: u64 = 256 << 10;
@@ -23,7 +23,7 @@ pub type Files = &'static [(&'static str, &'static str)];
 static FILES: OnceLock<Files> = OnceLock::new();
 
 /// Registers the embedded labs. Only the first call has an effect.
-pub fn provide(files: Files) {
+pub fn register(files: Files) {
     let _ = FILES.set(files);
 }
 
@@ -32,13 +32,13 @@ fn all() -> Files {
 }
 
 /// Whether `path` refers to the standard labs.
-pub fn holds(path: &Path) -> bool {
+pub fn is_builtin(path: &Path) -> bool {
     path.starts_with(BUILTIN)
 }
 
 /// Where `path` comes from, for reports: `built-in`, or the absolute path.
 pub fn source(path: &Path) -> String {
-    if holds(path) {
+    if is_builtin(path) {
         return "built-in".into();
     }
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -52,7 +52,7 @@ pub fn is_inside(dir: &Path, path: &Path) -> bool {
         fs::canonicalize(Path::new(".").join(dir)),
         fs::canonicalize(path),
     ) {
-        _ if holds(dir) => path.starts_with(dir),
+        _ if is_builtin(dir) => path.starts_with(dir),
         (Ok(dir), Ok(path)) => path.starts_with(dir),
         _ => false,
     }
@@ -75,7 +75,7 @@ pub fn read(dir: &Path, path: &Path) -> io::Result<String> {
     if !is_inside(dir, &resolved) {
         return Err(invalid("it is a link that leads out of its directory"));
     }
-    let text = String::from_utf8(keep::read(&resolved, MAX_FILE_BYTES)?);
+    let text = String::from_utf8(state_file::read(&resolved, MAX_FILE_BYTES)?);
     Ok(text
         .map_err(|_| invalid("it is not UTF-8"))?
         .replace("\r\n", "\n"))
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn the_standard_labs_are_read_like_files() {
-        provide(&[
+        register(&[
             ("a/lab.toml", "of a"),
             ("a/solutions/x.sh", "of x"),
             ("order.toml", "the order"),
@@ -156,6 +156,6 @@ mod tests {
             let path = path(below);
             assert_eq!((is_file(&path), is_dir(&path)), (file, dir), "{below}");
         }
-        assert!(is_dir(Path::new("/")) && !holds(Path::new("/")));
+        assert!(is_dir(Path::new("/")) && !is_builtin(Path::new("/")));
     }
 }

@@ -39,7 +39,7 @@ impl Summaries {
     }
 
     fn read(&mut self, dir: &Path, file: &Path) -> Option<String> {
-        if self.is_exhausted() && !standard::holds(file) {
+        if self.is_exhausted() && !standard::is_builtin(file) {
             return None;
         }
         let text = standard::read(dir, file).ok()?;
@@ -52,7 +52,7 @@ impl Summaries {
         let dir = dir
             .canonicalize()
             .ok()
-            .filter(|_| !standard::holds(dir))
+            .filter(|_| !standard::is_builtin(dir))
             .unwrap_or_else(|| dir.to_owned());
         if !self.labs.contains_key(&dir) {
             let text = self.read(&dir, &dir.join("lab.toml"));
@@ -70,8 +70,8 @@ impl Summaries {
         let names = items.as_array().into_iter().flatten();
         let mut names = names.filter_map(|item| item["lab"].as_str()?.parse::<Name>().ok());
         let needs_users = |name: Name| {
-            let (shelf, dir) = (pack::shelf(file), pack::shelf(file).join(name));
-            standard::is_inside(shelf, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
+            let (labs_dir, dir) = (pack::labs_dir(file), pack::labs_dir(file).join(name));
+            standard::is_inside(labs_dir, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
         };
         Some(Summary {
             users: names.any(needs_users),

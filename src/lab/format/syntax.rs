@@ -30,7 +30,7 @@ pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, Strin
                 format!("expected {key} = \"{value}\""),
             );
         }
-        if is_left_open(value) {
+        if is_unterminated(value) {
             return plain("a quote is missing", format!("expected {key} = {value}\""));
         }
     } else if let Some((key, value)) = line.split_once(':') {
@@ -71,6 +71,6 @@ fn is_bare_text(value: &str) -> bool {
 }
 
 /// Whether a single-line string lacks its closing quote.
-fn is_left_open(value: &str) -> bool {
+fn is_unterminated(value: &str) -> bool {
     value.starts_with('"') && !value.starts_with("\"\"\"") && value.matches('"').count() == 1
 }

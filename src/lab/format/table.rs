@@ -31,7 +31,7 @@ impl Source {
         let found = self.diagnostics.into_inner().into_sorted();
         match found.is_empty() {
             true => Ok(()),
-            false => Err(LoadError::Mistakes(found)),
+            false => Err(LoadError::Invalid(found)),
         }
     }
 }

@@ -26,7 +26,7 @@ static WORKER_COMMAND: OnceLock<fn() -> Command> = OnceLock::new();
 
 /// Registers the command that starts a child process, which must limit its resources and call
 /// [`serve`]. Without one, all templates are rendered in this process.
-pub fn isolate(command: fn() -> Command) {
+pub fn set_worker_command(command: fn() -> Command) {
     let _ = WORKER_COMMAND.set(command);
 }
 
@@ -166,7 +166,7 @@ pub(crate) struct Templates(Renderer);
 impl Templates {
     pub fn new(file: &Path, vars: &Vars) -> Self {
         Self(match WORKER_COMMAND.get() {
-            Some(command) if !standard::holds(file) => Renderer::Idle(*command, vars.clone()),
+            Some(command) if !standard::is_builtin(file) => Renderer::Idle(*command, vars.clone()),
             _ => Renderer::InProcess(Box::new(Engine::new(vars))),
         })
     }

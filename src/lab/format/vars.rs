@@ -29,7 +29,7 @@ enum Domain {
 
 impl Domain {
     /// `None` if the definition is invalid.
-    fn of(definition: &Value) -> Option<Self> {
+    fn from_definition(definition: &Value) -> Option<Self> {
         if let Value::String(fixed) = definition {
             return Some(Self::Pick(vec![fixed.clone()]));
         }
@@ -56,7 +56,8 @@ pub fn schema(generator: &mut SchemaGenerator) -> Schema {
 pub fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, String> {
     let mut vars = BTreeMap::new();
     for (name, definition) in definitions.as_object().into_iter().flatten() {
-        let value = Domain::of(definition).map(|domain| draw(seed, lab, name, &domain));
+        let value =
+            Domain::from_definition(definition).map(|domain| draw(seed, lab, name, &domain));
         vars.insert(name.clone(), value.unwrap_or_default());
     }
     vars
@@ -80,7 +81,7 @@ pub fn validate(
             root.child("vars")
                 .error(name, "lab::variable", &message, label);
         }
-        if Domain::of(definition).is_none() {
+        if Domain::from_definition(definition).is_none() {
             let message = format!("invalid definition of the variable `{name}`");
             root.child("vars")
                 .error(name, "lab::variable", &message, EXPECTED);
@@ -101,26 +102,26 @@ pub fn validate(
 fn draw(seed: u64, lab: &str, name: &str, domain: &Domain) -> String {
     match domain {
         Domain::Pick(words) => {
-            let at = number(seed, lab, name, 0) % words.len() as u64;
+            let at = stable_hash(seed, lab, name, 0) % words.len() as u64;
             words[at as usize].clone()
         }
         Domain::Number(from, to) => {
             let span = to.abs_diff(*from).saturating_add(1);
-            let offset = number(seed, lab, name, 0) % span;
+            let offset = stable_hash(seed, lab, name, 0) % span;
             from.wrapping_add_unsigned(offset).to_string()
         }
         Domain::Word(length) => (0..*length)
             .map(|at| {
                 let letters: &[u8] = b"abcdefghijklmnopqrstuvwxyz0123456789";
                 let choices = if at == 0 { 26 } else { 36 };
-                letters[(number(seed, lab, name, at) % choices) as usize] as char
+                letters[(stable_hash(seed, lab, name, at) % choices) as usize] as char
             })
             .collect(),
     }
 }
 
 /// A number that looks random and is the same on every machine and in every release.
-fn number(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
+fn stable_hash(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
     let mut hash = Sha256::new();
     hash.update(seed.to_be_bytes());
     for part in [lab, name] {

@@ -74,7 +74,7 @@ impl ExamReport {
                 weight: item.weight,
                 earned_hundredths: report
                     .as_ref()
-                    .map_or(0, |report| share(item.weight, report)),
+                    .map_or(0, |report| earned_weight(item.weight, report)),
                 report,
             })
             .collect();
@@ -95,16 +95,16 @@ impl ExamReport {
     }
 
     /// Whether any task could not be checked.
-    pub fn unknown(&self) -> bool {
+    pub fn is_inconclusive(&self) -> bool {
         self.items
             .iter()
             .filter_map(|item| item.report.as_ref())
-            .any(Report::unknown)
+            .any(Report::is_inconclusive)
     }
 }
 
 /// What a lab earns of its weight, in hundredths of a percent.
-fn share(weight: u32, report: &Report) -> u32 {
+fn earned_weight(weight: u32, report: &Report) -> u32 {
     if report.points == 0 {
         return 0;
     }
@@ -168,7 +168,7 @@ mod tests {
         })
     }
 
-    fn paper(reports: Vec<Option<Report>>) -> ExamReport {
+    fn exam_report(reports: Vec<Option<Report>>) -> ExamReport {
         let pack = Pack {
             file: PathBuf::new(),
             id: "x".parse().unwrap(),
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn weights_are_earned_in_parts() {
+    fn weights_are_earned_proportionally() {
         for (reports, earned, passed) in [
             (
                 vec![report(7, 700), report(3, 300), report(1, 100)],
@@ -202,15 +202,18 @@ mod tests {
             (vec![report(3, 300), None, report(1, 100)], 6600, true),
             (vec![report(3, 299), None, report(1, 100)], 6590, false),
         ] {
-            let paper = paper(reports);
-            assert_eq!((paper.earned_hundredths, paper.passed), (earned, passed));
+            let exam_report = exam_report(reports);
+            assert_eq!(
+                (exam_report.earned_hundredths, exam_report.passed),
+                (earned, passed)
+            );
         }
     }
 
     #[test]
     fn the_weakest_competency_comes_first() {
-        let paper = paper(vec![report(1, 100), report(2, 100), report(1, 0)]);
-        let found: Vec<_> = paper
+        let exam_report = exam_report(vec![report(1, 100), report(2, 100), report(1, 0)]);
+        let found: Vec<_> = exam_report
             .competencies
             .iter()
             .map(|one| (one.competency.as_str(), one.weight, one.percent()))

@@ -9,7 +9,7 @@ use crate::{FORMAT, load};
 
 fn mistakes(text: &str) -> Vec<Diagnostic> {
     match FORMAT.parse(Path::new("lab-under-test"), text, 1, &BTreeMap::new()) {
-        Err(LoadError::Mistakes(found)) => found,
+        Err(LoadError::Invalid(found)) => found,
         Err(other) => panic!("{other}"),
         Ok(_) => Vec::new(),
     }
@@ -32,7 +32,7 @@ object = "deploy/{{ app }}"
 "#;
 
 #[test]
-fn a_good_file_has_no_mistakes_and_its_templates_are_rendered() {
+fn a_valid_file_loads_with_its_templates_rendered() {
     let lab = FORMAT
         .parse(Path::new("lab-under-test"), GOOD, 1, &BTreeMap::new())
         .unwrap();
@@ -41,7 +41,7 @@ fn a_good_file_has_no_mistakes_and_its_templates_are_rendered() {
 }
 
 #[test]
-fn the_labs_of_the_repository_are_good() {
+fn the_repositorys_labs_are_valid() {
     let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
     let mut seen = 0;
     for entry in std::fs::read_dir(labs).unwrap() {
@@ -66,7 +66,7 @@ fn the_labs_of_the_repository_are_good() {
 /// Each row: a good file with one line changed, the rule that must be named, and the
 /// text that the place must cover.
 #[test]
-fn mistakes_are_named_and_pointed_at() {
+fn errors_have_a_code_and_a_position() {
     for (good, bad, code, covers) in [
         (
             "title = \"A lab\"",
@@ -354,7 +354,7 @@ fn mistakes_are_explained_in_plain_words() {
 }
 
 #[test]
-fn files_with_windows_line_ends_are_the_same_lab() {
+fn crlf_files_load_the_same() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().join("lab-under-test");
     std::fs::create_dir(&dir).unwrap();
@@ -393,7 +393,7 @@ fn all_mistakes_are_reported_at_once_in_the_order_of_the_file() {
 
 /// Each row: a `[cluster]`, the names of its nodes, and where members run at first.
 #[test]
-fn nodes_are_named_by_what_they_are() {
+fn nodes_are_named_by_role() {
     for (cluster, nodes, members) in [
         ("", "controlplane node01", "controlplane"),
         (
@@ -421,7 +421,7 @@ fn nodes_are_named_by_what_they_are() {
 }
 
 #[test]
-fn faults_depend_on_the_seed_and_on_what_is_given() {
+fn faults_depend_on_the_seed_and_on_overrides() {
     let text = GOOD.replace(
         "[[task]]",
         "[[fault]]\nwhen = \"{{ app == 'shop' }}\"\nkilled = \"etcd\"\n\
@@ -441,7 +441,7 @@ fn faults_depend_on_the_seed_and_on_what_is_given() {
     assert!(killed(&[("app", "bank")]).contains("kubelet"));
     let unknown = BTreeMap::from([("nobody".to_owned(), "x".to_owned())]);
     let refused = FORMAT.parse(Path::new("lab-under-test"), &text, 1, &unknown);
-    assert!(matches!(refused, Err(LoadError::Mistakes(found)) if found[0].code == "lab::variable"));
+    assert!(matches!(refused, Err(LoadError::Invalid(found)) if found[0].code == "lab::variable"));
 }
 
 /// The schemas of all probes, and of all kinds of fault, with the header of their table.

@@ -29,6 +29,6 @@ pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_pack, load_with};
 pub use probes::command::script_of;
 pub use request::{Baseline, GradeRequest};
-pub use runner::{GradeError, grade, lost, record_baseline, rejected};
+pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected};
 pub use verdict::{Outcome, Provenance, Report, TaskReport};
 pub use worker::run as run_worker;

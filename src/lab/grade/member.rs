@@ -44,17 +44,17 @@ pub struct Member {
 /// The files are invalid, or changed while being read. A retry tells the two apart.
 pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String> {
     let before = newest_transaction(&db)?;
-    let copied = db.metadata().map_err(words)?.len() <= COPY_BYTES;
+    let copied = db.metadata().map_err(to_message)?.len() <= MAX_COPY_BYTES;
     let looked_at = if copied { copy(&db) } else { db.try_clone() };
     if copied {
         expect_unchanged(&db, before)?;
     }
-    let store = open(looked_at.map_err(words)?)?;
+    let store = open(looked_at.map_err(to_message)?)?;
     let (metadata, committed) = log_after(wal, store.consistent_index())?;
     for entry in &committed {
         apply(&store, entry)?;
     }
-    let tx = store.snapshot().map_err(words)?;
+    let tx = store.snapshot().map_err(to_message)?;
     let keyspace = keyspace::read(&tx, interest)?;
     if !copied {
         expect_unchanged(&db, before)?;
@@ -68,7 +68,7 @@ pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String>
 }
 
 /// Databases up to this size are copied first, which fits between a busy member's commits.
-const COPY_BYTES: u64 = 256 << 20;
+const MAX_COPY_BYTES: u64 = 256 << 20;
 
 fn copy(db: &File) -> io::Result<File> {
     let mut copy = tempfile::tempfile()?;
@@ -86,13 +86,13 @@ fn expect_unchanged(db: &File, transaction: u64) -> Result<(), String> {
     Err("etcd wrote to it while it was being read".into())
 }
 
-fn words(error: impl std::fmt::Display) -> String {
+fn to_message(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
 fn newest_transaction(db: &File) -> Result<u64, String> {
-    let db = keyspace::open(db.try_clone().map_err(words)?).map_err(words)?;
-    Ok(db.begin_read().map_err(words)?.id())
+    let db = keyspace::open(db.try_clone().map_err(to_message)?).map_err(to_message)?;
+    Ok(db.begin_read().map_err(to_message)?.id())
 }
 
 fn open(db: File) -> Result<Store, String> {
@@ -100,19 +100,19 @@ fn open(db: File) -> Result<Store, String> {
         sync: false,
         ..Options::default()
     };
-    let overlay = Overlay::new(db).map_err(words)?;
-    let db = Db::open_with(Arc::new(overlay), options).map_err(words)?;
+    let overlay = Overlay::new(db).map_err(to_message)?;
+    let db = Db::open_with(Arc::new(overlay), options).map_err(to_message)?;
     let config = Config {
         quota_bytes: -1,
         ..Config::default()
     };
-    Store::open(db, config).map_err(words)
+    Store::open(db, config).map_err(to_message)
 }
 
 /// The log's metadata, and its committed entries after `index`.
 fn log_after(wal: &Path, index: u64) -> Result<(Metadata, Vec<Entry>), String> {
-    let trouble = |error: wal::Error| format!("its log can't be read: {error}");
-    let snapshots = wal::valid_snapshot_entries(wal).map_err(trouble)?;
+    let to_error = |error: wal::Error| format!("its log can't be read: {error}");
+    let snapshots = wal::valid_snapshot_entries(wal).map_err(to_error)?;
     let from = snapshots
         .into_iter()
         .rfind(|snapshot| snapshot.index <= index)
@@ -121,7 +121,7 @@ fn log_after(wal: &Path, index: u64) -> Result<(Metadata, Vec<Entry>), String> {
         metadata,
         hard_state,
         entries,
-    } = wal::read_all(wal, &from).map_err(trouble)?;
+    } = wal::read_all(wal, &from).map_err(to_error)?;
     let metadata = Metadata::decode(metadata)
         .map_err(|error| format!("its log has invalid metadata: {error}"))?;
     let committed = entries
@@ -147,7 +147,7 @@ fn apply(store: &Store, entry: &Entry) -> Result<(), String> {
         return Ok(());
     };
     match store.apply(index, term, &request, 0).response {
-        Err(error) if error.is_fatal() => Err(words(error)),
+        Err(error) if error.is_fatal() => Err(to_message(error)),
         // A rejected request doesn't mean that the log is damaged.
         Ok(_) | Err(_) => Ok(()),
     }
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_log_has_committed_counts() {
+    fn committed_log_entries_are_applied() {
         let dir = tempfile::tempdir().expect("a directory");
         let (wal_dir, db_path) = (dir.path().join("wal"), dir.path().join("db"));
         let metadata = Metadata {

@@ -121,16 +121,16 @@ impl Node<'_> {
     /// `Err(Ok(found))` describes a missing or unsuitable file. `Err(Err(outcome))` means that the
     /// grader can't access it.
     pub fn text(&self, path: &str) -> Result<String, Result<String, Outcome>> {
-        const LIMIT_BYTES: u64 = 1 << 20;
+        const MAX_BYTES: u64 = 1 << 20;
         match self.entry(path).map_err(Err)? {
             Entry::Missing => Err(Ok("no such file".into())),
             Entry::Other(what) => Err(Ok(format!("{what}, not a file"))),
-            Entry::File(_, metadata) if metadata.len() > LIMIT_BYTES => {
+            Entry::File(_, metadata) if metadata.len() > MAX_BYTES => {
                 Err(Ok(format!("a file of {} bytes", metadata.len())))
             }
             Entry::File(file, _) => {
                 let mut text = Vec::new();
-                file.take(LIMIT_BYTES)
+                file.take(MAX_BYTES)
                     .read_to_end(&mut text)
                     .map_err(|error| Err(self.cannot_check(path, error.to_string())))?;
                 String::from_utf8(text).map_err(|_| Ok("a binary file".into()))

@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn writes_are_read_back_and_the_file_stays() {
+    fn writes_are_read_back_and_the_file_is_unchanged() {
         let mut file = tempfile::tempfile().expect("a file");
         file.write_all(&[7; 3000]).expect("written");
         let overlay = Overlay::new(file.try_clone().expect("a handle")).expect("an overlay");

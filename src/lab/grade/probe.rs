@@ -14,7 +14,7 @@ use crate::{
     node::Node,
     request::{Baseline, Certificates},
     retry_budget::RetryBudget,
-    run::Ran,
+    run::CommandOutput,
     verdict::Outcome,
 };
 
@@ -22,7 +22,7 @@ use crate::{
 pub const KUBE_SYSTEM: &str = "/registry/namespaces/kube-system";
 
 /// How long to wait for a component to restart, or for a Pod to become ready.
-pub const SETTLE: Duration = Duration::from_secs(3);
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The error is an outcome too, so `?` ends a probe early with its finding.
 pub type Result<T = Outcome> = std::result::Result<T, Outcome>;
@@ -65,7 +65,7 @@ pub struct ProbeContext<'a> {
     /// Includes the CAs that the lab started with.
     pub certificates: &'a Certificates,
     /// How the command of this check ended, if it has one.
-    pub ran: Option<&'a Ran>,
+    pub ran: Option<&'a CommandOutput>,
 }
 
 impl ProbeContext<'_> {
@@ -75,7 +75,7 @@ impl ProbeContext<'_> {
     /// Why it didn't answer.
     pub async fn identity(&self, address: Ipv4Addr) -> std::result::Result<Identity, String> {
         let ask = async || self.etcd.identity(address).await;
-        self.retry_budget.until(SETTLE, ask).await
+        self.retry_budget.retry(SETTLE_TIMEOUT, ask).await
     }
 
     /// Every node of the lab.
@@ -97,8 +97,8 @@ pub fn uid(object: &Value) -> String {
 }
 
 /// Whether a stored object carries `uid`. An API server may store JSON or, with
-/// upstream's binary in its place, protobuf, where the UID stands as plain text.
-pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
+/// upstream's binary in its place, protobuf, where the UID appears as plain text.
+pub fn has_uid(stored: &[u8], wanted: &str) -> bool {
     match serde_json::from_slice::<Value>(stored) {
         Ok(object) => uid(&object) == wanted,
         Err(_) => {
@@ -111,7 +111,7 @@ pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
 }
 
 /// Fails unless the keyspace contains all of `holds` and none of `lacks`.
-pub fn keys_are_as_asked(
+pub fn check_keys(
     location: &str,
     keyspace: &Keyspace,
     holds: &[String],

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
-use crate::{run::Ran, verdict::Outcome};
+use crate::{run::CommandOutput, verdict::Outcome};
 
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
 pub type Certificates = BTreeMap<String, String>;
@@ -49,17 +49,17 @@ pub struct GradeRequest {
     pub baseline: Option<Baseline>,
     pub checks: Vec<Check>,
     /// The result of each check's command, if it has one, in the order of `checks`.
-    pub ran: Vec<Option<Ran>>,
+    pub ran: Vec<Option<CommandOutput>>,
 }
 
 /// A line of the grader process's output.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Answer {
+pub enum GraderMessage {
     Baseline(Baseline),
     /// One for each check, in order.
     Outcomes(Vec<Outcome>),
     /// The grader itself failed.
-    Trouble(String),
+    Error(String),
     /// Progress: the check with this index is running.
-    Looking(usize),
+    Checking(usize),
 }

@@ -7,10 +7,10 @@ use std::{
 
 /// The budget for unsuccessful waits, shared by all checks. It covers a manifest that was just
 /// edited, yet a dead cluster is reported quickly however many checks need it.
-const ALL_CHECKS: Duration = Duration::from_secs(5);
+const TOTAL_BUDGET: Duration = Duration::from_secs(5);
 
 /// The pause between attempts.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The remaining budget. Successful waits are free, because a cluster starts piece by piece.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub struct RetryBudget(Mutex<Duration>);
 
 impl Default for RetryBudget {
     fn default() -> Self {
-        Self(Mutex::new(ALL_CHECKS))
+        Self(Mutex::new(TOTAL_BUDGET))
     }
 }
 
@@ -28,7 +28,7 @@ impl RetryBudget {
     ///
     /// # Errors
     /// The error of the last attempt.
-    pub async fn until<T, E>(
+    pub async fn retry<T, E>(
         &self,
         at_most: Duration,
         mut look: impl AsyncFnMut() -> Result<T, E>,
@@ -36,17 +36,17 @@ impl RetryBudget {
         let begun = Instant::now();
         loop {
             let seen = look().await;
-            if seen.is_ok() || begun.elapsed() + PAUSE > at_most.min(self.left()) {
+            if seen.is_ok() || begun.elapsed() + RETRY_DELAY > at_most.min(self.remaining()) {
                 if seen.is_err() {
                     self.take(begun.elapsed());
                 }
                 return seen;
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
-    fn left(&self) -> Duration {
+    fn remaining(&self) -> Duration {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -63,7 +63,7 @@ mod tests {
     /// How often and how long something that never comes is looked at.
     async fn wait_in_vain(retry_budget: &RetryBudget) -> (u32, Duration) {
         let (mut looks, begun) = (0, Instant::now());
-        let seen = retry_budget.until(Duration::from_secs(3), async || {
+        let seen = retry_budget.retry(Duration::from_secs(3), async || {
             looks += 1;
             Err::<(), _>("not yet")
         });
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_never_comes_uses_the_patience_up_and_is_looked_at_once_from_then_on() {
+    async fn a_failed_wait_exhausts_the_budget_and_later_checks_try_once() {
         let retry_budget = RetryBudget(Mutex::new(Duration::from_millis(250)));
         let (looks, waited) = wait_in_vain(&retry_budget).await;
         assert!(looks > 1, "{looks}");
@@ -82,14 +82,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_comes_costs_no_patience() {
+    async fn a_successful_wait_costs_no_budget() {
         let retry_budget = RetryBudget::default();
         let mut looks = 0;
-        let seen = retry_budget.until(Duration::from_secs(3), async || {
+        let seen = retry_budget.retry(Duration::from_secs(3), async || {
             looks += 1;
             if looks < 3 { Err(()) } else { Ok(looks) }
         });
         assert_eq!(seen.await, Ok(3));
-        assert_eq!(retry_budget.left(), ALL_CHECKS);
+        assert_eq!(retry_budget.remaining(), TOTAL_BUDGET);
     }
 }

@@ -11,28 +11,28 @@ use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
 /// How much of a command's output is kept.
-const OUTPUT_BYTES: u64 = 1 << 16;
+const MAX_OUTPUT_BYTES: u64 = 1 << 16;
 
 /// The result of a probe's command.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Ran {
-    Ended {
+pub enum CommandOutput {
+    Exited {
         /// 128 and more: a signal; 127: no such program.
         status: i32,
         stdout: String,
         stderr: String,
     },
     /// It was killed after this many seconds.
-    TooLong(u32),
+    TimedOut(u32),
     /// The grader failed to run it.
-    Not(String),
+    NotRun(String),
 }
 
 /// The exit status for a failure of the sandbox itself.
-const SANDBOX_TROUBLE: i32 = 125;
+const SANDBOX_FAILED: i32 = 125;
 
 /// Runs `exec` on a node, and kills it after `seconds`.
-pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> Ran {
+pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> CommandOutput {
     let child = sandbox
         .command(node, exec)
         .map_err(|error| error.to_string())
@@ -46,7 +46,7 @@ pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> Ran 
         });
     match child {
         Ok(child) => wait(child, seconds),
-        Err(reason) => Ran::Not(reason),
+        Err(reason) => CommandOutput::NotRun(reason),
     }
 }
 
@@ -56,14 +56,14 @@ pub(crate) fn drain(from: Option<impl Read + Send + 'static>) -> thread::JoinHan
         let mut text = Vec::new();
         if let Some(mut from) = from {
             // What can't be read ends the text.
-            let _ = from.by_ref().take(OUTPUT_BYTES).read_to_end(&mut text);
+            let _ = from.by_ref().take(MAX_OUTPUT_BYTES).read_to_end(&mut text);
             let _ = std::io::copy(&mut from, &mut std::io::sink());
         }
         String::from_utf8_lossy(&text).into_owned()
     })
 }
 
-fn wait(mut child: Child, seconds: u32) -> Ran {
+fn wait(mut child: Child, seconds: u32) -> CommandOutput {
     let (stdout, stderr) = (drain(child.stdout.take()), drain(child.stderr.take()));
     let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
     let status = loop {
@@ -74,10 +74,10 @@ fn wait(mut child: Child, seconds: u32) -> Ran {
                 // background may keep the pipes; nobody waits for it.
                 let _ = child.kill();
                 let _ = child.wait();
-                return Ran::TooLong(seconds);
+                return CommandOutput::TimedOut(seconds);
             }
             Ok(None) => thread::sleep(Duration::from_millis(5)),
-            Err(error) => return Ran::Not(error.to_string()),
+            Err(error) => return CommandOutput::NotRun(error.to_string()),
         }
     };
     let grace = Instant::now() + Duration::from_secs(1);
@@ -90,12 +90,12 @@ fn wait(mut child: Child, seconds: u32) -> Ran {
     };
     let (stdout, stderr) = (text(stdout), text(stderr));
     match status.code() {
-        Some(SANDBOX_TROUBLE) => Ran::Not(stderr.trim().to_owned()),
-        Some(status) => Ran::Ended {
+        Some(SANDBOX_FAILED) => CommandOutput::NotRun(stderr.trim().to_owned()),
+        Some(status) => CommandOutput::Exited {
             status,
             stdout,
             stderr,
         },
-        None => Ran::Not(format!("it ended with {status}")),
+        None => CommandOutput::NotRun(format!("it ended with {status}")),
     }
 }

@@ -14,13 +14,13 @@ use sandbox::Sandbox;
 
 use crate::{
     probes,
-    request::{Answer, Baseline, Certificates, GradeRequest},
+    request::{Baseline, Certificates, GradeRequest, GraderMessage},
     run,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
 
 /// The argument that makes kubedrill run as the grader process.
-pub const APPLET: &str = "grade-inside";
+pub const SUBCOMMAND: &str = "grade-inside";
 
 /// The files that the grader expects in its directory.
 pub const CERTIFICATE_FILES: [&str; 6] = [
@@ -40,7 +40,7 @@ pub enum GradeError {
     #[error("could not start the grader: {0}")]
     Process(#[from] io::Error),
     #[error("could not check: {0}")]
-    Trouble(String),
+    Failed(String),
 }
 
 /// What the grader knows of a lab's machines.
@@ -63,9 +63,9 @@ pub fn record_baseline(
     topology: &Topology,
 ) -> Result<Baseline, GradeError> {
     match send(sandbox, grader_dir, topology, None, Vec::new(), &|_| ())? {
-        Answer::Baseline(baseline) => Ok(baseline),
-        Answer::Trouble(reason) => Err(GradeError::Trouble(reason)),
-        _ => Err(GradeError::Trouble(
+        GraderMessage::Baseline(baseline) => Ok(baseline),
+        GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
+        _ => Err(GradeError::Failed(
             "the grader recorded no initial state".into(),
         )),
     }
@@ -92,9 +92,9 @@ pub fn grade(
         .collect();
     let baseline = Some(baseline.clone());
     let mut outcomes = match send(sandbox, grader_dir, topology, baseline, checks, looking)? {
-        Answer::Outcomes(outcomes) => outcomes.into_iter(),
-        Answer::Trouble(reason) => return Err(GradeError::Trouble(reason)),
-        _ => return Err(GradeError::Trouble("the grader returned no results".into())),
+        GraderMessage::Outcomes(outcomes) => outcomes.into_iter(),
+        GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
+        _ => return Err(GradeError::Failed("the grader returned no results".into())),
     };
     let missing = || Outcome::error("the grader", "it returned no result for this check");
     let tasks: Vec<TaskReport> = lab
@@ -124,7 +124,7 @@ fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
 }
 
 /// The report for a run whose nodes were stopped because it exceeded a limit.
-pub fn lost(lab: &Lab, limit: &str) -> Report {
+pub fn limit_exceeded(lab: &Lab, limit: &str) -> Report {
     let outcome = Outcome::failed("the nodes", limit, "a run within its limits");
     all_failed(lab, &outcome, format!("{limit}; the nodes were stopped"))
 }
@@ -175,14 +175,14 @@ fn send(
     baseline: Option<Baseline>,
     checks: Vec<Check>,
     looking: &dyn Fn(&str),
-) -> Result<Answer, GradeError> {
+) -> Result<GraderMessage, GradeError> {
     let names: Vec<String> = checks.iter().map(|check| check.name.clone()).collect();
     let mut certificates = Certificates::new();
     for name in CERTIFICATE_FILES {
         let text = fs::read_to_string(grader_dir.join(name))?;
         certificates.insert(name.to_owned(), text);
     }
-    let assignment = GradeRequest {
+    let request = GradeRequest {
         sandbox_dir: sandbox.session_dir().to_owned(),
         certificates,
         addresses: topology.addresses.clone(),
@@ -201,14 +201,14 @@ fn send(
     };
     // This path works even if a new build has replaced the executable.
     let mut command = Command::new("/proc/self/exe");
-    command.arg(APPLET);
+    command.arg(SUBCOMMAND);
     let mut child = sandbox
         .enter_network(&command)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    let text = serde_json::to_vec(&assignment).map_err(io::Error::other)?;
+    let text = serde_json::to_vec(&request).map_err(io::Error::other)?;
     if let Some(mut stdin) = child.stdin.take() {
         // If the process died early, its error output is reported below.
         let _ = stdin.write_all(&text);
@@ -220,7 +220,7 @@ fn send(
             // Treat a read error as the end of the output.
             let Ok(line) = line else { break };
             match serde_json::from_str(&line) {
-                Ok(Answer::Looking(at)) => {
+                Ok(GraderMessage::Checking(at)) => {
                     looking(names.get(at).map_or("", String::as_str));
                 }
                 Ok(last) => answer = Some(last),
@@ -233,6 +233,6 @@ fn send(
     answer.ok_or_else(|| {
         let words = words.join().unwrap_or_default();
         let words = words.trim();
-        GradeError::Trouble(format!("the grader exited with {status}: {words}"))
+        GradeError::Failed(format!("the grader exited with {status}: {words}"))
     })
 }

@@ -35,7 +35,7 @@ pub enum Outcome {
 
 /// Escapes control characters in text from a node, so that a submission can't manipulate the
 /// terminal or log of the person grading it.
-pub fn visible(text: impl Into<String>) -> String {
+pub fn escape_controls(text: impl Into<String>) -> String {
     let text = text.into();
     if !text.contains(char::is_control) {
         return text;
@@ -53,7 +53,7 @@ pub fn visible(text: impl Into<String>) -> String {
 impl Outcome {
     pub fn passed(found: impl Into<String>) -> Self {
         Self::Passed {
-            found: visible(found),
+            found: escape_controls(found),
         }
     }
 
@@ -63,16 +63,16 @@ impl Outcome {
         expected: impl Into<String>,
     ) -> Self {
         Self::Failed {
-            found: visible(found),
+            found: escape_controls(found),
             expected: expected.into(),
-            location: visible(location),
+            location: escape_controls(location),
         }
     }
 
     pub fn error(location: impl Into<String>, reason: impl Into<String>) -> Self {
         Self::Error {
-            reason: visible(reason),
-            location: visible(location),
+            reason: escape_controls(reason),
+            location: escape_controls(location),
         }
     }
 }
@@ -153,7 +153,7 @@ impl TaskReport {
     }
 
     /// Whether no check failed, but at least one could not be made.
-    pub fn unknown(&self) -> bool {
+    pub fn is_inconclusive(&self) -> bool {
         !self.solved() && !self.failed()
     }
 }
@@ -172,7 +172,7 @@ impl Provenance {
     /// For a grade that this program computes from the lab or pack at `path`.
     pub fn new(path: &Path, sha256: &str) -> Self {
         Self {
-            source: visible(standard::source(path)),
+            source: escape_controls(standard::source(path)),
             sha256: sha256.to_owned(),
             kubedrill_version: env!("CARGO_PKG_VERSION").to_owned(),
         }
@@ -212,7 +212,7 @@ impl Report {
     }
 
     /// Whether both reports are the same, apart from the details of passed checks.
-    pub fn says_as_much(&self, other: &Self) -> bool {
+    pub fn is_equivalent(&self, other: &Self) -> bool {
         self.earned_hundredths == other.earned_hundredths
             && self.remark == other.remark
             && self.not_passed().eq(other.not_passed())
@@ -229,12 +229,12 @@ impl Report {
     }
 
     /// Whether any task could not be checked.
-    pub fn unknown(&self) -> bool {
-        self.tasks.iter().any(TaskReport::unknown)
+    pub fn is_inconclusive(&self) -> bool {
+        self.tasks.iter().any(TaskReport::is_inconclusive)
     }
 
     /// The tasks that are not solved.
-    pub fn lost(&self) -> Vec<&str> {
+    pub fn unsolved(&self) -> Vec<&str> {
         self.tasks
             .iter()
             .filter(|task| !task.solved())
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_says_moves_no_cursor() {
+    fn control_characters_from_a_node_are_escaped() {
         let told = Outcome::failed("a", "\u{1b}[2J red\n::error::", "b");
         let plain = Outcome::failed("a", "\\u{1b}[2J red\\n::error::", "b");
         assert_eq!(told, plain);
@@ -281,12 +281,15 @@ mod tests {
             (vec![passed(), cannot_check()], 0, 0, true),
         ] {
             let task = TaskReport::new("task", 3, hints, checks);
-            assert_eq!((task.earned_hundredths, task.unknown()), (earned, unknown));
+            assert_eq!(
+                (task.earned_hundredths, task.is_inconclusive()),
+                (earned, unknown)
+            );
         }
     }
 
     #[test]
-    fn only_what_did_not_pass_is_news() {
+    fn reports_that_differ_only_in_passed_checks_are_equivalent() {
         let report = |outcomes: [Outcome; 2]| Report {
             lab: "lab".into(),
             title: "Lab".into(),
@@ -307,12 +310,16 @@ mod tests {
             ([seen("revision 7"), Outcome::error("here", "dark")], false),
             ([seen("revision 7"), seen("yes")], false),
         ] {
-            assert_eq!(told.says_as_much(&report(other.clone())), same, "{other:?}");
+            assert_eq!(
+                told.is_equivalent(&report(other.clone())),
+                same,
+                "{other:?}"
+            );
         }
     }
 
     #[test]
-    fn points_read_well() {
+    fn points_are_formatted_without_trailing_zeros() {
         for (hundredths, text) in [
             (300, "3"),
             (240, "2.4"),

@@ -13,18 +13,18 @@ use sandbox::Sandbox;
 use crate::{
     live::{Api, Etcd, Found, Identity},
     node::Node,
-    probe::{ProbeContext, SETTLE, uid},
+    probe::{ProbeContext, SETTLE_TIMEOUT, uid},
     probes,
-    request::{Answer, Baseline, GradeRequest},
+    request::{Baseline, GradeRequest, GraderMessage},
     retry_budget::RetryBudget,
 };
 
-/// The entry point: reads an [`GradeRequest`] from standard input and writes [`Answer`]s to standard
+/// The entry point: reads an [`GradeRequest`] from standard input and writes [`GraderMessage`]s to standard
 /// output, as lines of JSON.
 pub fn run(_: Vec<OsString>) -> ExitCode {
-    let answer = match read_assignment() {
-        Ok(assignment) => look(&assignment),
-        Err(error) => Answer::Trouble(format!("the grader could not read its input: {error}")),
+    let answer = match read_request() {
+        Ok(request) => handle(&request),
+        Err(error) => GraderMessage::Error(format!("the grader could not read its input: {error}")),
     };
     match serde_json::to_writer(io::stdout().lock(), &answer) {
         Ok(()) => ExitCode::SUCCESS,
@@ -32,7 +32,7 @@ pub fn run(_: Vec<OsString>) -> ExitCode {
     }
 }
 
-fn read_assignment() -> Result<GradeRequest, String> {
+fn read_request() -> Result<GradeRequest, String> {
     let mut text = String::new();
     io::stdin()
         .read_to_string(&mut text)
@@ -40,24 +40,24 @@ fn read_assignment() -> Result<GradeRequest, String> {
     serde_json::from_str(&text).map_err(|error| error.to_string())
 }
 
-fn look(assignment: &GradeRequest) -> Answer {
-    let sandbox = match Sandbox::attach(&assignment.sandbox_dir) {
+fn handle(request: &GradeRequest) -> GraderMessage {
+    let sandbox = match Sandbox::attach(&request.sandbox_dir) {
         Ok(Some(sandbox)) => sandbox,
-        Ok(None) => return Answer::Trouble("the lab is not running".into()),
-        Err(error) => return Answer::Trouble(error.to_string()),
+        Ok(None) => return GraderMessage::Error("the lab is not running".into()),
+        Err(error) => return GraderMessage::Error(error.to_string()),
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
     match runtime {
-        Ok(runtime) => runtime.block_on(answer(assignment, &sandbox)),
-        Err(error) => Answer::Trouble(error.to_string()),
+        Ok(runtime) => runtime.block_on(execute(request, &sandbox)),
+        Err(error) => GraderMessage::Error(error.to_string()),
     }
 }
 
 /// Reports which check is running. Write errors only mean that nobody is listening.
-fn tell_looking(check: usize) {
-    if let Ok(mut line) = serde_json::to_vec(&Answer::Looking(check)) {
+fn report_progress(check: usize) {
+    if let Ok(mut line) = serde_json::to_vec(&GraderMessage::Checking(check)) {
         line.push(b'\n');
         let mut out = io::stdout().lock();
         let _ = out.write_all(&line).and_then(|()| out.flush());
@@ -65,80 +65,85 @@ fn tell_looking(check: usize) {
 }
 
 /// Records the initial state, or runs the checks.
-async fn answer(assignment: &GradeRequest, sandbox: &Sandbox) -> Answer {
-    let control_plane = assignment
+async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
+    let control_plane = request
         .control_plane
         .as_ref()
-        .and_then(|name| assignment.addresses.get(name).copied())
+        .and_then(|name| request.addresses.get(name).copied())
         .unwrap_or(Ipv4Addr::LOCALHOST);
-    let clients = Etcd::new(&assignment.certificates)
-        .and_then(|etcd| Ok((etcd, Api::new(&assignment.certificates, control_plane)?)));
+    let clients = Etcd::new(&request.certificates)
+        .and_then(|etcd| Ok((etcd, Api::new(&request.certificates, control_plane)?)));
     let (etcd, api) = match clients {
         Ok(clients) => clients,
-        Err(reason) => return Answer::Trouble(reason),
+        Err(reason) => return GraderMessage::Error(reason),
     };
-    let Some(baseline) = &assignment.baseline else {
-        return match current_baseline(assignment, sandbox, &etcd, &api).await {
-            Ok(baseline) => Answer::Baseline(baseline),
-            Err(reason) => Answer::Trouble(reason),
+    let Some(baseline) = &request.baseline else {
+        return match current_baseline(request, sandbox, &etcd, &api).await {
+            Ok(baseline) => GraderMessage::Baseline(baseline),
+            Err(reason) => GraderMessage::Error(reason),
         };
     };
     let mut outcomes = Vec::new();
     let retry_budget = RetryBudget::default();
-    for (at, check) in assignment.checks.iter().enumerate() {
-        tell_looking(at);
+    for (at, check) in request.checks.iter().enumerate() {
+        report_progress(at);
         let context = ProbeContext {
             node: Node {
                 sandbox,
                 name: &check.node,
             },
-            addresses: &assignment.addresses,
-            address: assignment
+            addresses: &request.addresses,
+            address: request
                 .addresses
                 .get(&check.node)
                 .copied()
                 .unwrap_or(control_plane),
-            has_kubernetes: assignment.control_plane.is_some(),
+            has_kubernetes: request.control_plane.is_some(),
             baseline,
             etcd: &etcd,
             api: &api,
             retry_budget: &retry_budget,
-            certificates: &assignment.certificates,
-            ran: assignment.ran.get(at).and_then(Option::as_ref),
+            certificates: &request.certificates,
+            ran: request.ran.get(at).and_then(Option::as_ref),
         };
         outcomes.push(probes::run(check, &context).await);
     }
-    Answer::Outcomes(outcomes)
+    GraderMessage::Outcomes(outcomes)
 }
 
 /// The state of the most up-to-date member of the original cluster. Some members may lag, or have
 /// been stopped by the setup. `None` if the lab starts without members.
-async fn furthest_on(assignment: &GradeRequest, etcd: &Etcd) -> Result<Option<Identity>, String> {
-    let (mut furthest, mut trouble) = (None::<Identity>, None);
-    for name in &assignment.members {
-        let address = assignment.addresses.get(name);
+async fn most_advanced_member(
+    request: &GradeRequest,
+    etcd: &Etcd,
+) -> Result<Option<Identity>, String> {
+    let (mut furthest, mut last_error) = (None::<Identity>, None);
+    for name in &request.members {
+        let address = request.addresses.get(name);
         let address = *address.unwrap_or(&Ipv4Addr::LOCALHOST);
         match (etcd.identity(address).await, &furthest) {
-            (Ok(one), Some(known)) if !one.is_further_than(known) => {}
+            (Ok(one), Some(known)) if !one.is_ahead_of(known) => {}
             (Ok(one), _) => furthest = Some(one),
-            (Err(reason), _) => trouble = Some(reason),
+            (Err(reason), _) => last_error = Some(reason),
         }
     }
-    match (furthest, trouble) {
+    match (furthest, last_error) {
         (None, Some(reason)) => Err(reason),
         (furthest, _) => Ok(furthest),
     }
 }
 
 async fn current_baseline(
-    assignment: &GradeRequest,
+    request: &GradeRequest,
     sandbox: &Sandbox,
     etcd: &Etcd,
     api: &Api,
 ) -> Result<Baseline, String> {
     let mut baseline = Baseline::default();
     let known = RetryBudget::default()
-        .until(SETTLE, async || furthest_on(assignment, etcd).await)
+        .retry(SETTLE_TIMEOUT, async || {
+            most_advanced_member(request, etcd).await
+        })
         .await?;
     if let Some(identity) = known {
         baseline.etcd_cluster_id = identity.cluster_id;
@@ -154,7 +159,7 @@ async fn current_baseline(
             baseline.etcd_member_ids.insert(member.name, member.id);
         }
     }
-    if assignment.control_plane.is_some() {
+    if request.control_plane.is_some() {
         baseline.kube_system_uid = match api
             .get(&resources::NAMESPACES.path("", "kube-system"))
             .await?
@@ -163,7 +168,7 @@ async fn current_baseline(
             Found::Missing => return Err("the namespace kube-system does not exist".into()),
         };
     }
-    for name in assignment.addresses.keys() {
+    for name in request.addresses.keys() {
         let node = Node { sandbox, name };
         baseline.manifests.extend(probes::manifest::all(&node));
     }

@@ -9,7 +9,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::args::Args;
 use crate::output::{Context as _, Result};
-use crate::table::short;
+use crate::table::short_id;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -77,7 +77,7 @@ impl Cx {
         if self.args.has("no-trunc") {
             id.to_owned()
         } else {
-            short(id)
+            short_id(id)
         }
     }
 }

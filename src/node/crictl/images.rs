@@ -39,7 +39,7 @@ fn repository_and_digest(image: &Image) -> (&str, &str) {
         .unwrap_or((NONE, NONE))
 }
 
-fn lines(label: &str, values: &[String]) -> String {
+fn table_rows(label: &str, values: &[String]) -> String {
     values
         .iter()
         .map(|value| format!("{label}: {value}\n"))
@@ -123,10 +123,10 @@ pub fn list(cx: &Cx) -> Result {
 }
 
 fn verbose(image: &Image) -> String {
-    let mut text = format!("ID: {}\n", image.id) + &lines("RepoTags", &image.repo_tags);
+    let mut text = format!("ID: {}\n", image.id) + &table_rows("RepoTags", &image.repo_tags);
     text += &format!(
         "{}Size: {}\n",
-        lines("RepoDigests", &image.repo_digests),
+        table_rows("RepoDigests", &image.repo_digests),
         image.size
     );
     match image.uid.map(|uid| uid.value) {
@@ -163,7 +163,8 @@ pub fn inspect(cx: &Cx) -> Result {
         let image = response
             .image
             .ok_or_else(|| format!("no such image {id:?} present"))?;
-        let names = lines("Tag", &image.repo_tags) + &lines("Digest", &image.repo_digests);
+        let names =
+            table_rows("Tag", &image.repo_tags) + &table_rows("Digest", &image.repo_digests);
         let table = format!("ID: {}\n{names}Size: {}\n", image.id, size(image.size, 3));
         Ok(Details {
             status: json::value(&image),
@@ -240,6 +241,6 @@ pub fn remove(cx: &Cx) -> Result {
         } else {
             image.repo_tags
         };
-        print(&lines("Deleted", &names))
+        print(&table_rows("Deleted", &names))
     })
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::context::Cx;
 use crate::json;
 use crate::output::{self, CLEAR_SCREEN, Context as _, Result, print};
-use crate::table::{short, size, table};
+use crate::table::{short_id, size, table};
 
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -36,7 +36,7 @@ pub fn containers(cx: &Cx) -> Result {
     let row = |old: &Value, new: &Value| {
         Some(format!(
             "{}\t{}\t{}\t{}\t{}\t0B",
-            short(text(new, "attributes.id")),
+            short_id(text(new, "attributes.id")),
             text(new, "attributes.metadata.name"),
             cpu_and_memory(cx, old, new)?,
             size(number(new, "writableLayer.usedBytes.value"), 4),
@@ -68,7 +68,7 @@ pub fn pods(cx: &Cx) -> Result {
         Some(format!(
             "{}\t{}\t{usage}",
             text(new, "attributes.metadata.name"),
-            short(text(new, "attributes.id"))
+            short_id(text(new, "attributes.id"))
         ))
     };
     show(cx, "POD\tPOD ID\tCPU %\tMEM", &sample, &row).context("get pod stats")

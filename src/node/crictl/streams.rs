@@ -87,7 +87,7 @@ fn connect(cx: &Cx, url: &v1::Url, protocol: &str) -> Result<streaming::Link> {
 }
 
 fn stream(cx: &Cx, url: &v1::Url, stdin: bool, tty: bool) -> Result {
-    let mut session = command::Session::standard(stdin, tty);
+    let mut session = command::Session::from_stdio(stdin, tty);
     if tty {
         if !stdin {
             return Err("tty=true must be specified with interactive=true".into());

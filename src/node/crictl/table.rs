@@ -56,7 +56,7 @@ pub fn size(bytes: u64, digits: usize) -> String {
 }
 
 /// The first 13 digits of an id.
-pub fn short(id: &str) -> String {
+pub fn short_id(id: &str) -> String {
     let id = id.strip_prefix("sha256:").unwrap_or(id);
     id.chars().take(13).collect()
 }

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::error::{Error, Result, at};
-use crate::files::check_room;
+use crate::files::check_free_space;
 use crate::import::{Blobs, Import};
-use crate::layer::{self, clean};
-use crate::oci::{self, Descriptor, Hashing, Image, Manifest};
+use crate::layer::{self, clean_path};
+use crate::oci::{self, Descriptor, HashingReader, Image, Manifest};
 use crate::reference::Reference;
 use crate::store::{Store, add_name};
 
@@ -30,9 +30,9 @@ struct Archive {
 }
 
 /// Writes what is read through it to a file.
-struct Copying<'a>(&'a mut dyn Read, &'a File);
+struct TeeReader<'a>(&'a mut dyn Read, &'a File);
 
-impl Read for Copying<'_> {
+impl Read for TeeReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
         self.1.write_all(&buffer[..count])?;
@@ -41,7 +41,7 @@ impl Read for Copying<'_> {
 }
 
 /// An index or manifest, and its name if it has one.
-type Listed = (Descriptor, Option<String>);
+type NamedEntry = (Descriptor, Option<String>);
 
 impl Store {
     /// Imports the images of an archive, which may be gzipped or a pipe. `name` replaces the names
@@ -49,7 +49,7 @@ impl Store {
     pub fn load(&self, path: &Path, name: Option<&str>) -> Result<Vec<Image>> {
         name.map(Reference::parse).transpose()?;
         let file = File::open(path).map_err(at("open", path))?;
-        let loaded = self.change(|| self.load_archive(&Archive::read(file, self)?, name));
+        let loaded = self.write_locked(|| self.load_archive(&Archive::read(file, self)?, name));
         loaded.map_err(|error| error.context(&format!("failed to load {}", path.display())))
     }
 
@@ -103,19 +103,19 @@ impl Archive {
         let mut input = layer::decompress(input)?.take(layer::MAX_BYTES);
         let (mut members, mut links, mut refusal) = (BTreeMap::new(), Vec::new(), None);
         let mut count = 0;
-        let scanned = layer::for_each_entry(&mut Copying(&mut input, &file), &mut |entry| {
+        let scanned = layer::for_each_entry(&mut TeeReader(&mut input, &file), &mut |entry| {
             count += 1;
-            if let Err(error) = admit(entry, count, &file) {
+            if let Err(error) = check_header(entry, count, &file) {
                 refusal = Some(error);
                 return Err(io::ErrorKind::InvalidData.into());
             }
-            let path = clean(&entry.path()?);
+            let path = clean_path(&entry.path()?);
             match entry.link_name()? {
                 // Docker stores a repeated layer as a link.
                 Some(target) if entry.header().entry_type().is_symlink() => {
-                    links.push((clean(&path.with_file_name(&*target)), path));
+                    links.push((clean_path(&path.with_file_name(&*target)), path));
                 }
-                Some(target) => links.push((clean(&target), path)),
+                Some(target) => links.push((clean_path(&target), path)),
                 None => drop(members.insert(path, (entry.raw_file_position(), entry.size()))),
             }
             Ok(())
@@ -139,13 +139,13 @@ impl Archive {
 
     /// Only one member can be read at a time.
     fn member(&self, name: &str) -> Result<io::Take<&File>> {
-        let place = self.members.get(&clean(Path::new(name)));
+        let place = self.members.get(&clean_path(Path::new(name)));
         let &(offset, size) = place.ok_or_else(|| Error::not_found(&format!("{name:?}")))?;
         (&self.file).seek(SeekFrom::Start(offset))?;
         Ok((&self.file).take(size))
     }
 
-    fn images(&self, store: &Store) -> Result<Vec<Listed>> {
+    fn images(&self, store: &Store) -> Result<Vec<NamedEntry>> {
         let mut images = Vec::new();
         if let Ok(mut index) = self.member("index.json") {
             for item in oci::list(&oci::read_json(&mut index)?["manifests"]) {
@@ -201,7 +201,7 @@ impl Archive {
         let blob = Descriptor {
             media_type,
             size_bytes,
-            digest: Hashing::new(&mut member()?).finish()?,
+            digest: HashingReader::new(&mut member()?).finish()?,
         };
         store.put(&blob, &mut member()?)?;
         self.copied.borrow_mut().insert(offset, blob.clone());
@@ -210,7 +210,7 @@ impl Archive {
 }
 
 /// Checks the header of member number `count`, before its contents are written to `copy`.
-fn admit(entry: &layer::Entry<'_, '_>, count: usize, copy: &File) -> Result<()> {
+fn check_header(entry: &layer::Entry<'_, '_>, count: usize, copy: &File) -> Result<()> {
     if count > MAX_MEMBERS {
         return Err(Error::other(format!(
             "the archive has more than {MAX_MEMBERS} files"
@@ -223,10 +223,10 @@ fn admit(entry: &layer::Entry<'_, '_>, count: usize, copy: &File) -> Result<()> 
     if entry.raw_file_position().saturating_add(entry.size()) > layer::MAX_BYTES {
         return Err(layer::too_large().into());
     }
-    Ok(check_room(copy, entry.size())?)
+    Ok(check_free_space(copy, entry.size())?)
 }
 
-fn check_names(images: &[Listed]) -> Result<()> {
+fn check_names(images: &[NamedEntry]) -> Result<()> {
     if images.len() > MAX_NAMES {
         return Err(Error::other(format!(
             "the archive has more than {MAX_NAMES} images and tags"

@@ -86,7 +86,7 @@ pub fn exists(image: &str) -> bool {
 }
 
 /// containerd's error for pulling an image that doesn't exist.
-pub fn missing(image: &str) -> Error {
+pub fn not_found_error(image: &str) -> Error {
     let name = full_name(image);
     let cause = if is_official(image) && newest(image).is_none() {
         Error::denied("server message: insufficient_scope")

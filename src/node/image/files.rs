@@ -54,7 +54,7 @@ pub(crate) fn create_readable(dir: &Path) -> Result<()> {
 }
 
 /// Fails if a file of this size wouldn't fit, instead of first filling the disk.
-pub(crate) fn check_room(file: &File, size_bytes: u64) -> io::Result<()> {
+pub(crate) fn check_free_space(file: &File, size_bytes: u64) -> io::Result<()> {
     let found = nix::sys::statvfs::fstatvfs(file)?;
     // Some file systems report no sizes.
     if found.blocks() > 0 && size_bytes / found.fragment_size().max(1) > found.blocks_available() {

@@ -27,12 +27,12 @@ const MAX_PATH_BYTES: usize = 4096;
 /// Keeps recursive walks within the stack and the limit on open files.
 const MAX_DEPTH: usize = 128;
 
-pub(crate) type Entry<'a, 'b> = tar::Entry<'a, Metered<'b>>;
+pub(crate) type Entry<'a, 'b> = tar::Entry<'a, LimitedReader<'b>>;
 
 /// A reader with an allowance in bytes that can be changed from outside.
-pub(crate) struct Metered<'a>(&'a mut dyn Read, &'a Cell<u64>);
+pub(crate) struct LimitedReader<'a>(&'a mut dyn Read, &'a Cell<u64>);
 
-impl Read for Metered<'_> {
+impl Read for LimitedReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
         let left = self.1.get().checked_sub(count as u64);
@@ -48,7 +48,7 @@ pub(crate) fn for_each_entry(
     visit: &mut dyn FnMut(&mut Entry<'_, '_>) -> io::Result<()>,
 ) -> io::Result<()> {
     let allowance = Cell::new(MAX_HEADER_BYTES);
-    let mut archive = tar::Archive::new(Metered(reader, &allowance));
+    let mut archive = tar::Archive::new(LimitedReader(reader, &allowance));
     for (count, entry) in archive.entries()?.enumerate() {
         let mut entry = entry?;
         if count > MAX_ENTRIES || entry.size() > MAX_BYTES {
@@ -86,7 +86,7 @@ pub(crate) fn decompress(file: File) -> io::Result<Box<dyn Read>> {
 }
 
 /// A relative path without `.` and `..`. Going above the top stays at the top.
-pub(crate) fn clean(path: &Path) -> PathBuf {
+pub(crate) fn clean_path(path: &Path) -> PathBuf {
     let mut cleaned = PathBuf::new();
     for component in path.components() {
         match component {
@@ -150,7 +150,7 @@ impl Tree {
     pub fn apply(&mut self, layer: &mut dyn Read) -> io::Result<()> {
         self.fresh.clear();
         for_each_entry(layer, &mut |entry| {
-            let name = clean(&entry.path()?);
+            let name = clean_path(&entry.path()?);
             let added = self.add(&name, entry);
             added.map_err(|error| io::Error::other(format!("{name:?}: {}", go::errno(&error))))
         })
@@ -273,7 +273,7 @@ impl Tree {
             EntryType::Symlink => {
                 return symlink(target, path).and_then(|()| chown(path, &header).map(drop));
             }
-            EntryType::Link => return fs::hard_link(self.locate(&clean(&target))?, path),
+            EntryType::Link => return fs::hard_link(self.locate(&clean_path(&target))?, path),
             EntryType::Char | EntryType::Block => return Ok(()),
             EntryType::Fifo => nix::unistd::mkfifo(path, nix::sys::stat::Mode::empty())?,
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {

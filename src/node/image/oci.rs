@@ -49,11 +49,11 @@ impl Digest {
     }
 
     /// The digest after which a blob or a tree is named; `None` for any other name.
-    pub fn of_file(name: &std::ffi::OsStr) -> Option<Self> {
+    pub fn from_file_name(name: &std::ffi::OsStr) -> Option<Self> {
         Self::parse(&format!("sha256:{}", name.to_str()?)).ok()
     }
 
-    pub fn of(bytes: &[u8]) -> Self {
+    pub fn from_bytes(bytes: &[u8]) -> Self {
         Self(format!("{:x}", Sha256::digest(bytes)))
     }
 
@@ -69,9 +69,9 @@ impl fmt::Display for Digest {
 }
 
 /// Hashes what is read through it.
-pub(crate) struct Hashing<'a>(&'a mut dyn Read, Sha256);
+pub(crate) struct HashingReader<'a>(&'a mut dyn Read, Sha256);
 
-impl<'a> Hashing<'a> {
+impl<'a> HashingReader<'a> {
     pub fn new(reader: &'a mut dyn Read) -> Self {
         Self(reader, Sha256::new())
     }
@@ -83,7 +83,7 @@ impl<'a> Hashing<'a> {
     }
 }
 
-impl Read for Hashing<'_> {
+impl Read for HashingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
         self.1.update(&buffer[..count]);
@@ -100,10 +100,10 @@ pub(crate) struct Descriptor {
 }
 
 impl Descriptor {
-    pub fn of(media_type: &str, bytes: &[u8]) -> Self {
+    pub fn for_blob(media_type: &str, bytes: &[u8]) -> Self {
         Self {
             media_type: media_type.into(),
-            digest: Digest::of(bytes),
+            digest: Digest::from_bytes(bytes),
             size_bytes: bytes.len() as u64,
         }
     }

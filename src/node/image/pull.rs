@@ -28,9 +28,9 @@ impl Store {
         let reference = Reference::parse(name)?;
         let name = reference.to_string();
         let is_known = catalog::covers(&name) || recipe::for_repository(&reference).is_some();
-        match self.change(|| self.search(&reference, sources)) {
+        match self.write_locked(|| self.search(&reference, sources)) {
             Ok(Some(image)) => Ok(image),
-            Ok(None) if is_known && !catalog::exists(&name) => Err(catalog::missing(&name)),
+            Ok(None) if is_known && !catalog::exists(&name) => Err(catalog::not_found_error(&name)),
             Ok(None) => {
                 let cause = "the image is not built into kubedrill, and this node has no registry; \
                              get it on the host with `kubedrill image pull`";

@@ -109,7 +109,7 @@ impl Recipe {
 
     fn expand(&self, part: &Value, text: &str) -> String {
         let version = match part.get("versions") {
-            Some(_) if !std::ptr::eq(part, self.own()) => {
+            Some(_) if !std::ptr::eq(part, self.own_part()) => {
                 &version("latest", &strings(part, "versions"))
             }
             _ => &self.version,
@@ -122,7 +122,7 @@ impl Recipe {
         kube_api::image::repository(&self.image)
     }
 
-    fn own(&self) -> &'static Value {
+    fn own_part(&self) -> &'static Value {
         self.parts[self.parts.len() - 1]
     }
 
@@ -157,7 +157,7 @@ impl Recipe {
 
     /// The image's OCI configuration.
     pub fn spec(&self, layer: &Digest) -> String {
-        let own = self.own();
+        let own = self.own_part();
         let set = |key| -> Map<_, _> {
             self.inherited(key)
                 .into_iter()
@@ -222,7 +222,7 @@ impl Recipe {
     }
 
     fn add_files(&self, part: &Value, layer: &mut Layer) -> io::Result<()> {
-        for path in self.list(part, "applets") {
+        for path in self.list(part, "programs") {
             layer.link(&path, PROGRAM)?;
         }
         for path in strings(part, "busybox") {

@@ -33,7 +33,7 @@ impl Reference {
         let invalid = |why: String| {
             Error::invalid_name(format!("failed to parse image reference {text:?}: {why}"))
         };
-        if let Some(why) = kube_api::image::problem(text) {
+        if let Some(why) = kube_api::image::reference_error(text) {
             return Err(invalid(why));
         }
         let mut parts = text.splitn(2, '@');

@@ -20,13 +20,13 @@ use tempfile::NamedTempFile;
 
 use crate::error::{Error, Result, at};
 use crate::files::{self, create_readable, lock};
-use crate::oci::{self, Descriptor, Digest, Hashing, Image, Manifest};
+use crate::oci::{self, Descriptor, Digest, HashingReader, Image, Manifest};
 use crate::reference::Reference;
 
 const BLOBS: &str = "blobs/sha256";
 const MARKER: &str = "kubedrill-store";
 /// How the names of the store's files in `ingest/` begin.
-pub(crate) const TEMPORARY: &str = "kubedrill-";
+pub(crate) const TEMPORARY_PREFIX: &str = "kubedrill-";
 
 /// A directory of images. It is created by the first change.
 #[derive(Debug, Clone)]
@@ -112,7 +112,7 @@ impl Store {
         let Some(image) = self.find(name_or_id)? else {
             return Ok(None);
         };
-        self.change(|| {
+        self.write_locked(|| {
             self.edit(&|entries| entries.retain(|entry| !has_name(&image, &entry.name)))
         })?;
         Ok(Some(image))
@@ -127,8 +127,8 @@ impl Store {
     }
 
     /// Runs anything that writes, and cleans up after it.
-    pub(crate) fn change<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        self.claim()?;
+    pub(crate) fn write_locked<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
+        self.initialize()?;
         let result = self.lease().and_then(|_lease| work());
         // If the store is busy, a later change does it.
         let _ = self.collect_garbage();
@@ -136,7 +136,7 @@ impl Store {
     }
 
     /// Creates the marker and the directories, unless another program's files are in their way.
-    fn claim(&self) -> Result<()> {
+    fn initialize(&self) -> Result<()> {
         create_readable(&self.dir)?;
         let foreign = |name: &str| {
             let path = self.dir.join(name);
@@ -174,7 +174,7 @@ impl Store {
             if leftover
                 .file_name()
                 .to_string_lossy()
-                .starts_with(TEMPORARY)
+                .starts_with(TEMPORARY_PREFIX)
             {
                 crate::layer::remove(&leftover.path())?;
             }
@@ -190,7 +190,7 @@ impl Store {
         used.append(&mut manifests);
         for blob in fs::read_dir(self.dir.join(BLOBS))?.flatten() {
             let is_ours =
-                Digest::of_file(&blob.file_name()).is_some() && blob.file_type()?.is_file();
+                Digest::from_file_name(&blob.file_name()).is_some() && blob.file_type()?.is_file();
             if is_ours && !used.contains(&blob.path()) {
                 fs::remove_file(blob.path())?;
             }
@@ -216,7 +216,7 @@ impl Store {
         self.open_blob(blob).is_ok_and(|mut file| {
             file.metadata()
                 .is_ok_and(|found| found.len() == blob.size_bytes)
-                && Hashing::new(&mut file)
+                && HashingReader::new(&mut file)
                     .finish()
                     .is_ok_and(|digest| digest == blob.digest)
         })
@@ -225,9 +225,9 @@ impl Store {
     /// Stores a blob if its size and digest are as described.
     pub(crate) fn put(&self, blob: &Descriptor, reader: &mut dyn Read) -> Result<()> {
         let mut file = self.temporary()?;
-        files::check_room(file.as_file(), blob.size_bytes)?;
+        files::check_free_space(file.as_file(), blob.size_bytes)?;
         let mut limited = reader.take(blob.size_bytes.saturating_add(1));
-        let mut hashing = Hashing::new(&mut limited);
+        let mut hashing = HashingReader::new(&mut limited);
         let copied = io::copy(&mut hashing, file.as_file_mut());
         let size = copied.map_err(|error| Error::from(error).context("failed to copy"))?;
         let digest = hashing.finish()?;
@@ -250,7 +250,7 @@ impl Store {
     }
 
     pub(crate) fn put_bytes(&self, media_type: &str, mut bytes: &[u8]) -> Result<Descriptor> {
-        let blob = Descriptor::of(media_type, bytes);
+        let blob = Descriptor::for_blob(media_type, bytes);
         if !self.has(&blob) {
             self.put(&blob, &mut bytes)?;
         }
@@ -258,7 +258,10 @@ impl Store {
     }
 
     pub(crate) fn temporary(&self) -> Result<NamedTempFile> {
-        Ok(NamedTempFile::with_prefix_in(TEMPORARY, self.ingest())?)
+        Ok(NamedTempFile::with_prefix_in(
+            TEMPORARY_PREFIX,
+            self.ingest(),
+        )?)
     }
 
     pub(crate) fn document(&self, blob: &Descriptor) -> Result<Value> {

@@ -12,8 +12,8 @@ use tempfile::TempDir;
 use crate::error::{Error, Result, at};
 use crate::files::lock;
 use crate::layer::{self, Tree};
-use crate::oci::{self, Descriptor, Digest, Hashing, Image};
-use crate::store::{Store, TEMPORARY};
+use crate::oci::{self, Descriptor, Digest, HashingReader, Image};
+use crate::store::{Store, TEMPORARY_PREFIX};
 
 impl Store {
     /// The image's root file system, which the first call unpacks. Don't modify it. Files whose
@@ -22,7 +22,7 @@ impl Store {
         let id = Digest::parse(&image.id)?;
         let path = self.trees().join(id.hex());
         if !path.exists() {
-            self.change(|| self.build_tree(&id, &path))?;
+            self.write_locked(|| self.build_tree(&id, &path))?;
         }
         Ok(path)
     }
@@ -37,12 +37,13 @@ impl Store {
             .collect();
         let images = self.list()?;
         for tree in trees {
-            let Some(id) = Digest::of_file(&tree.file_name()).map(|id| id.to_string()) else {
+            let Some(id) = Digest::from_file_name(&tree.file_name()).map(|id| id.to_string())
+            else {
                 continue;
             };
             if !in_use.contains(&id) && images.iter().all(|image| image.id != id) {
                 // Renamed first, so that a half-deleted tree is never used.
-                self.change(|| {
+                self.write_locked(|| {
                     match fs::rename(tree.path(), self.scratch()?.path().join("tree")) {
                         Err(error) if tree.path().exists() => {
                             Err(at("rename", &tree.path())(error))
@@ -82,7 +83,7 @@ impl Store {
 
     /// Private like `trees/`, because images contain set-ID programs.
     fn scratch(&self) -> Result<TempDir> {
-        let dir = TempDir::with_prefix_in(TEMPORARY, self.ingest())?;
+        let dir = TempDir::with_prefix_in(TEMPORARY_PREFIX, self.ingest())?;
         layer::chmod(dir.path(), 0o700)?;
         Ok(dir)
     }
@@ -127,7 +128,7 @@ impl Store {
     /// Returns the digest of the uncompressed layer, whose size it deducts from `left_bytes`.
     fn apply(&self, blob: &Descriptor, tree: &mut Tree, left_bytes: &mut u64) -> Result<Digest> {
         let mut stream = layer::decompress(self.open_blob(blob)?)?.take(*left_bytes);
-        let mut hashing = Hashing::new(&mut stream);
+        let mut hashing = HashingReader::new(&mut stream);
         tree.apply(&mut hashing)?;
         let digest = hashing.finish()?;
         *left_bytes = stream.limit();

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use crate::demos::{log, plain, serve};
+use crate::demos::{log, serve, text_response};
 use crate::getopt::Options;
 use crate::process::{self, Outcome, Signals, now, unsupported};
 use crate::web::{Request, Response};
@@ -44,7 +44,7 @@ pub fn run(args: &[String]) -> Outcome {
             log(&format!("Serving on port {port}."));
             let site = |request: &Request| {
                 log(&format!("HTTP request from {}", request.peer));
-                plain(200, process::hostname())
+                text_response(200, process::hostname())
             };
             serve(&format!(":{port}"), Arc::new(site))
         }
@@ -54,10 +54,10 @@ pub fn run(args: &[String]) -> Outcome {
 
 fn liveness(path: &str, age: Duration) -> Response {
     match path {
-        "/started" => plain(200, go::duration(age)),
-        "/healthz" if age > LIFETIME => plain(500, format!("error: {}", age.as_secs_f64())),
-        "/healthz" => plain(200, "ok".into()),
-        _ => plain(404, "404 page not found\n".into()),
+        "/started" => text_response(200, go::duration(age)),
+        "/healthz" if age > LIFETIME => text_response(500, format!("error: {}", age.as_secs_f64())),
+        "/healthz" => text_response(200, "ok".into()),
+        _ => text_response(404, "404 page not found\n".into()),
     }
 }
 
@@ -68,7 +68,7 @@ fn netexec(request: &Request) -> Response {
         "/clientip" => request.peer.to_string(),
         "/healthz" => String::new(),
         "/hostname" => process::hostname(),
-        path => return plain(501, unsupported("agnhost", path) + "\n"),
+        path => return text_response(501, unsupported("agnhost", path) + "\n"),
     };
-    plain(200, body)
+    text_response(200, body)
 }

@@ -33,7 +33,7 @@ pub fn log(message: &str) {
     eprintln!("{} {message}", now("%Y/%m/%d %T"));
 }
 
-pub fn plain(status: u16, body: String) -> Response {
+pub fn text_response(status: u16, body: String) -> Response {
     Response::text(status, "text/plain; charset=utf-8", body).dated()
 }
 
@@ -44,7 +44,7 @@ pub fn hello_app(_: &[String]) -> Outcome {
         log(&format!("Serving request: {}", request.path));
         let version = env::var("HELLO_APP_VERSION").unwrap_or_default();
         let host = process::hostname();
-        plain(
+        text_response(
             200,
             format!("Hello, world!\nVersion: {version}\nHostname: {host}\n"),
         )
@@ -118,7 +118,7 @@ pub fn http_echo(mut args: &[String]) -> Outcome {
     )
 }
 
-fn logged(request: &Request, content_type: &str, body: String) -> Response {
+fn logged_response(request: &Request, content_type: &str, body: String) -> Response {
     let (ip, time, agent) = (
         request.peer.ip(),
         now("%d/%b/%Y:%T +0000"),
@@ -136,7 +136,7 @@ pub fn echoserver(_: &[String]) -> Outcome {
     serve(
         ":8080",
         Arc::new(|request: &Request| {
-            logged(request, "text/plain", describe(request)).with("Server", "echoserver")
+            logged_response(request, "text/plain", describe(request)).with("Server", "echoserver")
         }),
     )
 }
@@ -191,7 +191,7 @@ pub fn hpa_example(_: &[String]) -> Outcome {
         };
         let until = used().saturating_add(CPU_PER_REQUEST);
         while used() < until {}
-        logged(request, "text/html; charset=UTF-8", "OK!".into())
+        logged_response(request, "text/html; charset=UTF-8", "OK!".into())
     };
     serve(":80", Arc::new(site))
 }

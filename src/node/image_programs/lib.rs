@@ -25,9 +25,9 @@ use std::process::ExitCode;
 use crate::process::Outcome;
 
 /// Takes the arguments without the program's name.
-type Applet = fn(&[String]) -> Outcome;
+type Program = fn(&[String]) -> Outcome;
 
-fn find(name: &str) -> Option<Applet> {
+fn find(name: &str) -> Option<Program> {
     Some(match name {
         "agnhost" => agnhost::run,
         "busybox" => busybox::run,
@@ -65,10 +65,10 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
         .iter()
         .map(|arg| arg.to_string_lossy().into())
         .collect();
-    let Some(applet) = args.first().and_then(|name| find(name)) else {
+    let Some(program) = args.first().and_then(|name| find(name)) else {
         return 127.into();
     };
-    ExitCode::from(applet(&args[1..]).unwrap_or_else(|message| {
+    ExitCode::from(program(&args[1..]).unwrap_or_else(|message| {
         eprintln!("{message}");
         1
     }))

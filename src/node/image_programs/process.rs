@@ -1,4 +1,4 @@
-//! What the applets share: signals, sockets, log files and error messages.
+//! What the programs share: signals, sockets, log files and error messages.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -111,9 +111,9 @@ pub fn pause(_: &[String]) -> Outcome {
     Ok(0)
 }
 
-const DAEMON_VARIABLE: &str = "KUBEDRILL_APPLET_DAEMON";
+const DAEMON_VARIABLE: &str = "KUBEDRILL_DAEMONIZED";
 
-/// Runs this command again in the background, and waits until that calls [`ready`] or fails.
+/// Runs this command again in the background, and waits until that calls [`notify_ready`] or fails.
 /// Returns `None` in the background process.
 pub fn daemonize() -> Option<Outcome> {
     if env::var_os(DAEMON_VARIABLE).is_some() {
@@ -139,7 +139,7 @@ pub fn daemonize() -> Option<Outcome> {
 }
 
 /// Releases the process that waits in [`daemonize`], if there is one.
-pub fn ready() {
+pub fn notify_ready() {
     use nix::unistd::{dup2_stderr, dup2_stdin, dup2_stdout, write};
     if let Ok(name) = env::var(DAEMON_VARIABLE)
         && let Ok(null) = File::options().read(true).write(true).open("/dev/null")

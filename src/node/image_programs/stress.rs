@@ -66,7 +66,7 @@ pub fn run(args: &[String]) -> Outcome {
     Ok(0)
 }
 
-/// Zero means for ever.
+/// Zero means no limit.
 fn parse_seconds(text: &str) -> Option<Duration> {
     let nanos = go::parse_duration(text)
         .or_else(|_| go::parse_duration(&format!("{text}s")))

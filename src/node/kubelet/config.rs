@@ -147,7 +147,7 @@ const FLAGS: Table = Table {
         ("port", Kind::Int),
         ("resolv-conf", Kind::Value),
     ],
-    beyond: include_str!("flags.txt"),
+    other_flags: include_str!("flags.txt"),
 };
 
 /// What `kubelet --help` prints.

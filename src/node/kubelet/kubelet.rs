@@ -207,7 +207,7 @@ impl Kubelet {
     }
 
     fn start(&mut self, pod: Arc<Value>) {
-        if object::deleting(&pod)
+        if object::is_deleting(&pod)
             || state::is_terminal(&pod["status"])
             || self.admit(&pod, is_static(&pod))
         {
@@ -217,7 +217,7 @@ impl Kubelet {
     }
 
     fn spawn(&mut self, pod: Arc<Value>, is_gone: bool) {
-        let grace_seconds = (is_gone || object::deleting(&pod)).then(|| grace_seconds(&pod));
+        let grace_seconds = (is_gone || object::is_deleting(&pod)).then(|| grace_seconds(&pod));
         let worker = Handle::spawn(
             self.context.clone(),
             pod.clone(),
@@ -275,7 +275,7 @@ impl Kubelet {
             return;
         };
         // A Pod that an etcd restore has brought back must not be reported as ended.
-        let is_back = entry.worker.is_stopping() && !object::deleting(&entry.pod);
+        let is_back = entry.worker.is_stopping() && !object::is_deleting(&entry.pod);
         let subject = if is_static(&entry.pod) {
             self.mirror_of(entry)
         } else {
@@ -309,7 +309,7 @@ impl Kubelet {
             {
                 self.delete(mirror, object::uid(mirror));
             }
-        } else if !object::deleting(&pod) {
+        } else if !object::is_deleting(&pod) {
             self.pods.remove(uid);
             self.start(pod);
         } else if grace_seconds(&pod) > 0 || !state::is_terminal(&pod["status"]) {
@@ -373,14 +373,15 @@ impl Kubelet {
         };
         (entry.pod, entry.is_gone) = (pod.clone(), false);
         entry.worker.update(pod.clone());
-        if object::deleting(&pod) {
+        if object::is_deleting(&pod) {
             entry.worker.stop(grace_seconds(&pod));
         }
         // Detect a status that was overwritten by a controller or an etcd restore.
         let ours = serde_json::json!({"status": entry.status()});
         let phase = &pod["status"]["phase"];
         let differs = *phase != ours["status"]["phase"]
-            || object::condition_true(&pod, "Ready") != object::condition_true(&ours, "Ready");
+            || object::is_condition_true(&pod, "Ready")
+                != object::is_condition_true(&ours, "Ready");
         if differs && phase != "Pending" {
             self.push(uid);
         }

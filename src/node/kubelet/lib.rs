@@ -35,7 +35,7 @@ use crate::{config::Config, context::Context, pods::Pods};
 /// How long to wait for blocking tasks on exit.
 const LAST_LIMIT: Duration = Duration::from_secs(1);
 
-/// The applet `kubelet`; `args[0]` is its name.
+/// The `kubelet` program; `args[0]` is its name.
 pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
     let args: Vec<String> = args
         .into_iter()

@@ -97,7 +97,7 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value, is
             "Updated Node Allocatable limit across pods",
         );
     }
-    let was_ready = object::condition_true(node, "Ready");
+    let was_ready = object::is_condition_true(node, "Ready");
     if was_ready && !is_ready {
         status_is("NodeNotReady");
     }

@@ -72,7 +72,7 @@ async fn write(client: &Client, push: &StatusUpdate) -> kube_client::Result<()> 
         .as_ref()
         .err()
         .is_none_or(|error| error.code().is_some_and(|code| code == 422));
-    if is_settled && push.is_final && object::deleting(&pod) {
+    if is_settled && push.is_final && object::is_deleting(&pod) {
         client
             .delete_path(&push.path, &delete_options(&push.uid))
             .await?;

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tar_unpacks_it() {
+    fn the_archive_is_reproducible_and_tar_unpacks_it() {
         let dir = tempfile::tempdir().expect("a directory");
         let archive = dir.path().join("etcd.tar.gz");
         let bytes = release("etcd-v3.5.16-linux-amd64", &["etcd", "etcdctl"]);

@@ -1,37 +1,25 @@
-//! What a node can download without internet access: the package `etcd-client`, etcd's release
-//! archives and the manifests of add-ons.
-//!
-//! They are generated on demand, for the applets `apt`, `apt-get` and `apt-cache` and for [`download`].
+//! The URLs that a node can download without internet access: etcd's release archives, which are
+//! generated on demand, and the manifests of add-ons.
 //!
 //! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
 
 pub mod addons;
-mod apt;
 mod archive;
 mod release;
 
-use std::{
-    ffi::OsString,
-    path::{Path, PathBuf},
-    process::ExitCode,
-};
+use std::path::{Path, PathBuf};
 
-pub use release::{Answer, Asset};
+pub use release::{Asset, Lookup, architecture};
 
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
 
-/// The applets `apt`, `apt-get` and `apt-cache`.
-pub fn run_apt(args: Vec<OsString>) -> ExitCode {
-    in_a_node(args, |words| apt::run(&words, Path::new("/")))
-}
-
-/// What `curl` and `wget` get from a URL. Outside a lab, every URL is foreign.
-pub fn download(url: &str) -> Answer {
+/// What `curl` and `wget` get from a URL. Outside a lab, no URL is mirrored.
+pub fn download(url: &str) -> Lookup {
     match is_node() {
-        true => release::look_up(url, release::machine()),
-        false => Answer::Foreign,
+        true => release::look_up(url, release::architecture()),
+        false => Lookup::NotMirrored,
     }
 }
 
@@ -42,36 +30,23 @@ pub fn manifest(url: &str) -> Option<&'static str> {
     is_node().then_some(found.text)
 }
 
-fn is_node() -> bool {
+/// Whether this process runs on a node of a lab.
+pub fn is_node() -> bool {
     std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY))
 }
 
-/// Runs an applet only on a node, because anywhere else it would modify the host.
-fn in_a_node(args: Vec<OsString>, run: impl FnOnce(Vec<String>) -> u8) -> ExitCode {
-    let words: Vec<String> = args
-        .into_iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    if !is_node() {
-        let word = words.first().map_or("this command", String::as_str);
-        eprintln!("kubedrill: {word} works only on a node; start a lab and run it there");
-        return ExitCode::from(2);
-    }
-    ExitCode::from(run(words))
-}
-
 /// The binary behind `name`: its replacement if the lab has one, otherwise kubedrill.
-fn program(name: &str) -> PathBuf {
-    let foreign = Path::new(LIBRARY).join("bin").join(name);
-    if foreign.exists() {
-        foreign
+pub fn program(name: &str) -> PathBuf {
+    let replacement = Path::new(LIBRARY).join("bin").join(name);
+    if replacement.exists() {
+        replacement
     } else {
         Path::new(LIBRARY).join("kubedrill")
     }
 }
 
 /// A script that runs one of etcd's programs as `line`; `None` if a link to [`program`] does that.
-fn launcher(name: &str, line: etcd_version::Line) -> Option<String> {
+pub fn launcher(name: &str, line: etcd_version::Line) -> Option<String> {
     (line != etcd_version::Line::installed()).then(|| {
         let (variable, line, program) = (etcd_version::VARIABLE, line.name(), program(name));
         format!(

@@ -12,7 +12,7 @@ const MINORS: [(u32, u32, &[&str]); 4] = [
 
 /// Where etcd publishes its releases (etcd-io/etcd, "Installation"). The first answers with a
 /// redirect, which a client has to follow.
-const BASES: [(&str, bool); 2] = [
+const BASE_URLS: [(&str, bool); 2] = [
     ("https://github.com/etcd-io/etcd/releases/download/", true),
     ("https://storage.googleapis.com/etcd/", false),
 ];
@@ -29,9 +29,9 @@ pub struct Asset {
 
 /// The result of looking up a URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum Lookup {
     /// Not one of the mirror's URLs.
-    Foreign,
+    NotMirrored,
     /// The publisher has no such file.
     NotFound,
     /// The file exists upstream but isn't served here, for this reason.
@@ -40,7 +40,7 @@ pub enum Answer {
 }
 
 /// Looks up a URL. `machine` is the architecture as etcd names it: `amd64`, `arm64`.
-pub fn look_up(url: &str, machine: &str) -> Answer {
+pub fn look_up(url: &str, machine: &str) -> Lookup {
     // Without a scheme, clients use http and are redirected to https.
     let url = match url.split_once("://") {
         Some(("https", _)) => url.to_owned(),
@@ -48,35 +48,35 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
         _ => format!("https://{url}"),
     };
     if let Some(manifest) = addons::find(url.trim_start_matches("https://")) {
-        return Answer::Found(Asset {
+        return Lookup::Found(Asset {
             bytes: manifest.text.into(),
             redirected: url.starts_with("https://github.com/"),
             note: "this manifest is served by the lab, and is the same for every version".into(),
         });
     }
     if url.starts_with("https://raw.githubusercontent.com/projectcalico/calico/") {
-        return Answer::Refused(
+        return Lookup::Refused(
             "kubedrill has only Calico's calico.yaml, operator-crds.yaml, tigera-operator.yaml and \
              custom-resources.yaml".into(),
         );
     }
-    let served = BASES
+    let served = BASE_URLS
         .iter()
         .find_map(|(base, redirected)| Some((url.strip_prefix(base)?, *redirected)));
     let Some((rest, redirected)) = served else {
-        return Answer::Foreign;
+        return Lookup::NotMirrored;
     };
     let Some((tag, file)) = rest.split_once('/') else {
-        return Answer::NotFound;
+        return Lookup::NotFound;
     };
     let Some(programs) = programs(tag) else {
-        return Answer::NotFound;
+        return Lookup::NotFound;
     };
     let name = |machine: &str| format!("etcd-{tag}-linux-{machine}");
     let own = name(machine);
     let archive = || archive::release(&own, programs);
     if file == format!("{own}.tar.gz") {
-        return Answer::Found(Asset {
+        return Lookup::Found(Asset {
             bytes: archive(),
             redirected,
             note: format!(
@@ -87,7 +87,7 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
     }
     if file == "SHA256SUMS" {
         let sum = archive::sha256(&archive());
-        return Answer::Found(Asset {
+        return Lookup::Found(Asset {
             bytes: format!("{sum}  {own}.tar.gz\n").into_bytes(),
             redirected,
             note: "these checksums are for the archives that the lab serves".into(),
@@ -98,9 +98,9 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
         .iter()
         .any(|other| file == format!("{}.tar.gz", name(other)))
     {
-        return Answer::Refused(format!("the lab only serves programs for {machine}"));
+        return Lookup::Refused(format!("the lab only serves programs for {machine}"));
     }
-    Answer::NotFound
+    Lookup::NotFound
 }
 
 /// The programs in the release with this tag (`v3.5.16`); `None` if there is no such release.
@@ -114,7 +114,7 @@ fn programs(tag: &str) -> Option<&'static [&'static str]> {
 }
 
 /// This machine's architecture, as etcd calls it.
-pub fn machine() -> &'static str {
+pub fn architecture() -> &'static str {
     match std::env::consts::ARCH {
         "x86_64" => "amd64",
         "aarch64" => "arm64",
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_published_is_found_and_nothing_else() {
+    fn only_published_files_are_found() {
         let github = "https://github.com/etcd-io/etcd/releases/download";
         let google = "https://storage.googleapis.com/etcd";
         for (url, found) in [
@@ -173,20 +173,20 @@ mod tests {
             ("".into(), "foreign"),
         ] {
             let answer = match look_up(&url, "amd64") {
-                Answer::Found(_) => "found",
-                Answer::NotFound => "not found",
-                Answer::Refused(_) => "refused",
-                Answer::Foreign => "foreign",
+                Lookup::Found(_) => "found",
+                Lookup::NotFound => "not found",
+                Lookup::Refused(_) => "refused",
+                Lookup::NotMirrored => "foreign",
             };
             assert_eq!(answer, found, "{url}");
         }
     }
 
     #[test]
-    fn the_sums_are_those_of_the_archives() {
+    fn checksums_match_the_archives() {
         let base = "https://storage.googleapis.com/etcd/v3.5.12";
         let bytes = |file: &str| match look_up(&format!("{base}/{file}"), "amd64") {
-            Answer::Found(asset) => asset.bytes,
+            Lookup::Found(asset) => asset.bytes,
             other => panic!("{file}: {other:?}"),
         };
         let sums = String::from_utf8(bytes("SHA256SUMS")).expect("text");

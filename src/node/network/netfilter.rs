@@ -103,10 +103,10 @@ impl<'a> Attribute<'a> {
     }
 
     pub fn number(self) -> u32 {
-        self.long() as u32
+        self.number_u64() as u32
     }
 
-    pub fn long(self) -> u64 {
+    pub fn number_u64(self) -> u64 {
         self.0
             .iter()
             .fold(0, |number, byte| number << 8 | u64::from(*byte))

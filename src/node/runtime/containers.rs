@@ -62,7 +62,7 @@ pub fn start(runtime: &Arc<Runtime>, request: Id) -> Result<Empty> {
     match start_task(runtime, &container) {
         Ok(task) => {
             log::info(&format!("StartContainer for {id:?} returns successfully"));
-            adopt(runtime, container, task);
+            track_task(runtime, container, task);
             Ok(Empty {})
         }
         Err(error) => {
@@ -96,7 +96,7 @@ fn start_task(runtime: &Runtime, container: &Container) -> Result<Task> {
 }
 
 /// Marks the container as running until its task exits.
-fn adopt(runtime: &Arc<Runtime>, mut container: Container, task: Task) {
+fn track_task(runtime: &Arc<Runtime>, mut container: Container, task: Task) {
     if !container.is_running() {
         container.status.set_state(ContainerState::ContainerRunning);
         runtime.containers.update(task.id(), container.clone());
@@ -128,7 +128,7 @@ pub fn recover(runtime: &Arc<Runtime>) -> Result<()> {
                 // Not recorded yet if the daemon died during the start.
                 container.status.started_at =
                     container.status.started_at.max(container.status.created_at);
-                adopt(runtime, container, task);
+                track_task(runtime, container, task);
             }
             _ => kill(runtime, &container)?,
         }
@@ -194,7 +194,7 @@ pub fn stop(runtime: &Runtime, request: StopContainerRequest) -> Result<()> {
         && let Ok(task) = runtime.running_task(container.id())
     {
         let (start, grace) = (Instant::now(), Duration::from_secs(request.timeout as u64));
-        while !task.hears(container.stop_signal)
+        while !task.handles_signal(container.stop_signal)
             && now_nanos().saturating_sub(container.status.started_at) < STARTUP_NANOS
             && start.elapsed() < grace
         {

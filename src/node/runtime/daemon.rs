@@ -57,10 +57,15 @@ async fn serve(config: Config) -> Result<()> {
     spawn(Server::default().listen(
         tcp,
         None,
-        Arc::new(move |request| Box::pin(std::future::ready(shared.answer(request)))),
+        Arc::new(move |request| Box::pin(std::future::ready(shared.respond(request)))),
     ));
-    let handler: Handler =
-        Arc::new(move |request| Box::pin(rpc::answer(runtime.clone(), streams.clone(), request)));
+    let handler: Handler = Arc::new(move |request| {
+        Box::pin(rpc::handle_request(
+            runtime.clone(),
+            streams.clone(),
+            request,
+        ))
+    });
     spawn(Box::pin(accept(listener, handler)));
 
     log::info(&format!(

@@ -21,7 +21,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 const SIZE_TIMEOUT: Duration = Duration::from_millis(100);
 /// The rest is discarded, so that the response fits into one gRPC message.
 const MAX_OUTPUT_BYTES: usize = (8 << 20) - 64;
-const WHAT: &str = "exec in container";
+const OPERATION: &str = "exec in container";
 
 /// It is killed when dropped.
 struct Process {
@@ -38,10 +38,10 @@ impl Process {
         size: Option<(u16, u16)>,
     ) -> Result<(Process, Option<Window>)> {
         let task = runtime.running_task(id)?;
-        let (theirs, failure) = pipe::pipe().failed_to(WHAT)?;
+        let (theirs, failure) = pipe::pipe().failed_to(OPERATION)?;
         let (command, window) = task
-            .exec(exec, theirs.into_nonblocking_fd().failed_to(WHAT)?)
-            .failed_to(WHAT)?;
+            .exec(exec, theirs.into_nonblocking_fd().failed_to(OPERATION)?)
+            .failed_to(OPERATION)?;
         if let (Some(window), Some((columns, rows))) = (&window, size) {
             window.resize(columns, rows);
         }
@@ -55,7 +55,7 @@ impl Process {
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
-            .failed_to(WHAT)?;
+            .failed_to(OPERATION)?;
         Ok((Process { child, failure }, window))
     }
 
@@ -83,7 +83,7 @@ impl Process {
     }
 
     async fn exit_code(&mut self) -> Result<i32> {
-        let status = self.child.wait().await.failed_to(WHAT)?;
+        let status = self.child.wait().await.failed_to(OPERATION)?;
         match read_some(&mut self.failure).await {
             None => Ok(status.code().unwrap_or(137)),
             Some(reason) => Err(String::from_utf8_lossy(&reason)).failed_to(
@@ -128,10 +128,10 @@ pub async fn sync(runtime: &Runtime, request: ExecSyncRequest) -> Result<ExecSyn
     if let Ok(response) = timeout(limit, collect).await {
         return response;
     }
-    process.child.kill().await.failed_to(WHAT)?;
+    process.child.kill().await.failed_to(OPERATION)?;
     let limit = go::duration(limit);
     Err(Status::deadline_exceeded(format!(
-        "failed to {WHAT}: timeout {limit} exceeded: context deadline exceeded"
+        "failed to {OPERATION}: timeout {limit} exceeded: context deadline exceeded"
     )))
 }
 
@@ -155,7 +155,7 @@ pub async fn stream(
         if let Some(mut stdin) = stdin
             && let Some(mut pipe) = pipe.take()
         {
-            streaming::drain(&mut stdin, &mut pipe).await;
+            streaming::copy_and_shut_down(&mut stdin, &mut pipe).await;
         }
     };
     let resize = async {

@@ -40,7 +40,7 @@ Usage: containerd [OPTION]...      serve the Container Runtime Interface
   --help, -h           print this text
 ";
 
-/// The applet `containerd`.
+/// The `containerd` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let words: Vec<String> = args
         .iter()

@@ -138,7 +138,7 @@ fn measure_pod(runtime: &Runtime, processes: &Processes, pod: &Pod) -> PodSandbo
 pub fn container(runtime: &Runtime, request: Id) -> Result<ContainerStatsResponse> {
     let container = runtime.containers.get(&request.id)?;
     Ok(ContainerStatsResponse {
-        stats: Some(measure(runtime, &Processes::of_node(), &container).0),
+        stats: Some(measure(runtime, &Processes::on_node(), &container).0),
     })
 }
 
@@ -160,7 +160,7 @@ pub fn list_containers(
             state: None,
         },
     );
-    let processes = Processes::of_node();
+    let processes = Processes::on_node();
     let stats = containers
         .iter()
         .map(|container| measure(runtime, &processes, container).0)
@@ -172,7 +172,7 @@ pub fn pod(runtime: &Runtime, request: Id) -> Result<PodSandboxStatsResponse> {
     let pod = runtime.pods.get(&request.id)?;
     runtime.require_ready(&pod)?;
     Ok(PodSandboxStatsResponse {
-        stats: Some(measure_pod(runtime, &Processes::of_node(), &pod)),
+        stats: Some(measure_pod(runtime, &Processes::on_node(), &pod)),
     })
 }
 
@@ -187,7 +187,7 @@ pub fn list_pods(
             && has_labels(&pod.config.labels, &filter.label_selector)
             && runtime.is_ready(pod)
     });
-    let processes = Processes::of_node();
+    let processes = Processes::on_node();
     let stats = pods
         .iter()
         .map(|pod| measure_pod(runtime, &processes, pod))

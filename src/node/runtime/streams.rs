@@ -94,20 +94,20 @@ impl Server {
                 "one of stdin, stdout, or stderr must be set",
             ));
         }
-        self.issue(verb, task.id(), Action::Command(options, exec))
+        self.issue_url(verb, task.id(), Action::Command(options, exec))
     }
 
     pub fn port_forward(&self, request: Id) -> Result<Url> {
         let pod = self.runtime.pods.get(&request.id)?;
         self.runtime.require_ready(&pod)?;
-        self.issue(
+        self.issue_url(
             "portforward",
             &pod.id,
             Action::PortForward(self.runtime.namespaces(&pod)),
         )
     }
 
-    fn issue(&self, verb: &str, id: &str, action: Action) -> Result<Url> {
+    fn issue_url(&self, verb: &str, id: &str, action: Action) -> Result<Url> {
         let path = format!("/{verb}/{:.24}", new_id()?);
         let url = format!("http://{}{path}", self.address);
         let mut pending = self.pending.lock();
@@ -126,7 +126,7 @@ impl Server {
         Ok(Url { url })
     }
 
-    pub fn answer(&self, request: Request<Incoming>) -> Response<Body> {
+    pub fn respond(&self, request: Request<Incoming>) -> Response<Body> {
         let found = self
             .pending
             .lock()
@@ -193,7 +193,7 @@ async fn attach(runtime: &Runtime, id: &str, streams: Streams) -> Result<()> {
         .failed_to("attach")?;
     let input = async {
         if let Some((mut stdin, mut pipe)) = stdin.zip(pipe) {
-            streaming::drain(&mut stdin, &mut pipe).await;
+            streaming::copy_and_shut_down(&mut stdin, &mut pipe).await;
             // A failed write means that the container is exiting, and its output is still to come.
             if (spec.tty || !spec.stdin_once) && task.pid().is_some() {
                 return;

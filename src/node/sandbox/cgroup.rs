@@ -21,7 +21,7 @@ use crate::sys;
 /// Where cgroup v2 is mounted, on hosts, on nodes and in containers.
 pub(crate) const ROOT: &str = "/sys/fs/cgroup";
 /// If this variable is `off`, no scope is requested.
-pub(crate) const SWITCH: &str = "KUBEDRILL_CGROUPS";
+pub(crate) const SCOPE_VARIABLE: &str = "KUBEDRILL_CGROUPS";
 
 /// This process's cgroup, relative to the root of its namespace.
 fn current() -> Option<PathBuf> {
@@ -30,7 +30,7 @@ fn current() -> Option<PathBuf> {
     path.map(PathBuf::from)
 }
 
-fn lists_memory(file: &Path) -> bool {
+fn has_memory_controller(file: &Path) -> bool {
     fs::read_to_string(file).is_ok_and(|controllers| controllers.contains("memory"))
 }
 
@@ -38,7 +38,7 @@ fn lists_memory(file: &Path) -> bool {
 /// the node from the host can't, because they stay in the host's cgroup.
 pub fn delegated_cgroup() -> Option<PathBuf> {
     let root = Path::new(ROOT);
-    (lists_memory(&root.join("cgroup.subtree_control")) && !current()?.starts_with(".."))
+    (has_memory_controller(&root.join("cgroup.subtree_control")) && !current()?.starts_with(".."))
         .then(|| root.to_owned())
 }
 
@@ -55,8 +55,8 @@ fn is_limited(cgroup: &Path) -> bool {
 /// the host can't do that, or if it would lift a limit that somebody has put on kubedrill.
 pub(crate) fn enter_scope() -> Option<PathBuf> {
     let root = Path::new(ROOT);
-    if std::env::var_os(SWITCH).is_some_and(|value| value == "off")
-        || !lists_memory(&root.join("cgroup.controllers"))
+    if std::env::var_os(SCOPE_VARIABLE).is_some_and(|value| value == "off")
+        || !has_memory_controller(&root.join("cgroup.controllers"))
         // A systemd in another PID namespace would take our PID for another process.
         || fs::read("/proc/1/comm").ok()? != b"systemd\n"
         || is_limited(&root.join(current()?))
@@ -83,7 +83,7 @@ pub(crate) fn enter_scope() -> Option<PathBuf> {
     for _ in 0..1000 {
         let cgroup = root.join(current()?);
         if cgroup.ends_with(&unit) {
-            return lists_memory(&cgroup.join("cgroup.controllers")).then_some(cgroup);
+            return has_memory_controller(&cgroup.join("cgroup.controllers")).then_some(cgroup);
         }
         std::thread::sleep(Duration::from_millis(2));
     }
@@ -101,22 +101,27 @@ pub fn probe_cgroups() -> (bool, bool) {
 }
 
 /// Lets the lab's root create cgroups in the scope, which holds this process and `child`.
-pub(crate) fn hand_over(scope: &Path, child: i32, (uid, gid): (u32, u32)) -> Result<()> {
-    let what = || format!("set up {} ({SWITCH}=off does without)", scope.display());
+pub(crate) fn delegate(scope: &Path, child: i32, (uid, gid): (u32, u32)) -> Result<()> {
+    let what = || {
+        format!(
+            "set up {} ({SCOPE_VARIABLE}=off does without)",
+            scope.display()
+        )
+    };
     for name in ["", "cgroup.procs"] {
         std::os::unix::fs::chown(scope.join(name), Some(uid), Some(gid)).with_context(what)?;
     }
     fs::write(scope.join("cgroup.max.depth"), "8")
         .and_then(|()| fs::write(scope.join("cgroup.max.descendants"), "4096"))
-        .and_then(|()| subdivide(scope, "sandbox", &[0, child]))
+        .and_then(|()| enable_controllers(scope, "sandbox", &[0, child]))
         .with_context(what)
 }
 
 /// Creates a node's cgroup and moves this process into it. Returns a detached mount of it.
 pub(crate) fn create_for_node(dir: &Path) -> Result<OwnedFd> {
-    subdivide(dir, "init.scope", &[0])
+    enable_controllers(dir, "init.scope", &[0])
         .and_then(|()| sys::clone_mounts(dir))
-        .with_context(|| format!("create the node's cgroup ({SWITCH}=off does without)"))
+        .with_context(|| format!("create the node's cgroup ({SCOPE_VARIABLE}=off does without)"))
 }
 
 /// Removes a cgroup and those below it, unless they still have processes.
@@ -131,7 +136,7 @@ pub(crate) fn remove(dir: &Path) {
 
 /// Enables the controllers for the children of `dir`. The kernel allows that only if it has no
 /// processes of its own, so they move to `leaf`. PID 0 is this process.
-fn subdivide(dir: &Path, leaf: &str, pids: &[i32]) -> std::io::Result<()> {
+fn enable_controllers(dir: &Path, leaf: &str, pids: &[i32]) -> std::io::Result<()> {
     let (leaf, control) = (dir.join(leaf), dir.join("cgroup.subtree_control"));
     fs::create_dir_all(&leaf)?;
     for pid in pids {

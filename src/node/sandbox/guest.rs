@@ -17,8 +17,8 @@ use crate::spec::Exec;
 use crate::sys;
 
 pub use crate::enter::{
-    DEFAULT_PATH, Plan, RawMode, User, execute, execute_as_is, run_on_terminal, wait_status,
-    window_size,
+    DEFAULT_PATH, Plan, RawMode, User, execute, execute_as_current_user, run_on_terminal,
+    wait_status, window_size,
 };
 pub use crate::error::Context;
 pub use crate::node::EXIT_REBOOT;
@@ -38,7 +38,7 @@ pub fn report_ready() {
 /// Returns the child's PID in the parent and `None` in the child. Fails in a process with threads,
 /// whose locks could stay held in the child.
 pub fn fork() -> io::Result<Option<i32>> {
-    if sys::threads() > 1 {
+    if sys::thread_count() > 1 {
         return Err(io::Error::other("the process has threads"));
     }
     sys::fork_into(CloneFlags::empty())

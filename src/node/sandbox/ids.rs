@@ -12,9 +12,9 @@ use nix::unistd::{Uid, User};
 
 /// The start of root's range if `/etc/subuid` assigns none. It is unallocated, just above systemd's
 /// range for containers (systemd, docs/UIDS-GIDS.md).
-const UNUSED: u32 = 0x7000_0000;
+const DEFAULT_RANGE_START: u32 = 0x7000_0000;
 /// How many users a full range has.
-const FULL: u32 = 65536;
+const FULL_RANGE_SIZE: u32 = 65536;
 
 /// A line of `/proc/PID/uid_map`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,14 +59,14 @@ impl IdMap {
                     deny_setgroups: false,
                 };
             }
-            return IdMap::one(0, 0);
+            return IdMap::single_user(0, 0);
         }
         Self::with_helpers(uid, gid.as_raw())
-            .unwrap_or_else(|| IdMap::one(uid.as_raw(), gid.as_raw()))
+            .unwrap_or_else(|| IdMap::single_user(uid.as_raw(), gid.as_raw()))
     }
 
     /// One user, one group.
-    pub(crate) fn one(uid: u32, gid: u32) -> IdMap {
+    pub(crate) fn single_user(uid: u32, gid: u32) -> IdMap {
         let range = |outside| {
             vec![Range {
                 inside: 0,
@@ -104,7 +104,7 @@ impl IdMap {
                 Range {
                     inside: 1,
                     outside: start,
-                    count: count.min(FULL - 1),
+                    count: count.min(FULL_RANGE_SIZE - 1),
                 },
             ])
         };
@@ -203,7 +203,7 @@ fn root_range(own_map: &str, sub_file: &str) -> Option<Range> {
 fn choose_root_range(own: &[Range], sub: &str) -> Option<Range> {
     let wanted = sub_range(sub, &["root".to_owned(), "0".to_owned()])
         .filter(|(_, count)| *count >= 1000)
-        .unwrap_or((UNUSED, FULL));
+        .unwrap_or((DEFAULT_RANGE_START, FULL_RANGE_SIZE));
     let has = |start: u32, count: u32| {
         own.iter().any(|range| {
             range.inside <= start
@@ -218,15 +218,18 @@ fn choose_root_range(own: &[Range], sub: &str) -> Option<Range> {
             count,
         })
     };
-    if has(wanted.0, wanted.1.min(FULL)) {
-        return range(wanted.0, wanted.1.min(FULL));
+    if has(wanted.0, wanted.1.min(FULL_RANGE_SIZE)) {
+        return range(wanted.0, wanted.1.min(FULL_RANGE_SIZE));
     }
     // Inside a container, use the top of its range, excluding its root.
     let widest = own.iter().max_by_key(|range| range.count)?;
     let start = widest.inside.max(1);
     let count = (widest.inside.checked_add(widest.count)?).checked_sub(start)?;
     (count > 0).then_some(())?;
-    range(start + count.saturating_sub(FULL), count.min(FULL))
+    range(
+        start + count.saturating_sub(FULL_RANGE_SIZE),
+        count.min(FULL_RANGE_SIZE),
+    )
 }
 
 pub(crate) fn parse_map(text: &str) -> Vec<Range> {
@@ -278,14 +281,14 @@ mod tests {
         let range = choose_root_range(&all, "").expect("a range");
         assert_eq!(
             (range.inside, range.outside, range.count),
-            (0, UNUSED, FULL)
+            (0, DEFAULT_RANGE_START, FULL_RANGE_SIZE)
         );
         let range = choose_root_range(&all, "drill:5:9\nroot:200000:65536\n").expect("a range");
         assert_eq!(range.outside, 200_000);
     }
 
     #[test]
-    fn root_of_a_container_takes_the_upper_part_of_it() {
+    fn root_in_a_container_maps_the_upper_part_of_its_id_range() {
         let container = parse_map("0 100000 65536\n");
         let range = choose_root_range(&container, "").expect("a range");
         assert_eq!((range.outside, range.count), (1, 65535));

@@ -60,7 +60,7 @@ pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
     }
 }
 
-/// The applet `sandbox-enter`.
+/// The `sandbox-enter` program.
 fn run_enter(args: &[OsString]) -> ExitCode {
     let outcome = match args.get(1).and_then(|word| word.to_str()) {
         Some("try") => return lifecycle::trial(),

@@ -14,7 +14,7 @@ pub(crate) struct Process {
 
 impl Process {
     /// The process that currently has this PID.
-    pub(crate) fn now(pid: i32) -> Option<Process> {
+    pub(crate) fn from_pid(pid: i32) -> Option<Process> {
         Some(Process {
             pid,
             started: sys::start_time(pid)?,

@@ -21,7 +21,7 @@ pub fn remove_tree(path: &Path) -> io::Result<()> {
         Ok(found) if !found.is_dir() => return fs::remove_file(path),
         Ok(_) => unlock(path)?,
     }
-    while empty(path, path)? {}
+    while remove_contents(path, path)? {}
     fs::remove_dir(path)
 }
 
@@ -33,7 +33,7 @@ fn unlock(dir: &Path) -> io::Result<()> {
 }
 
 /// Deletes the contents of `dir`. Returns whether it moved any of them to `top` instead.
-fn empty(dir: &Path, top: &Path) -> io::Result<bool> {
+fn remove_contents(dir: &Path, top: &Path) -> io::Result<bool> {
     let mut has_moved = false;
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
@@ -47,7 +47,7 @@ fn empty(dir: &Path, top: &Path) -> io::Result<bool> {
             fs::rename(path, unused_name(top, entry.metadata()?.ino()))?;
             has_moved = true;
         } else {
-            has_moved |= empty(&path, top)?;
+            has_moved |= remove_contents(&path, top)?;
             fs::remove_dir(path)?;
         }
     }
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn locked_directories_and_links_go_and_targets_stay() {
+    fn locked_directories_and_links_are_removed_but_not_link_targets() {
         let dir = tempfile::tempdir().expect("a directory");
         let tree = dir.path().join("tree");
         fs::create_dir_all(tree.join("a/locked")).expect("make");

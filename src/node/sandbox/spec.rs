@@ -74,7 +74,7 @@ pub struct SandboxSpec {
     pub subnet: Subnet,
     /// At least one; names and addresses must differ.
     pub nodes: Vec<NodeSpec>,
-    /// The kubedrill binary, which is every applet and every node's init.
+    /// The kubedrill binary, which provides all programs and each node's init.
     pub program: PathBuf,
     /// The limit on processes and threads across all users of all nodes.
     #[serde(default = "max_processes")]
@@ -160,10 +160,10 @@ pub struct NodeSpec {
     pub name: String,
     /// Its address on `eth0`.
     pub address: Ipv4Addr,
-    /// The applets to link in the node's `/usr/local/bin`: `etcdctl`, `kubectl`, `kubelet`,
+    /// The programs to link in the node's `/usr/local/bin`: `etcdctl`, `kubectl`, `kubelet`,
     /// `crictl`, `systemctl`, `sudo`, `ssh`…
-    pub applets: Vec<String>,
-    /// Binaries that replace the applets of the same name, on the node and in its containers:
+    pub programs: Vec<String>,
+    /// Binaries that replace the programs of the same name, on the node and in its containers:
     /// (name, path on the host).
     pub binaries: Vec<(String, PathBuf)>,
     /// Written only on the first boot, so that a student's changes survive a reboot or a resume.
@@ -192,7 +192,7 @@ impl NodeSpec {
         NodeSpec {
             name: name.into(),
             address,
-            applets: Vec::new(),
+            programs: Vec::new(),
             binaries: Vec::new(),
             files: Vec::new(),
             directories: Vec::new(),

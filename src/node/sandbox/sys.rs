@@ -24,7 +24,7 @@ pub(crate) fn check(answer: i64) -> io::Result<i64> {
 /// in the child. The caller must be single-threaded (debug builds check it).
 pub(crate) fn fork_into(namespaces: CloneFlags) -> io::Result<Option<i32>> {
     debug_assert_eq!(
-        threads(),
+        thread_count(),
         1,
         "a process with threads must not fork without exec"
     );
@@ -38,7 +38,7 @@ pub(crate) fn fork_into(namespaces: CloneFlags) -> io::Result<Option<i32>> {
 }
 
 /// The number of threads in this process; 1 if unknown.
-pub(crate) fn threads() -> usize {
+pub(crate) fn thread_count() -> usize {
     std::fs::read_dir("/proc/self/task").map_or(1, Iterator::count)
 }
 
@@ -212,7 +212,7 @@ pub(crate) fn open_in_root(root: BorrowedFd<'_>, path: &Path, flags: i32) -> io:
 pub(crate) fn inherited(fd: RawFd) -> io::Result<OwnedFd> {
     // SAFETY: F_GETFD only asks whether the descriptor is open.
     check(i64::from(unsafe { libc::fcntl(fd, libc::F_GETFD) }))?;
-    // SAFETY: it is open, and by the contract of the internal applets nothing
+    // SAFETY: it is open, and by the contract of the internal programs nothing
     // else in this process owns that number.
     Ok(unsafe { OwnedFd::from_raw_fd(fd) })
 }

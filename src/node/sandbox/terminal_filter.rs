@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_draws_on_the_screen_passes() {
+    fn only_display_sequences_pass_the_filter() {
         assert_eq!(
             TerminalFilter::default().apply(b"a\x9d52\xe2\x9db"),
             b"a52b"

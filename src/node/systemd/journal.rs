@@ -13,7 +13,7 @@ pub(super) const CURRENT: &str = "/var/log/journal/node.journal";
 /// The archived file from the last rotation.
 pub(super) const PREVIOUS: &str = "/var/log/journal/node.journal.1";
 /// The size in bytes at which the file is rotated.
-const LONGEST: u64 = 16 << 20;
+const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// One message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ pub(super) struct Entry {
 impl Entry {
     /// As `journalctl` prints it.
     pub(super) fn line(&self, host: &str) -> String {
-        let when = local(self.time);
+        let when = short_time(self.time);
         let mut text = String::new();
         for (index, part) in self.message.split('\n').enumerate() {
             let head = format!("{when} {host} {}[{}]: ", self.identifier, self.pid);
@@ -52,12 +52,12 @@ impl Entry {
 }
 
 /// `Jan 15 01:08:36` in the node's time zone.
-pub(super) fn local(micros: i64) -> String {
-    stamp(micros, "%b %d %H:%M:%S")
+pub(super) fn short_time(micros: i64) -> String {
+    format_time(micros, "%b %d %H:%M:%S")
 }
 
 /// A time in the node's time zone, in a format of strftime(3).
-pub(super) fn stamp(micros: i64, format: &str) -> String {
+pub(super) fn format_time(micros: i64, format: &str) -> String {
     Timestamp::from_microsecond(micros)
         .unwrap_or(Timestamp::UNIX_EPOCH)
         .to_zoned(TimeZone::system())
@@ -101,7 +101,7 @@ impl Journal {
     /// Adds a message. A full disk or a removed directory loses messages and
     /// nothing else.
     pub(super) fn write(&mut self, unit: &str, identifier: &str, pid: i32, message: &str) {
-        let (priority, message) = priority(message);
+        let (priority, message) = split_priority(message);
         let entry = Entry {
             time: Timestamp::now().as_microsecond(),
             unit: unit.to_owned(),
@@ -115,7 +115,7 @@ impl Journal {
             return;
         };
         line.push(b'\n');
-        if self.length > LONGEST {
+        if self.length > MAX_FILE_BYTES {
             let _ = fs::rename(CURRENT, PREVIOUS);
             self.reopen();
         } else if !Path::new(CURRENT).exists() {
@@ -129,13 +129,13 @@ impl Journal {
     }
 
     /// Logs a message from init about a unit.
-    pub(super) fn tell(&mut self, unit: &str, message: &str) {
+    pub(super) fn log_unit_event(&mut self, unit: &str, message: &str) {
         self.write(unit, "systemd", 1, message);
     }
 }
 
 /// Splits off the `<N>` priority prefix (sd-daemon(3)).
-fn priority(message: &str) -> (u8, &str) {
+fn split_priority(message: &str) -> (u8, &str) {
     let bytes = message.as_bytes();
     match bytes {
         [b'<', digit @ b'0'..=b'7', b'>', ..] => (digit - b'0', &message[3..]),
@@ -210,14 +210,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn priorities_are_taken_off() {
-        assert_eq!(priority("<3>broken"), (3, "broken"));
-        assert_eq!(priority("<9>x"), (6, "<9>x"));
-        assert_eq!(priority("plain"), (6, "plain"));
+    fn priority_prefixes_are_stripped() {
+        assert_eq!(split_priority("<3>broken"), (3, "broken"));
+        assert_eq!(split_priority("<9>x"), (6, "<9>x"));
+        assert_eq!(split_priority("plain"), (6, "plain"));
     }
 
     #[test]
-    fn further_lines_are_indented() {
+    fn continuation_lines_are_indented() {
         let entry = Entry {
             time: 0,
             unit: "a.service".to_owned(),

@@ -1,4 +1,4 @@
-//! The applet `journalctl`.
+//! The `journalctl` program.
 
 mod files;
 mod options;
@@ -9,11 +9,11 @@ use std::io::{self, Write as _};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 
-use super::journal::{Entry, Reader, local, stamp};
+use super::journal::{Entry, Reader, format_time, short_time};
 pub(super) use files::bytes;
 use options::{HELP, Options, parse};
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -166,7 +166,7 @@ fn collect(reader: &mut Reader, options: &Options, boot: Option<&str>) -> Vec<En
 
 fn show(entry: &Entry, options: &Options, host: &str) -> String {
     let iso = |format: &str| {
-        let when = stamp(entry.time, format);
+        let when = format_time(entry.time, format);
         format!(
             "{when} {host} {}[{}]: {}",
             entry.identifier, entry.pid, entry.message
@@ -196,7 +196,7 @@ fn show(entry: &Entry, options: &Options, host: &str) -> String {
         "short-precise" => iso("%b %d %H:%M:%S.%6f"),
         "short-full" => iso("%a %Y-%m-%d %H:%M:%S %Z"),
         _ if !options.hostname => {
-            let when = local(entry.time);
+            let when = short_time(entry.time);
             format!(
                 "{when} {}[{}]: {}",
                 entry.identifier, entry.pid, entry.message

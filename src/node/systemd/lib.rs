@@ -36,15 +36,15 @@ use sandbox::{Error, Result};
 use manager::Manager;
 use protocol::CONTROL_SOCKET;
 use requests::Waiter;
-use service::{End, Phase};
+use service::{Exit, Phase};
 use unit::Unit;
 
 /// The socket for sd_notify(3).
 pub(crate) const NOTIFY_SOCKET: &str = "/run/systemd/notify";
 /// How long services may take to stop when the node goes down.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the remaining processes get to exit after SIGTERM.
-const LAST_LIMIT: Duration = Duration::from_millis(1500);
+const FINAL_KILL_TIMEOUT: Duration = Duration::from_millis(1500);
 
 struct Init {
     manager: Manager,
@@ -96,27 +96,27 @@ fn enabling_links(unit: &Unit) -> Vec<(std::path::PathBuf, std::path::PathBuf)> 
     links
 }
 
-/// The applet `systemctl`.
+/// The `systemctl` program.
 pub fn run_systemctl(args: Vec<OsString>) -> ExitCode {
     systemctl::run(&args)
 }
 
-/// The applet `service`.
+/// The `service` program.
 pub fn run_service(args: Vec<OsString>) -> ExitCode {
     systemctl::run_service(&args)
 }
 
-/// The applet `journalctl`.
+/// The `journalctl` program.
 pub fn run_journalctl(args: Vec<OsString>) -> ExitCode {
     journalctl::run(&args)
 }
 
-/// The applets `reboot`, `poweroff`, `halt` and `shutdown`.
+/// The `reboot`, `poweroff`, `halt` and `shutdown` programs.
 pub fn run_power(args: Vec<OsString>) -> ExitCode {
     power::run(&args)
 }
 
-/// The applet `sandbox-init`.
+/// The `sandbox-init` program.
 pub fn run_init(_args: Vec<OsString>) -> ExitCode {
     match serve() {
         Ok(code) => ExitCode::from(code),
@@ -160,7 +160,7 @@ fn serve() -> Result<u8> {
         if let Some((limit, reboot)) = init.shutdown
             && (init.manager.all_stopped() || Instant::now() >= limit)
         {
-            end_all();
+            terminate_all();
             let code = if reboot { guest::EXIT_REBOOT } else { 0 };
             return Ok(code as u8);
         }
@@ -194,10 +194,10 @@ fn hang_up_sessions() {
 }
 
 /// Ends every other process of the node.
-fn end_all() {
+fn terminate_all() {
     let everyone = Pid::from_raw(-1);
     let _ = kill(everyone, Signal::SIGTERM);
-    let deadline = Instant::now() + LAST_LIMIT;
+    let deadline = Instant::now() + FINAL_KILL_TIMEOUT;
     while Instant::now() < deadline {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
             Err(_) => return,
@@ -224,7 +224,7 @@ impl Init {
         ];
         let pipes = self.manager.pipes.iter();
         fds.extend(pipes.map(|pipe| PollFd::new(pipe.file.as_fd(), PollFlags::POLLIN)));
-        match poll(&mut fds, self.limit()) {
+        match poll(&mut fds, self.poll_timeout()) {
             Ok(_) | Err(nix::errno::Errno::EINTR) => {}
             Err(error) => return Err(error).context("wait for events"),
         }
@@ -237,7 +237,7 @@ impl Init {
             node_tools::accept_sudo(&self.sudo);
         }
         if ready[2] {
-            self.hear_services(notify);
+            self.read_notifications(notify);
         }
         if ready[0] {
             while let Ok(Some(info)) = signals.read_signal() {
@@ -253,11 +253,11 @@ impl Init {
         self.manager.tick();
         self.manager.recheck();
         self.manager.rearm();
-        self.answer_waiters();
+        self.respond_to_waiters();
         Ok(())
     }
 
-    fn limit(&self) -> PollTimeout {
+    fn poll_timeout(&self) -> PollTimeout {
         let shutdown = self.shutdown.map(|(limit, _)| limit);
         // Poll while services are stopping, since not all their processes are our children.
         let stopping = self
@@ -281,7 +281,7 @@ impl Init {
 
     fn begin_shutdown(&mut self, reboot: bool) {
         if self.shutdown.is_none() {
-            self.shutdown = Some((Instant::now() + SHUTDOWN_LIMIT, reboot));
+            self.shutdown = Some((Instant::now() + SHUTDOWN_TIMEOUT, reboot));
             let _ = fs::write(guest::SHUTDOWN_MARKER, "");
             hang_up_sessions();
             self.manager.stop_all();
@@ -293,7 +293,7 @@ impl Init {
         loop {
             match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
                 Ok(WaitStatus::StillAlive) | Err(_) => break,
-                Ok(status) => ends.extend(End::of(status)),
+                Ok(status) => ends.extend(Exit::from_status(status)),
             }
         }
         for end in ends {
@@ -304,11 +304,11 @@ impl Init {
                 let again = self.shutdown.is_none() && since.elapsed() > Duration::from_secs(1);
                 self.sshd = if again { start_sshd() } else { None };
             }
-            self.manager.ended(&end);
+            self.manager.handle_exit(&end);
         }
     }
 
-    fn hear_services(&mut self, notify: &UnixDatagram) {
+    fn read_notifications(&mut self, notify: &UnixDatagram) {
         loop {
             let mut bytes = [0; 4096];
             let mut space = nix::cmsg_space!(UnixCredentials);
@@ -327,7 +327,7 @@ impl Init {
             let Ok((length, pid)) = received else { return };
             if let Some(pid) = pid {
                 let text = String::from_utf8_lossy(&bytes[..length]).into_owned();
-                self.manager.notified(pid, &text);
+                self.manager.handle_notification(pid, &text);
             }
         }
     }

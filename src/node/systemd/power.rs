@@ -1,10 +1,10 @@
-//! The applets `reboot`, `poweroff`, `halt`, `shutdown`.
+//! The `reboot`, `poweroff`, `halt` and `shutdown` programs.
 
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-use super::protocol::{Request, Response, ask};
+use super::protocol::{Request, Response, send_request};
 
 /// Asks init to power off or reboot, and returns without waiting.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
@@ -51,7 +51,7 @@ fn reboots<'a>(name: &str, args: &'a [String]) -> Result<bool, &'a str> {
 }
 
 pub(super) fn request(reboot: bool) -> ExitCode {
-    match ask(&Request::Shutdown { reboot }) {
+    match send_request(&Request::Shutdown { reboot }) {
         Ok(Response::Ok) => ExitCode::SUCCESS,
         Ok(_) => ExitCode::FAILURE,
         Err(error) => {
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_an_immediate_shutdown_is_carried_out() {
+    fn only_an_immediate_shutdown_is_supported() {
         for (line, expected) in [
             ("reboot", Ok(true)),
             ("poweroff -f", Ok(false)),

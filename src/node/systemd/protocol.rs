@@ -8,7 +8,7 @@ use sandbox::guest::Context as _;
 use serde::{Deserialize, Serialize};
 
 use super::manager::Outcome;
-use super::service::End;
+use super::service::Exit;
 
 /// Init's control socket.
 pub(super) const CONTROL_SOCKET: &str = "/run/kubedrill/init.sock";
@@ -45,13 +45,13 @@ pub(super) enum Request {
 pub(super) enum Response {
     Jobs(Vec<(String, Outcome)>),
     /// `None`: there is no such unit.
-    Units(Vec<(String, Option<Info>)>),
+    Units(Vec<(String, Option<UnitInfo>)>),
     Ok,
 }
 
 /// A unit's settings and current state.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Info {
+pub(super) struct UnitInfo {
     pub(super) description: String,
     pub(super) documentation: Vec<String>,
     /// `simple`, `notify`…
@@ -70,12 +70,12 @@ pub(super) struct Info {
     pub(super) since: i64,
     pub(super) main: Option<i32>,
     pub(super) result: String,
-    pub(super) last_main: Option<End>,
+    pub(super) last_main: Option<Exit>,
     pub(super) start_command: String,
     /// Environment=. Each entry of `environment_files` is a path and whether it is optional.
     pub(super) environment: Vec<(String, String)>,
     pub(super) environment_files: Vec<(String, bool)>,
-    pub(super) last_control: Option<(String, End)>,
+    pub(super) last_control: Option<(String, Exit)>,
     pub(super) restarts: u32,
     pub(super) status: String,
     pub(super) processes: Vec<i32>,
@@ -91,7 +91,7 @@ pub(super) struct Info {
 }
 
 /// Sends a request to init and waits for the response.
-pub(super) fn ask(request: &Request) -> Result<Response> {
+pub(super) fn send_request(request: &Request) -> Result<Response> {
     let what = match nix::unistd::geteuid().is_root() {
         true => "reach this node's init",
         false => "reach this node's init without sudo",

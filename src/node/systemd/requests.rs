@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::Init;
 use super::manager::Outcome;
-use super::protocol::{Info, Request, Response};
+use super::protocol::{Request, Response, UnitInfo};
 use super::service::{self, Phase};
 
 /// A `systemctl` that waits for its jobs.
@@ -43,7 +43,7 @@ impl Init {
                 if wait {
                     return self.waiters.push(waiter);
                 }
-                return waiter.answer();
+                return waiter.respond();
             }
             Request::Kill { units, signal } => {
                 units
@@ -73,7 +73,7 @@ impl Init {
             init.manager
                 .services
                 .get(name)
-                .is_some_and(|service| service.phase.active() == "active")
+                .is_some_and(|service| service.phase.active_state() == "active")
         };
         match verb {
             "start" => self.manager.start(name),
@@ -103,7 +103,7 @@ impl Init {
         }
     }
 
-    fn show(&mut self, units: Vec<String>) -> Vec<(String, Option<Info>)> {
+    fn show(&mut self, units: Vec<String>) -> Vec<(String, Option<UnitInfo>)> {
         let names = if units.is_empty() {
             self.manager.services.keys().cloned().collect()
         } else {
@@ -121,29 +121,29 @@ impl Init {
             .collect()
     }
 
-    fn info(&self, name: &str) -> Option<Info> {
+    fn info(&self, name: &str) -> Option<UnitInfo> {
         let service = self.manager.services.get(name)?;
         let unit = &service.unit;
-        let leaders: Vec<i32> = self.manager.leaders_of(name);
+        let leaders: Vec<i32> = self.manager.session_ids(name);
         let restart_in = (service.phase == Phase::AutoRestart)
             .then_some(service.deadline)
             .flatten()
             .map(|then| then.saturating_duration_since(Instant::now()).as_millis() as u64);
-        Some(Info {
+        Some(UnitInfo {
             description: unit.description.clone(),
             documentation: unit.documentation.clone(),
-            kind: unit.kind.word().to_owned(),
+            kind: unit.kind.as_str().to_owned(),
             user: unit.user.clone().unwrap_or_default(),
             group: unit.group.clone().unwrap_or_default(),
-            restart: unit.restart.word().to_owned(),
+            restart: unit.restart.as_str().to_owned(),
             path: unit.path.display().to_string(),
             drop_ins: unit
                 .drop_ins
                 .iter()
                 .map(|path| path.display().to_string())
                 .collect(),
-            active: service.phase.active().to_owned(),
-            sub: service.phase.sub().to_owned(),
+            active: service.phase.active_state().to_owned(),
+            sub: service.phase.sub_state().to_owned(),
             since: service.since,
             main: service.main,
             result: service.result.to_owned(),
@@ -179,7 +179,7 @@ impl Init {
     }
 
     /// Responds to the clients whose jobs have all finished.
-    pub(super) fn answer_waiters(&mut self) {
+    pub(super) fn respond_to_waiters(&mut self) {
         let services = &self.manager.services;
         let over = |name: &String| {
             services.get(name).is_none_or(|service| {
@@ -212,13 +212,13 @@ impl Init {
                     *outcome = Outcome::Failed(service.reload_result.to_owned());
                 }
             }
-            waiter.answer();
+            waiter.respond();
         }
     }
 }
 
 impl Waiter {
-    fn answer(self) {
+    fn respond(self) {
         let jobs = self
             .jobs
             .into_iter()

@@ -39,7 +39,7 @@ pub(super) enum Phase {
 
 impl Phase {
     /// systemd's ActiveState.
-    pub(super) fn active(self) -> &'static str {
+    pub(super) fn active_state(self) -> &'static str {
         match self {
             Phase::Dead => "inactive",
             Phase::Failed => "failed",
@@ -51,7 +51,7 @@ impl Phase {
     }
 
     /// systemd's SubState.
-    pub(super) fn sub(self) -> &'static str {
+    pub(super) fn sub_state(self) -> &'static str {
         match self {
             Phase::Dead => "dead",
             Phase::Failed => "failed",
@@ -85,24 +85,24 @@ impl Phase {
 
 /// How a process exited, in systemd's terms.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct End {
+pub(super) struct Exit {
     pub(super) pid: i32,
     /// `exited`, `killed` or `dumped`.
     pub(super) code: String,
     pub(super) status: i32,
 }
 
-impl End {
-    pub(super) fn of(status: WaitStatus) -> Option<End> {
+impl Exit {
+    pub(super) fn from_status(status: WaitStatus) -> Option<Exit> {
         match status {
-            WaitStatus::Exited(pid, status) => Some(End {
+            WaitStatus::Exited(pid, status) => Some(Exit {
                 pid: pid.as_raw(),
                 code: "exited".to_owned(),
                 status,
             }),
             WaitStatus::Signaled(pid, signal, dumped) => {
                 let code = if dumped { "dumped" } else { "killed" }.to_owned();
-                Some(End {
+                Some(Exit {
                     pid: pid.as_raw(),
                     code,
                     status: signal as i32,
@@ -121,16 +121,16 @@ impl End {
     }
 
     /// The format of `systemctl status`, which gives signals by name only.
-    pub(super) fn short(&self) -> String {
+    pub(super) fn describe_short(&self) -> String {
         if self.code == "exited" {
-            return self.words();
+            return self.describe();
         }
         let name = Signal::try_from(self.status).map_or("n/a", |signal| &signal.as_str()[3..]);
         format!("code={}, signal={name}", self.code)
     }
 
     /// `code=exited, status=1/FAILURE`
-    pub(super) fn words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let name = if self.code == "exited" {
             match self.status {
                 0 => "SUCCESS",
@@ -171,8 +171,8 @@ pub(super) struct Service {
     pub(super) result: &'static str,
     /// systemd's ReloadResult.
     pub(super) reload_result: &'static str,
-    pub(super) last_main: Option<End>,
-    pub(super) last_control: Option<(String, End)>,
+    pub(super) last_main: Option<Exit>,
+    pub(super) last_control: Option<(String, Exit)>,
     pub(super) restarts: u32,
     pub(super) started: VecDeque<Instant>,
     /// When the current phase times out, or the restart or timer is due.
@@ -227,7 +227,7 @@ impl Service {
 
     /// Enters a phase; notes the time when the ActiveState changes.
     pub(super) fn enter(&mut self, phase: Phase) {
-        if phase.active() != self.phase.active() {
+        if phase.active_state() != self.phase.active_state() {
             self.since = jiff::Timestamp::now().as_microsecond();
         }
         match (self.phase.is_idle(), phase.is_idle()) {
@@ -322,7 +322,7 @@ impl Service {
         let (ours, theirs) = nix::unistd::pipe2(OFlag::O_CLOEXEC).context("create a pipe")?;
         let Some(pid) = guest::fork().context("fork")? else {
             drop(ours);
-            let (status, text) = self.become_process(command, &theirs);
+            let (status, text) = self.exec_in_child(command, &theirs);
             let name = command.words.first().map_or("", String::as_str);
             eprintln!("<3>{name}: {text}");
             std::process::exit(status);
@@ -331,7 +331,7 @@ impl Service {
     }
 
     /// Runs in the forked child. Returns only on failure, with systemd's exit status for it.
-    fn become_process(&self, command: &Command, output: &OwnedFd) -> (i32, String) {
+    fn exec_in_child(&self, command: &Command, output: &OwnedFd) -> (i32, String) {
         let _ = nix::unistd::setsid();
         let streams = || -> Result<()> {
             let null = fs::File::open("/dev/null").context("open /dev/null")?;
@@ -407,7 +407,7 @@ impl Service {
                 format!("Changing to the requested working directory failed: {shown}"),
             );
         }
-        if let Err(error) = user.become_it() {
+        if let Err(error) = user.switch_to() {
             return (217, format!("Failed to set up user: {error}"));
         }
         let user = User {
@@ -421,10 +421,10 @@ impl Service {
             cwd,
             cwd_or_root: false,
             user,
-            tied: false,
+            dies_with_parent: false,
             program: Some(program),
         };
-        let (_, text) = guest::execute_as_is(&plan);
+        let (_, text) = guest::execute_as_current_user(&plan);
         (203, format!("Failed to execute command: {text}"))
     }
 }

@@ -170,12 +170,12 @@ fn in_class(class: &str, letter: char) -> bool {
 const MAX_SPAN_SECONDS: f64 = 1e11;
 
 /// Parses a timeout; `infinity` and 0 mean none.
-pub(super) fn limit(value: &str) -> Option<Duration> {
+pub(super) fn parse_timeout(value: &str) -> Option<Duration> {
     duration(value).filter(|limit| !limit.is_zero())
 }
 
 /// A time span such as `10`, `1min 30s`, `500ms`; `None` for `infinity`.
-pub(super) fn span(value: &str) -> Option<Duration> {
+pub(super) fn parse_span(value: &str) -> Option<Duration> {
     duration(value).filter(|_| value.chars().any(|c| c.is_ascii_digit()))
 }
 

@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 /// A command's output or error message.
-pub(crate) type Answer = Result<String, String>;
+pub(crate) type Output = Result<String, String>;
 
-pub(crate) fn words(args: &[OsString]) -> Vec<String> {
+pub(crate) fn arguments(args: &[OsString]) -> Vec<String> {
     let words = args.iter().skip(1);
     words
         .map(|word| word.to_string_lossy().into_owned())
@@ -52,7 +52,7 @@ pub(crate) fn options(words: &[String]) -> Result<Options, String> {
     Ok(options)
 }
 
-pub(crate) fn finish(answer: Answer, program: &str) -> ExitCode {
+pub(crate) fn finish(answer: Output, program: &str) -> ExitCode {
     match answer {
         Ok(text) => {
             print!("{text}");

@@ -1,4 +1,4 @@
-//! The applet `hostnamectl`. The real one needs D-Bus, which nodes don't have, so this one reads
+//! The `hostnamectl` program. The real one needs D-Bus, which nodes don't have, so this one reads
 //! the files directly.
 
 use std::ffi::OsString;
@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::ctl::{Answer, finish, options, table, words};
+use crate::ctl::{Output, arguments, finish, options, table};
 
 const HOSTNAMECTL: &str = "hostnamectl [OPTIONS...] COMMAND ...\n\n\
 Query the names of this node.\n\n\
@@ -14,9 +14,9 @@ Commands:\n  \
 status      Show current hostname settings\n  \
 hostname    Get the hostname";
 
-/// The applet `hostnamectl`.
+/// The `hostnamectl` program.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    finish(hostname(&words(args), Path::new("/")), "hostnamectl")
+    finish(hostname(&arguments(args), Path::new("/")), "hostnamectl")
 }
 
 fn read(root: &Path, path: &str) -> String {
@@ -24,7 +24,7 @@ fn read(root: &Path, path: &str) -> String {
     text.trim().to_owned()
 }
 
-fn hostname(words: &[String], root: &Path) -> Answer {
+fn hostname(words: &[String], root: &Path) -> Output {
     let options = options(words)?;
     let words: Vec<&str> = options.verb.iter().map(String::as_str).collect();
     let name = nix::unistd::gethostname().unwrap_or_default();
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nodes_names_are_shown_and_kept() {
+    fn the_hostname_is_shown_and_cannot_be_changed() {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path();
         fs::create_dir_all(root.join("etc")).expect("made");

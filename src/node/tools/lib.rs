@@ -33,47 +33,47 @@ pub fn run_server(args: &[OsString]) -> Option<ExitCode> {
     })
 }
 
-/// The applet `hostnamectl`.
+/// The `hostnamectl` program.
 pub fn run_hostnamectl(args: Vec<OsString>) -> ExitCode {
     hostnamectl::run(&args)
 }
 
-/// The applet `timedatectl`.
+/// The `timedatectl` program.
 pub fn run_timedatectl(args: Vec<OsString>) -> ExitCode {
     timedatectl::run(&args)
 }
 
-/// The applet `sudo`.
+/// The `sudo` program.
 pub fn run_sudo(args: Vec<OsString>) -> ExitCode {
     sudo::run(&args)
 }
 
-/// The applet `su`.
+/// The `su` program.
 pub fn run_su(args: Vec<OsString>) -> ExitCode {
     su::run(&args)
 }
 
-/// The applet `ssh`: `ssh NODE [command…]` without a password.
+/// The `ssh` program: `ssh NODE [command…]` without a password.
 pub fn run_ssh(args: Vec<OsString>) -> ExitCode {
     ssh::run(&args)
 }
 
-/// The applet `scp`: copies files between nodes without a password.
+/// The `scp` program: copies files between nodes without a password.
 pub fn run_scp(args: Vec<OsString>) -> ExitCode {
     ssh::run_copy(&args)
 }
 
-/// The applet `peer-link`: a TCP relay that simulates a slow or cut line between two sites.
+/// The `peer-link` program: a TCP relay that simulates a slow or cut link between two sites.
 pub fn run_relay(args: Vec<OsString>) -> ExitCode {
     relay::run(&args)
 }
 
-/// The applet `ps`, for hosts without procps.
+/// The `ps` program, for hosts without procps.
 pub fn run_ps(args: Vec<OsString>) -> ExitCode {
     procps::run_ps(&args)
 }
 
-/// The applets `pgrep` and `pkill`, for hosts without procps.
+/// The programs `pgrep` and `pkill`, for hosts without procps.
 pub fn run_pgrep(args: Vec<OsString>) -> ExitCode {
     procps::run_pgrep(&args)
 }

@@ -35,17 +35,17 @@ use std::{
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 /// How long a new connection is exempt from delays.
-const OPENING: Duration = Duration::from_secs(3);
+const GRACE_PERIOD: Duration = Duration::from_secs(3);
 /// How often to reread the file and poll the other relays.
-const READ_AGAIN: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of bytes to buffer per connection.
-const MOST: usize = 1 << 20;
+const MAX_BUFFER_BYTES: usize = 1 << 20;
 /// The UDP query between relays, and its responses.
-const QUESTION: &[u8] = b"cut?";
+const STATE_QUERY: &[u8] = b"cut?";
 const CUT: &[u8] = b"yes";
-const WHOLE: &[u8] = b"no";
+const CONNECTED: &[u8] = b"no";
 
-/// The applet; `args[0]` is its name, `args[1]` the file.
+/// The entry point; `args[0]` is its name, `args[1]` the file.
 pub fn run(args: &[OsString]) -> ExitCode {
     let [_, file] = args else {
         eprintln!("usage: peer-link FILE");
@@ -62,14 +62,14 @@ pub fn run(args: &[OsString]) -> ExitCode {
 
 /// The line's current state.
 #[derive(Default)]
-struct Line {
+struct LinkState {
     hold_ms: AtomicU64,
     cut: AtomicBool,
     /// For each site that has ever connected, whether its line is cut.
     others: Mutex<BTreeMap<IpAddr, Arc<AtomicBool>>>,
 }
 
-impl Line {
+impl LinkState {
     fn set(&self, settings: &BTreeMap<String, String>) {
         let hold_ms = settings.get("hold_ms").map(|value| value.parse());
         let hold_ms = hold_ms.and_then(Result::ok).unwrap_or(0);
@@ -79,7 +79,7 @@ impl Line {
     }
 
     /// The last known cut state of a connecting site.
-    fn other(&self, site: IpAddr) -> Arc<AtomicBool> {
+    fn peer_cut_flag(&self, site: IpAddr) -> Arc<AtomicBool> {
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(others.entry(site).or_default())
     }
@@ -87,12 +87,12 @@ impl Line {
 
 /// A connection's path: this line and the client's.
 #[derive(Clone)]
-struct Way {
-    line: Arc<Line>,
+struct Route {
+    line: Arc<LinkState>,
     other: Arc<AtomicBool>,
 }
 
-impl Way {
+impl Route {
     fn is_cut(&self) -> bool {
         self.line.cut.load(Ordering::Relaxed) || self.other.load(Ordering::Relaxed)
     }
@@ -101,11 +101,11 @@ impl Way {
     ///
     /// # Errors
     /// The peer of `stream` disconnected first.
-    fn await_whole(&self, stream: &TcpStream) -> io::Result<()> {
+    fn await_connected(&self, stream: &TcpStream) -> io::Result<()> {
         while self.is_cut() {
             let gave_up = PollFlags::from_bits_retain(libc::POLLRDHUP);
             let mut polled = [PollFd::new(stream.as_fd(), gave_up)];
-            let wait = PollTimeout::try_from(READ_AGAIN).unwrap_or(PollTimeout::ZERO);
+            let wait = PollTimeout::try_from(POLL_INTERVAL).unwrap_or(PollTimeout::ZERO);
             if poll(&mut polled, wait)? > 0 {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
@@ -123,7 +123,7 @@ fn relay(file: &Path) -> io::Result<std::convert::Infallible> {
             .ok_or_else(|| io::Error::other(format!("missing {name}=ADDRESS:PORT")))
     };
     let (listen, to) = (named("listen")?, named("to")?);
-    let line = Arc::new(Line::default());
+    let line = Arc::new(LinkState::default());
     line.set(&settings);
     let taken =
         |error: io::Error| io::Error::new(error.kind(), format!("listen={listen}: {error}"));
@@ -131,33 +131,33 @@ fn relay(file: &Path) -> io::Result<std::convert::Infallible> {
     let questions = UdpSocket::bind(&listen).map_err(taken)?;
     let port = listener.local_addr()?.port();
     eprintln!("peer-link: {listen} to {to}");
-    say_ready()?;
+    notify_ready()?;
     let (watched, file) = (Arc::clone(&line), file.to_owned());
     thread::spawn(move || watch(&file, &watched));
     let asked = Arc::clone(&line);
-    thread::spawn(move || answer(&questions, &asked));
+    thread::spawn(move || serve_state(&questions, &asked));
     let asking = Arc::clone(&line);
-    thread::spawn(move || ask_others(port, &asking));
+    thread::spawn(move || poll_peers(port, &asking));
     loop {
         // Keep going if a connection is aborted before it is accepted.
         let Ok((client, site)) = listener.accept() else {
-            thread::sleep(READ_AGAIN);
+            thread::sleep(POLL_INTERVAL);
             continue;
         };
         let to = to.clone();
-        let way = Way {
-            other: line.other(site.ip()),
+        let route = Route {
+            other: line.peer_cut_flag(site.ip()),
             line: Arc::clone(&line),
         };
         thread::spawn(move || {
             // On an error, the peers see the connection close and report it themselves.
-            let _ = connect(&client, &to, &way);
+            let _ = connect(&client, &to, &route);
         });
     }
 }
 
 /// Notifies init that the relay is ready, if `NOTIFY_SOCKET` is set (sd_notify(3)).
-fn say_ready() -> io::Result<()> {
+fn notify_ready() -> io::Result<()> {
     match env::var_os("NOTIFY_SOCKET") {
         Some(path) => UnixDatagram::unbound()?.send_to(b"READY=1", path).map(drop),
         None => Ok(()),
@@ -178,9 +178,9 @@ fn parse(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-fn watch(file: &Path, line: &Line) {
+fn watch(file: &Path, line: &LinkState) {
     loop {
-        thread::sleep(READ_AGAIN);
+        thread::sleep(POLL_INTERVAL);
         // Keep the old settings while the file is unreadable, as it may be during an edit.
         if let Ok(settings) = read(file) {
             line.set(&settings);
@@ -189,32 +189,32 @@ fn watch(file: &Path, line: &Line) {
 }
 
 /// Tells other lines whether this one is cut.
-fn answer(questions: &UdpSocket, line: &Line) {
+fn serve_state(questions: &UdpSocket, line: &LinkState) {
     let mut question = [0; 16];
     loop {
         match questions.recv_from(&mut question) {
-            Ok((length, from)) if &question[..length] == QUESTION => {
+            Ok((length, from)) if &question[..length] == STATE_QUERY => {
                 let cut = line.cut.load(Ordering::Relaxed);
                 // If the reply is lost, the peer asks again.
-                let _ = questions.send_to(if cut { CUT } else { WHOLE }, from);
+                let _ = questions.send_to(if cut { CUT } else { CONNECTED }, from);
             }
             Ok(_) => {}
-            Err(_) => thread::sleep(READ_AGAIN),
+            Err(_) => thread::sleep(POLL_INTERVAL),
         }
     }
 }
 
 /// Polls the relay of every site that has connected.
-fn ask_others(port: u16, line: &Line) {
+fn poll_peers(port: u16, line: &LinkState) {
     loop {
-        thread::sleep(READ_AGAIN);
+        thread::sleep(POLL_INTERVAL);
         let others = line
             .others
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
         for (site, cut) in others {
-            match ask(SocketAddr::new(site, port)) {
+            match query_peer(SocketAddr::new(site, port)) {
                 Ok(is_cut) => cut.store(is_cut, Ordering::Relaxed),
                 // That site has no relay.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
@@ -227,44 +227,44 @@ fn ask_others(port: u16, line: &Line) {
     }
 }
 
-fn ask(other: SocketAddr) -> io::Result<bool> {
+fn query_peer(other: SocketAddr) -> io::Result<bool> {
     let any = match other.ip() {
         IpAddr::V4(_) => "0.0.0.0:0",
         IpAddr::V6(_) => "[::]:0",
     };
     let socket = UdpSocket::bind(any)?;
     socket.connect(other)?;
-    socket.set_read_timeout(Some(READ_AGAIN))?;
-    socket.send(QUESTION)?;
+    socket.set_read_timeout(Some(POLL_INTERVAL))?;
+    socket.send(STATE_QUERY)?;
     let mut answer = [0; 16];
     let length = socket.recv(&mut answer)?;
     Ok(&answer[..length] == CUT)
 }
 
-fn connect(client: &TcpStream, to: &str, way: &Way) -> io::Result<()> {
-    way.await_whole(client)?;
+fn connect(client: &TcpStream, to: &str, route: &Route) -> io::Result<()> {
+    route.await_connected(client)?;
     let server = TcpStream::connect(to)?;
     for stream in [client, &server] {
         stream.set_nodelay(true)?;
     }
     let (from_client, to_server) = (client.try_clone()?, server.try_clone()?);
-    let there = way.clone();
+    let there = route.clone();
     thread::spawn(move || {
-        let _ = pass(&from_client, &to_server, &there);
+        let _ = forward(&from_client, &to_server, &there);
         let _ = to_server.shutdown(Shutdown::Write);
     });
-    let result = hold_back(&server, client, way);
+    let result = forward_delayed(&server, client, route);
     let _ = client.shutdown(Shutdown::Both);
     let _ = server.shutdown(Shutdown::Both);
     result
 }
 
 /// Forwards data, pausing while the path is cut.
-fn pass(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
+fn forward(mut from: &TcpStream, mut to: &TcpStream, route: &Route) -> io::Result<()> {
     let mut buffer = vec![0; 1 << 16];
     loop {
         let count = from.read(&mut buffer)?;
-        way.await_whole(from)?;
+        route.await_connected(from)?;
         if count == 0 {
             return Ok(());
         }
@@ -273,21 +273,21 @@ fn pass(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
 }
 
 /// Forwards data in bursts, buffering it for `hold_ms` each time.
-fn hold_back(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
+fn forward_delayed(mut from: &TcpStream, mut to: &TcpStream, route: &Route) -> io::Result<()> {
     let opened = Instant::now();
     let mut buffer = vec![0; 1 << 16];
     loop {
         from.set_read_timeout(None)?;
         let count = from.read(&mut buffer)?;
-        way.await_whole(to)?;
+        route.await_connected(to)?;
         if count == 0 {
             return Ok(());
         }
         let mut held = buffer[..count].to_vec();
         let mut ended = false;
-        let hold_ms = way.line.hold_ms.load(Ordering::Relaxed);
+        let hold_ms = route.line.hold_ms.load(Ordering::Relaxed);
         let until = Instant::now() + Duration::from_millis(hold_ms);
-        while opened.elapsed() > OPENING && held.len() < MOST {
+        while opened.elapsed() > GRACE_PERIOD && held.len() < MAX_BUFFER_BYTES {
             let left = until.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 break;
@@ -300,7 +300,7 @@ fn hold_back(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<
             match from.read(&mut buffer) {
                 Ok(0) => ended = true,
                 Ok(count) => held.extend(&buffer[..count]),
-                Err(error) if is_time_out(&error) => break,
+                Err(error) if is_timeout(&error) => break,
                 // With a read timeout, any signal interrupts the call.
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
@@ -313,7 +313,7 @@ fn hold_back(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<
     }
 }
 
-fn is_time_out(error: &io::Error) -> bool {
+fn is_timeout(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut
@@ -325,10 +325,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_is_names_and_values() {
+    fn the_file_is_parsed_as_names_and_values() {
         let settings = parse("# a line\nlisten = 127.0.0.1:1\nhold_ms=250\ncut=yes\nnonsense\n");
         assert_eq!(settings["listen"], "127.0.0.1:1");
-        let line = Line::default();
+        let line = LinkState::default();
         for (settings, hold_ms, cut) in [
             (settings, 250, true),
             (parse("hold_ms=soon\ncut=no\n"), 0, false),
@@ -341,13 +341,13 @@ mod tests {
     }
 
     #[test]
-    fn what_was_held_back_comes_whole_and_in_order() {
+    fn delayed_data_arrives_complete_and_in_order() {
         let (mut near, far) = connected();
         let (sender, mut out) = connected();
-        let way = whole();
-        way.line.hold_ms.store(700, Ordering::Relaxed);
-        thread::spawn(move || hold_back(&far, &sender, &way));
-        thread::sleep(OPENING + Duration::from_millis(100));
+        let route = whole();
+        route.line.hold_ms.store(700, Ordering::Relaxed);
+        thread::spawn(move || forward_delayed(&far, &sender, &route));
+        thread::sleep(GRACE_PERIOD + Duration::from_millis(100));
         let begun = Instant::now();
         near.write_all(b"one ").unwrap();
         thread::sleep(Duration::from_millis(100));
@@ -365,8 +365,8 @@ mod tests {
         (near, listener.accept().unwrap().0)
     }
 
-    fn whole() -> Way {
-        Way {
+    fn whole() -> Route {
+        Route {
             line: Arc::default(),
             other: Arc::default(),
         }
@@ -374,27 +374,27 @@ mod tests {
 
     /// Cutting either line blocks both directions, and the data arrives once it is restored.
     #[test]
-    fn a_cut_holds_both_ways_and_loses_nothing() {
+    fn a_cut_pauses_both_directions_and_loses_nothing() {
         for (own, forth) in [(true, true), (true, false), (false, true), (false, false)] {
             let (mut near, far) = connected();
             let (sender, mut out) = connected();
-            let way = whole();
+            let route = whole();
             let cut = |yes| match own {
-                true => way.line.cut.store(yes, Ordering::Relaxed),
-                false => way.other.store(yes, Ordering::Relaxed),
+                true => route.line.cut.store(yes, Ordering::Relaxed),
+                false => route.other.store(yes, Ordering::Relaxed),
             };
             cut(true);
-            let passing = way.clone();
+            let passing = route.clone();
             thread::spawn(move || match forth {
-                true => pass(&far, &sender, &passing),
-                false => hold_back(&far, &sender, &passing),
+                true => forward(&far, &sender, &passing),
+                false => forward_delayed(&far, &sender, &passing),
             });
             near.write_all(b"late").unwrap();
             out.set_read_timeout(Some(Duration::from_millis(300)))
                 .unwrap();
             let mut word = [0; 4];
             let early = out.read_exact(&mut word).unwrap_err();
-            assert!(is_time_out(&early), "own {own}, forth {forth}: {early}");
+            assert!(is_timeout(&early), "own {own}, forth {forth}: {early}");
             cut(false);
             out.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
             out.read_exact(&mut word).unwrap();
@@ -403,24 +403,24 @@ mod tests {
     }
 
     #[test]
-    fn who_gives_up_is_not_waited_for() {
+    fn a_client_that_disconnects_is_not_waited_for() {
         let (near, far) = connected();
-        let way = whole();
-        way.line.cut.store(true, Ordering::Relaxed);
+        let route = whole();
+        route.line.cut.store(true, Ordering::Relaxed);
         drop(near);
-        let given_up = way.await_whole(&far).unwrap_err();
+        let given_up = route.await_connected(&far).unwrap_err();
         assert_eq!(given_up.kind(), io::ErrorKind::ConnectionAborted);
     }
 
     #[test]
-    fn lines_tell_each_other_whether_they_are_cut() {
-        let line = Arc::new(Line::default());
+    fn relays_exchange_their_cut_state() {
+        let line = Arc::new(LinkState::default());
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         let address = socket.local_addr().unwrap();
         let answering = Arc::clone(&line);
-        thread::spawn(move || answer(&socket, &answering));
+        thread::spawn(move || serve_state(&socket, &answering));
         // An answer may come late on a busy machine.
-        let answered = || (0..50).find_map(|_| ask(address).ok());
+        let answered = || (0..50).find_map(|_| query_peer(address).ok());
         assert_eq!(answered(), Some(false));
         line.cut.store(true, Ordering::Relaxed);
         assert_eq!(answered(), Some(true));

@@ -1,4 +1,4 @@
-//! The applet `su`. The host's `su` uses PAM and sets groups, which fails if only one user is
+//! The `su` program. The host's `su` uses PAM and sets groups, which fails if only one user is
 //! mapped.
 
 use std::ffi::OsString;
@@ -18,7 +18,7 @@ struct Options {
     rest: Vec<String>,
 }
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -132,7 +132,7 @@ fn plan(options: Options, user: User) -> Plan {
         cwd,
         cwd_or_root: true,
         user,
-        tied: false,
+        dies_with_parent: false,
         program: Some(shell),
     }
 }
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn logins_and_commands() {
+    fn logins_and_commands_are_planned() {
         assert!(parsed("-").login && parsed("-").user.is_none());
         let options = parsed("- etcd -s /bin/sh -c id");
         assert_eq!(options.user.as_deref(), Some("etcd"));

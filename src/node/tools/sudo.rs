@@ -1,4 +1,4 @@
-//! The applet `sudo`. For root, it only reproduces the environment handling, user switching and
+//! The `sudo` program. For root, it only reproduces the environment handling, user switching and
 //! messages of sudo(8). A node has no set-user-ID programs, so other users ask init ([`broker`]),
 //! which applies the [`sudoers`] files.
 
@@ -59,7 +59,7 @@ impl Caller {
     }
 }
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -83,7 +83,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
             return ExitCode::SUCCESS;
         }
         Some('k' | 'K') => return ExitCode::SUCCESS,
-        _ if !nix::unistd::geteuid().is_root() => return broker::ask(words),
+        _ if !nix::unistd::geteuid().is_root() => return broker::send_request(words),
         Some('l') => {
             println!("User root may run the following commands on this host:\n    (ALL : ALL) ALL");
             return ExitCode::SUCCESS;
@@ -279,7 +279,7 @@ fn plan(options: &Options, caller: &Caller, user: User) -> Plan {
         cwd,
         cwd_or_root: true,
         user,
-        tied: false,
+        dies_with_parent: false,
         program,
     }
 }
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lines_of_the_course() {
+    fn common_command_lines_are_parsed() {
         let options = parsed(
             "-i ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 snapshot save /opt/b.db",
         );

@@ -1,4 +1,4 @@
-//! The applet `timedatectl`. The real one needs D-Bus, which nodes don't have, so this one reads
+//! The `timedatectl` program. The real one needs D-Bus, which nodes don't have, so this one reads
 //! the files directly.
 
 use std::ffi::OsString;
@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::ctl::{Answer, finish, options, table, words};
+use crate::ctl::{Output, arguments, finish, options, table};
 
 const TIMEDATECTL: &str = "timedatectl [OPTIONS...] COMMAND ...\n\n\
 Query or change the time zone of this node.\n\n\
@@ -19,9 +19,9 @@ show                Show properties of the time zone\n  \
 set-timezone ZONE   Set the time zone\n  \
 list-timezones      Show known time zones";
 
-/// The applet `timedatectl`.
+/// The `timedatectl` program.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    finish(time(&words(args), Path::new("/")), "timedatectl")
+    finish(time(&arguments(args), Path::new("/")), "timedatectl")
 }
 
 /// The name of the node's time zone.
@@ -32,7 +32,7 @@ fn zone(root: &Path) -> String {
     named.unwrap_or("UTC").to_owned()
 }
 
-fn time(words: &[String], root: &Path) -> Answer {
+fn time(words: &[String], root: &Path) -> Output {
     let options = options(words)?;
     let words: Vec<&str> = options.verb.iter().map(String::as_str).collect();
     match words[..] {
@@ -112,7 +112,7 @@ fn zones(root: &Path) -> String {
     names.join("\n") + "\n"
 }
 
-fn set_zone(name: &str, root: &Path) -> Answer {
+fn set_zone(name: &str, root: &Path) -> Output {
     let plain = Path::new(name)
         .components()
         .all(|part| matches!(part, std::path::Component::Normal(_)));

@@ -128,7 +128,7 @@ impl Cluster {
         cluster.start_apiserver();
         let kcm = cluster.file("kcm.conf");
         let ca = cluster.file("ca.crt");
-        let manager = cluster.applet(
+        let manager = cluster.program(
             "kube-controller-manager",
             &[
                 format!("--kubeconfig={kcm}"),
@@ -146,7 +146,7 @@ impl Cluster {
             ],
         );
         let conf = cluster.file("scheduler.conf");
-        let scheduler = cluster.applet(
+        let scheduler = cluster.program(
             "kube-scheduler",
             &[format!("--kubeconfig={conf}"), NO_HEALTH_PORT.to_owned()],
         );
@@ -200,14 +200,14 @@ impl Cluster {
         self.etcd = Some(Process(child));
     }
 
-    fn applet(&self, name: &str, args: &[String]) -> Process {
+    fn program(&self, name: &str, args: &[String]) -> Process {
         let child = Command::new(env!("CARGO_BIN_EXE_kubedrill"))
             .arg(name)
             .args(args)
             .stdout(Stdio::null())
             .stderr(Stdio::inherit())
             .spawn()
-            .expect("the applet starts");
+            .expect("the program starts");
         Process(child)
     }
 
@@ -234,7 +234,7 @@ impl Cluster {
     }
 
     fn start_apiserver(&mut self) {
-        self.apiserver = Some(self.applet("kube-apiserver", &self.apiserver_args()));
+        self.apiserver = Some(self.program("kube-apiserver", &self.apiserver_args()));
         self.wait_until_ready();
     }
 

@@ -88,7 +88,7 @@ fn variants(kind: &Type, value: &Value, parts: &Value) -> Vec<(String, Value)> {
 
 fn has_pod_spec(shape: &Struct) -> bool {
     let has = |kind: &Type| matches!(kind, Type::Struct(inner) if has_pod_spec(inner));
-    shape.short() == "PodSpec" || shape.fields.values().any(has)
+    shape.short_name() == "PodSpec" || shape.fields.values().any(has)
 }
 
 /// What the script reads: objects by the name of their file, and changes of status.

@@ -129,7 +129,7 @@ impl<'a> Scenario<'a> {
                 for pod in self
                     .objects("pods", "")
                     .into_iter()
-                    .filter(object::deleting)
+                    .filter(object::is_deleting)
                 {
                     let path = format!("pods/{}", object::name(&pod));
                     self.call("DELETE", &path, &json!({"gracePeriodSeconds": 0}));

@@ -25,7 +25,7 @@ fn spec(session: &Path) -> SandboxSpec {
     spec.program = program();
     for (name, number) in [("controlplane", 150), ("node01", 160)] {
         let mut node = NodeSpec::new(name, spec.subnet.host(number));
-        node.applets = ["systemctl", "journalctl", "sudo", "ssh"]
+        node.programs = ["systemctl", "journalctl", "sudo", "ssh"]
             .map(String::from)
             .to_vec();
         node.files

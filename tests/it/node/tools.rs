@@ -11,7 +11,7 @@ pub fn sandbox(session: &Path) -> Sandbox {
     spec.program = crate::support::program();
     for (name, number) in [("etcd1", 171), ("etcd2", 172)] {
         let mut node = NodeSpec::new(name, spec.subnet.host(number));
-        node.applets = [
+        node.programs = [
             "systemctl",
             "journalctl",
             "hostnamectl",

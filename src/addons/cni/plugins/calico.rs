@@ -28,7 +28,7 @@ pub(super) fn run(mut call: Call) -> Result<Value, String> {
             "containerID": call.container_id,
             "address": address(&result),
         });
-        felix::ask(connection, &json!({ "add": pod }))?;
+        felix::send_request(connection, &json!({ "add": pod }))?;
     }
     Ok(result)
 }

@@ -15,7 +15,7 @@ pub(super) fn run(call: &Call) -> Result<Value, String> {
     let saved = Path::new(DATA_DIR).join(&call.container_id);
     let failed = |error| go::os::path_error("open", &saved, &error);
     if call.is_add {
-        let config = delegated(&call.config)?;
+        let config = delegate_config(&call.config)?;
         fs::create_dir_all(DATA_DIR)
             .and_then(|()| fs::write(&saved, config.to_string()))
             .map_err(failed)?;
@@ -28,7 +28,7 @@ pub(super) fn run(call: &Call) -> Result<Value, String> {
     Ok(Value::Null)
 }
 
-fn delegated(own: &Value) -> Result<Value, String> {
+fn delegate_config(own: &Value) -> Result<Value, String> {
     let path = own["subnetFile"].as_str().unwrap_or(SUBNET_FILE);
     let failed = |why: String| {
         format!(

@@ -7,7 +7,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 use simple_dns::{PacketFlag, RCODE};
 
-use super::{Added, Shared, Site, only_once};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin, require_single_use};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{self, Directive, Result, duration, integer};
 use crate::{message::Message, name};
@@ -45,7 +45,11 @@ fn positive_ttl(text: &str) -> Result<u32> {
     }
 }
 
-pub fn set_up(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(
+    uses: &[Directive],
+    site: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     let (ttl, zones) = match &uses[0].args[..] {
         [ttl, zones @ ..] if integer(ttl).is_ok() => (Some(positive_ttl(ttl)?), zones),
         zones => (None, zones),
@@ -81,12 +85,12 @@ pub fn set_up(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
                 }
             },
             ["keepttl"] => cache.keeps_ttl = true,
-            ["keepttl" | "servfail", ..] => return Err(option.wrong_count()),
-            ["prefetch" | "serve_stale", ..] => return Err(option.refuse()),
-            _ => return Err(option.wrong_count_after(&option.name)),
+            ["keepttl" | "servfail", ..] => return Err(option.arg_count_error()),
+            ["prefetch" | "serve_stale", ..] => return Err(option.unsupported_option()),
+            _ => return Err(option.arg_count_error_after(&option.name)),
         }
     }
-    only_once(uses)?;
+    require_single_use(uses)?;
     Ok(Some(Arc::new(cache)))
 }
 
@@ -146,7 +150,7 @@ impl Cache {
         let name = request.name();
         if is_cacheable
             && !reply.flags.contains(PacketFlag::TRUNCATION)
-            && name::closest(&name, &table.except).is_none()
+            && name::closest_zone(&name, &table.except).is_none()
         {
             let mut entries = table.entries.lock();
             if entries.len() >= table.capacity {
@@ -166,7 +170,7 @@ impl Cache {
 
 impl Plugin for Cache {
     fn serve<'a>(&'a self, request: &'a Request, next: Next<'a>) -> Pending<'a> {
-        if name::closest(&request.name(), &self.zones).is_none() {
+        if name::closest_zone(&request.name(), &self.zones).is_none() {
             return next.serve(request);
         }
         Box::pin(async move {

@@ -9,7 +9,7 @@ use std::{fs, io};
 use simple_dns::{PacketFlag, RCODE};
 use tokio::sync::Semaphore;
 
-use super::{Added, Shared, Site};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin};
 use crate::chain::{Failure, Next, Pending, Plugin, Request};
 use crate::corefile::{self, Directive, Result, duration, integer};
 use crate::exchange::{self, exchange};
@@ -46,7 +46,7 @@ struct Route {
 
 struct Forward(Vec<Route>);
 
-pub fn set_up(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     Ok(Some(Arc::new(Forward(
         uses.iter().map(Route::parse).collect::<Result<_>>()?,
     ))))
@@ -66,7 +66,7 @@ fn servers(target: &str) -> Result<Vec<SocketAddr>> {
             .collect());
     }
     let (host, port) = target.rsplit_once(':').unwrap_or((target, "53"));
-    if name::defect(host).is_some() {
+    if name::syntax_error(host).is_some() {
         return Err(format!(
             "not an IP address, file, or valid domain: {}",
             go::quote(target)
@@ -91,7 +91,7 @@ fn servers(target: &str) -> Result<Vec<SocketAddr>> {
 impl Route {
     fn parse(directive: &Directive) -> Result<Self> {
         let [zone, _, ..] = &directive.args[..] else {
-            return Err(directive.wrong_count());
+            return Err(directive.arg_count_error());
         };
         let mut route = Self {
             zone: corefile::parse_key(zone)
@@ -110,7 +110,7 @@ impl Route {
         directive
             .options
             .iter()
-            .try_for_each(|option| route.set(option))?;
+            .try_for_each(|option| route.set_option(option))?;
         route.slots.add_permits(route.max_concurrent);
         for target in &directive.args[1..] {
             route.servers.extend(
@@ -125,7 +125,7 @@ impl Route {
         Ok(route)
     }
 
-    fn set(&mut self, option: &Directive) -> Result<()> {
+    fn set_option(&mut self, option: &Directive) -> Result<()> {
         let words = match option.words()[..] {
             [name, value, "}"] => vec![name, value],
             ref words => words.to_vec(),
@@ -148,12 +148,12 @@ impl Route {
                 limit => return Err(format!("max_concurrent can't be negative: {limit}")),
             },
             ["expire", text] | ["health_check", text, ..] => _ = duration(text)?,
-            _ => return Err(option.reject(OPTIONS, REFUSED_OPTIONS)),
+            _ => return Err(option.option_error(OPTIONS, REFUSED_OPTIONS)),
         }
         Ok(())
     }
 
-    async fn ask(&self, request: &Request) -> std::result::Result<Message, Failure> {
+    async fn query_upstream(&self, request: &Request) -> std::result::Result<Message, Failure> {
         let _slot = self.slots.try_acquire().map_err(|_| Failure {
             rcode: RCODE::Refused,
             error: Some(format!(
@@ -187,7 +187,7 @@ impl Route {
                     fails.store(0, Relaxed);
                     return Ok(reply);
                 }
-                Err(error) => last_error = describe(&error, *server, is_tcp),
+                Err(error) => last_error = describe_error(&error, *server, is_tcp),
             }
             fails.fetch_add(1, Relaxed);
         }
@@ -196,7 +196,7 @@ impl Route {
 }
 
 /// An error as Go's `net` package words it.
-fn describe(error: &exchange::Error, server: SocketAddr, is_tcp: bool) -> String {
+fn describe_error(error: &exchange::Error, server: SocketAddr, is_tcp: bool) -> String {
     let protocol = if is_tcp { "tcp" } else { "udp" };
     let (operation, call) = match error.local {
         Some(local) => (format!("read {protocol} {local}->{server}"), "read"),
@@ -214,10 +214,11 @@ impl Plugin for Forward {
         let name = request.name();
         let applies = |route: &&Route| {
             name == route.zone
-                || name::is_in(&name, &route.zone) && name::closest(&name, &route.except).is_none()
+                || name::is_in_zone(&name, &route.zone)
+                    && name::closest_zone(&name, &route.except).is_none()
         };
         match self.0.iter().find(applies) {
-            Some(route) => Box::pin(route.ask(request)),
+            Some(route) => Box::pin(route.query_upstream(request)),
             None => next.serve(request),
         }
     }

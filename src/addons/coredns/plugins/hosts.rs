@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use simple_dns::RCODE;
 
-use super::{Added, Shared, Site, only_once};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin, require_single_use};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{self, Directive, Result, duration, integer};
 use crate::name;
@@ -27,7 +27,11 @@ struct Hosts {
     loaded: Mutex<(Instant, Entries)>,
 }
 
-pub fn set_up(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(
+    uses: &[Directive],
+    site: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     let (path, zones) = uses[0]
         .args
         .split_first()
@@ -46,15 +50,17 @@ pub fn set_up(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
         loaded: Mutex::new((Instant::now(), Vec::new())),
     };
     for option in &uses[0].options {
-        hosts.set(option).map_err(|error| option.error(&error))?;
+        hosts
+            .set_option(option)
+            .map_err(|error| option.error(&error))?;
     }
-    only_once(uses)?;
+    require_single_use(uses)?;
     hosts.loaded.get_mut().1 = hosts.load();
     Ok(Some(Arc::new(hosts)))
 }
 
 impl Hosts {
-    fn set(&mut self, option: &Directive) -> Result<()> {
+    fn set_option(&mut self, option: &Directive) -> Result<()> {
         match option.words()[..] {
             ["fallthrough", ..] => self.fallthrough = option.zones_or_root(),
             ["no_reverse", ..] => self.has_reverse = false,
@@ -91,7 +97,7 @@ impl Hosts {
                 entries.extend(words.map(|host| (name::normalize(host), address)));
             }
         }
-        entries.retain(|(host, _)| name::closest(host, &self.zones).is_some());
+        entries.retain(|(host, _)| name::closest_zone(host, &self.zones).is_some());
         entries
     }
 
@@ -103,7 +109,7 @@ impl Hosts {
         }
         let entries = || loaded.1.iter();
         if kind == PTR {
-            let wanted = name::address(name).filter(|_| self.has_reverse);
+            let wanted = name::from_reverse(name).filter(|_| self.has_reverse);
             let found =
                 entries().filter(|(host, ip)| Some(*ip) == wanted && !host.starts_with('*'));
             return found
@@ -126,8 +132,8 @@ impl Plugin for Hosts {
         Box::pin(async move {
             let (name, kind) = (request.name(), request.query.kind);
             let mut records = self.records(&name, kind);
-            let may_pass = name::closest(&name, &self.zones).is_none()
-                || name::closest(&name, &self.fallthrough).is_some();
+            let may_pass = name::closest_zone(&name, &self.zones).is_none()
+                || name::closest_zone(&name, &self.fallthrough).is_some();
             let passes = match kind {
                 PTR => records.is_empty(),
                 A | AAAA => records.is_empty() && may_pass,

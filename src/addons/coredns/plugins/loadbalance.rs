@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use super::{Added, Shared, Site};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{Directive, unsupported};
 use crate::record::{A, AAAA, CNAME, MX};
 
-pub fn set_up(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     for directive in uses {
         match directive.words()[1..] {
             [] | ["round_robin"] => {}
@@ -16,7 +16,7 @@ pub fn set_up(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
             [policy, ..] => return Err(format!("unknown policy: {policy}")),
         }
         if let Some(option) = directive.options.first() {
-            return Err(option.reject("", "prefer"));
+            return Err(option.option_error("", "prefer"));
         }
     }
     Ok(Some(Arc::new(Shuffle)))

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Added, Shared, Site, only_once};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin, require_single_use};
 use crate::chain::{Failure, Next, Pending, Plugin, Request};
 use crate::corefile::{self, Directive, Result};
 use crate::message::{MAX_BYTES, Message, rcode_name};
@@ -12,21 +12,21 @@ use crate::{name, record::type_name};
 const COMMON: &str = "{remote}:{port} - {>id} \"{type} {class} {name} {proto} {size} {>do} \
     {>bufsize}\" {rcode} {>rflags} {rsize} {duration}";
 
-pub fn errors(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
+pub fn errors(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     match uses[0].words()[1..] {
         [] | ["stdout"] => {}
         [file] => return Err(uses[0].error(&format!("invalid log file: {file}"))),
-        _ => return Err(uses[0].wrong_count()),
+        _ => return Err(uses[0].arg_count_error()),
     }
-    if let Some(option @ Directive { place, name, .. }) = uses[0].options.first() {
+    if let Some(option @ Directive { location, name, .. }) = uses[0].options.first() {
         return Err(match name.as_str() {
-            "consolidate" | "stacktrace" => option.refuse(),
+            "consolidate" | "stacktrace" => option.unsupported_option(),
             _ => format!(
-                "{place} - Syntax error: Unexpected token '{name}', expecting 'Unknown field {name}'"
+                "{location} - Syntax error: Unexpected token '{name}', expecting 'Unknown field {name}'"
             ),
         });
     }
-    only_once(uses)?;
+    require_single_use(uses)?;
     Ok(Some(Arc::new(Errors)))
 }
 
@@ -61,7 +61,7 @@ struct Rule {
 
 struct Log(Vec<Rule>);
 
-pub fn log(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
+pub fn log(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     Ok(Some(Arc::new(Log(uses
         .iter()
         .map(rule)
@@ -78,7 +78,7 @@ fn rule(directive: &Directive) -> Result<Rule> {
     let mut classes = Vec::new();
     for option in &directive.options {
         let ["class", _, ..] = option.words()[..] else {
-            return Err(option.reject("class", ""));
+            return Err(option.option_error("class", ""));
         };
         for class in &option.args {
             if !matches!(class.as_str(), "all" | "success" | "denial" | "error") {
@@ -101,7 +101,7 @@ impl Plugin for Log {
         let Some(rule) = self
             .0
             .iter()
-            .find(|rule| name::closest(&request.name(), &rule.zones).is_some())
+            .find(|rule| name::closest_zone(&request.name(), &rule.zones).is_some())
         else {
             return next.serve(request);
         };

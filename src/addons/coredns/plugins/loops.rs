@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::{Added, Shared, Site, only_once};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin, require_single_use};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::Directive;
 use crate::{exchange::exchange, listen, message::Message, name, record};
@@ -18,11 +18,15 @@ struct Loop {
     seen: AtomicU32,
 }
 
-pub fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -> Added {
+pub fn set_up(
+    uses: &[Directive],
+    site: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     if let Some(arg) = uses[0].args.first() {
-        return Err(uses[0].wrong_count_after(arg));
+        return Err(uses[0].arg_count_error_after(arg));
     }
-    only_once(uses)?;
+    require_single_use(uses)?;
     let random = || u64::from_be_bytes(component::random()) >> 2;
     let plugin = Arc::new(Loop {
         zone: site.zones[0].clone(),

@@ -16,23 +16,23 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::chain::{Link, Plugin};
+use crate::chain::{NamedPlugin, Plugin};
 use crate::corefile::{Directive, Result, duration};
 use crate::listen::Task;
 
 /// The settings of one server block.
 #[derive(Default)]
-pub struct Site {
+pub struct BlockSettings {
     /// Never empty.
     pub zones: Vec<String>,
     /// The port of each zone.
     pub ports: Vec<i64>,
     /// Empty means all addresses.
     addresses: Vec<Ipv4Addr>,
-    pub chain: Vec<Link>,
+    pub chain: Vec<NamedPlugin>,
 }
 
-impl Site {
+impl BlockSettings {
     /// The hosts to listen on, at least one. An empty host means all addresses.
     pub fn hosts(&self) -> Vec<String> {
         match &self.addresses[..] {
@@ -44,7 +44,7 @@ impl Site {
 
 /// The settings that apply to the whole process.
 #[derive(Default)]
-pub struct Shared {
+pub struct GlobalSettings {
     pub reload_period: Option<Duration>,
     pub lameduck: Duration,
     /// The address and the path of each HTTP endpoint.
@@ -57,10 +57,10 @@ pub struct Shared {
 }
 
 /// What a plugin adds to the chain, if anything.
-type Added = Result<Option<Arc<dyn Plugin>>>;
+type OptionalPlugin = Result<Option<Arc<dyn Plugin>>>;
 
 /// Takes all uses of a plugin in a server block; there is at least one.
-type Setup = fn(&[Directive], &mut Site, &mut Shared) -> Added;
+type Setup = fn(&[Directive], &mut BlockSettings, &mut GlobalSettings) -> OptionalPlugin;
 
 pub fn find(name: &str) -> Option<Setup> {
     Some(match name {
@@ -86,19 +86,19 @@ pub fn find(name: &str) -> Option<Setup> {
 pub fn set_up(
     name: &'static str,
     uses: &[Directive],
-    site: &mut Site,
-    shared: &mut Shared,
+    site: &mut BlockSettings,
+    shared: &mut GlobalSettings,
 ) -> Result<()> {
     let Some(first) = uses.first() else {
         return Ok(());
     };
-    let plugin = find(name).ok_or_else(|| first.refuse())?(uses, site, shared)?;
+    let plugin = find(name).ok_or_else(|| first.unsupported_option())?(uses, site, shared)?;
     site.chain.extend(plugin.map(|plugin| (name, plugin)));
     Ok(())
 }
 
 /// Call this after parsing the first use, whose errors take precedence.
-fn only_once(uses: &[Directive]) -> Result<()> {
+fn require_single_use(uses: &[Directive]) -> Result<()> {
     match uses.len() {
         1 => Ok(()),
         _ => Err("this plugin can only be used once per Server Block".into()),
@@ -112,13 +112,13 @@ fn interfaces() -> Vec<(String, Ipv4Addr)> {
         .collect()
 }
 
-fn bind(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
+fn bind(uses: &[Directive], site: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     for directive in uses {
         if directive.args.is_empty() {
             return Err("at least one address or interface name is expected".into());
         }
         if let Some(option) = directive.options.first() {
-            return Err(option.reject("", "except"));
+            return Err(option.option_error("", "except"));
         }
         for arg in &directive.args {
             let own = interfaces().into_iter().filter(|(name, _)| name == arg);
@@ -137,15 +137,21 @@ fn bind(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
     Ok(None)
 }
 
-fn reload(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+fn reload(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     // This is also our default, so that nobody has to wait for CoreDNS's 30 seconds.
-    const SHORTEST: Duration = Duration::from_secs(2);
+    const MIN_INTERVAL: Duration = Duration::from_secs(2);
     let args = &uses[0].args;
     if args.len() > 2 {
-        return Err(uses[0].wrong_count());
+        return Err(uses[0].arg_count_error());
     }
-    let period = args.first().map_or(Ok(SHORTEST), |text| duration(text))?;
-    if period < SHORTEST {
+    let period = args
+        .first()
+        .map_or(Ok(MIN_INTERVAL), |text| duration(text))?;
+    if period < MIN_INTERVAL {
         return Err("interval value must be greater or equal to 2s".into());
     }
     let jitter = args

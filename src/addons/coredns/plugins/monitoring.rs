@@ -8,10 +8,12 @@ use std::time::Duration;
 use http::StatusCode;
 use parking_lot::Mutex;
 
-use super::{Added, Shared, Site, kubernetes::Cluster, only_once};
+use super::{
+    BlockSettings, GlobalSettings, OptionalPlugin, kubernetes::Cluster, require_single_use,
+};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{Directive, Result, duration};
-use crate::listen::{self, Page, Task};
+use crate::listen::{self, PageHandler, Task};
 use crate::{message::rcode_name, record::type_name};
 
 /// How long `/ready` waits for the API. The kubelet would otherwise ask a new Pod dozens of times.
@@ -39,17 +41,21 @@ fn address(directive: &Directive, default: &str) -> Result<String> {
         [] => Ok(default.into()),
         [address] if address.contains(':') => Ok(address.clone()),
         [address] => Err(format!("address {address}: missing port in address")),
-        _ => Err(directive.wrong_count()),
+        _ => Err(directive.arg_count_error()),
     }
 }
 
-pub(super) fn health(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+pub(super) fn health(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     let mut chosen = ":8080".to_owned();
     for directive in uses {
         chosen = address(directive, &chosen)?;
         for option in &directive.options {
             let ["lameduck", text] = option.words()[..] else {
-                return Err(option.reject("lameduck", ""));
+                return Err(option.option_error("lameduck", ""));
             };
             shared.lameduck = duration(text).map_err(|error| {
                 format!("unable to parse lameduck duration value: '{text}' : {error}")
@@ -60,7 +66,11 @@ pub(super) fn health(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> A
     Ok(None)
 }
 
-pub(super) fn ready(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+pub(super) fn ready(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     shared.pages.insert((address(&uses[0], ":8181")?, "/ready"));
     for option in &uses[0].options {
         match option.words()[..] {
@@ -69,35 +79,39 @@ pub(super) fn ready(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Ad
             ["monitor", other] => {
                 return Err(option.error(&format!("monitor type '{other}' not supported")));
             }
-            _ => return Err(option.reject("monitor", "")),
+            _ => return Err(option.option_error("monitor", "")),
         }
     }
-    only_once(uses).map(|()| None)
+    require_single_use(uses).map(|()| None)
 }
 
-pub(super) fn prometheus(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+pub(super) fn prometheus(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     shared
         .pages
         .insert((address(&uses[0], "localhost:9153")?, "/metrics"));
     if let Some(option) = uses[0].options.first() {
         return Err(match option.name.as_str() {
-            "runtime_metrics" | "tls" => option.refuse(),
+            "runtime_metrics" | "tls" => option.unsupported_option(),
             other => option.error(&format!("unknown option: {other}")),
         });
     }
-    only_once(uses)?;
+    require_single_use(uses)?;
     Ok(Some(Arc::new(Metrics)))
 }
 
-pub fn listen(shared: &Shared) -> Result<Vec<Task>> {
+pub fn listen(shared: &GlobalSettings) -> Result<Vec<Task>> {
     let tasks = shared.pages.iter().map(|(address, path)| {
         let clusters = shared.clusters.clone();
-        let page: Page = match *path {
+        let page: PageHandler = match *path {
             "/ready" => Box::new(move || Box::pin(readiness(clusters.clone()))),
             "/metrics" => Box::new(|| Box::pin(async { (StatusCode::OK, metrics()) })),
             _ => Box::new(|| Box::pin(async { (StatusCode::OK, "OK".into()) })),
         };
-        listen::http(address, path, page)
+        listen::serve_http(address, path, page)
     });
     tasks.collect()
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use regex_lite::Regex;
 
-use super::{Added, Shared, Site};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin};
 use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{Directive, Result, unsupported};
 use crate::name::{self, normalize};
@@ -48,7 +48,7 @@ impl Edit {
         match &self.0 {
             Pattern::Exact(from) => (name == from).then(|| to.clone()),
             Pattern::Prefix(from) => Some(format!("{to}{}", name.strip_prefix(from)?)),
-            Pattern::Zone(from) if !name::is_in(name, from) => None,
+            Pattern::Zone(from) if !name::is_in_zone(name, from) => None,
             Pattern::Suffix(from) | Pattern::Zone(from) => {
                 Some(format!("{}{to}", name.strip_suffix(from)?))
             }
@@ -69,14 +69,14 @@ impl Edit {
 
 /// A change to the records of a response.
 #[derive(Clone)]
-enum Answer {
+enum AnswerRewrite {
     Name(Edit),
     Value(Edit),
 }
 
-impl Answer {
+impl AnswerRewrite {
     fn apply(&self, record: &mut Record) -> Option<()> {
-        let is_valid = |name: &String| name::defect(name).is_none();
+        let is_valid = |name: &String| name::syntax_error(name).is_none();
         match self {
             Self::Name(edit) => record.name = edit.apply(&record.name).filter(is_valid)?,
             Self::Value(edit) => {
@@ -93,7 +93,7 @@ enum Rule {
         edit: Edit,
         /// Whether the edit is undone in the response.
         is_undone: bool,
-        answers: Vec<Answer>,
+        answers: Vec<AnswerRewrite>,
     },
     Type(u16, u16),
 }
@@ -101,7 +101,7 @@ enum Rule {
 /// The rules, each with whether the later ones still apply after it has.
 struct Rewrite(Vec<(Rule, bool)>);
 
-pub fn set_up(uses: &[Directive], _: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
     Ok(Some(Arc::new(Rewrite(
         uses.iter().map(parse).collect::<Result<_>>()?,
     ))))
@@ -164,7 +164,7 @@ fn name_rule(how: &str, from: &str, to: &str, rest: &[&str]) -> Result<Rule> {
 }
 
 /// Also returns whether `answer auto` is among them.
-fn answer_rules(how: &str, mut words: &[&str]) -> Result<(bool, Vec<Answer>)> {
+fn answer_rules(how: &str, mut words: &[&str]) -> Result<(bool, Vec<AnswerRewrite>)> {
     let rule = format!("for {how} rule");
     match words {
         [] | ["answer", _, ..] => {}
@@ -183,9 +183,9 @@ fn answer_rules(how: &str, mut words: &[&str]) -> Result<(bool, Vec<Answer>)> {
                 let edit = Edit::regex(from, to)
                     .map_err(|error| format!("{field} answer rule {rule}: {error}"))?;
                 answers.push(if *field == "name" {
-                    Answer::Name(edit)
+                    AnswerRewrite::Name(edit)
                 } else {
-                    Answer::Value(edit)
+                    AnswerRewrite::Value(edit)
                 });
                 words = rest;
             }
@@ -204,7 +204,7 @@ fn answer_rules(how: &str, mut words: &[&str]) -> Result<(bool, Vec<Answer>)> {
     if is_auto
         && answers
             .iter()
-            .any(|answer| matches!(answer, Answer::Name(_)))
+            .any(|answer| matches!(answer, AnswerRewrite::Name(_)))
     {
         // The typo is CoreDNS's.
         return Err(
@@ -216,7 +216,7 @@ fn answer_rules(how: &str, mut words: &[&str]) -> Result<(bool, Vec<Answer>)> {
 
 impl Rule {
     /// Returns the changes to make to the response; `None` if the rule doesn't apply.
-    fn apply(&self, request: &mut Request) -> Option<Vec<Answer>> {
+    fn apply(&self, request: &mut Request) -> Option<Vec<AnswerRewrite>> {
         match self {
             Self::Type(from, to) => (request.query.kind == *from).then(|| {
                 request.query.kind = *to;
@@ -238,7 +238,10 @@ impl Rule {
                 };
                 Some(
                     [
-                        &[Answer::Name(undo.clone()), Answer::Value(undo)],
+                        &[
+                            AnswerRewrite::Name(undo.clone()),
+                            AnswerRewrite::Value(undo),
+                        ],
                         &answers[..],
                     ]
                     .concat(),
@@ -256,7 +259,7 @@ impl Plugin for Rewrite {
                 let Some(more) = rule.apply(&mut request) else {
                     continue;
                 };
-                if name::defect(&request.query.name).is_some() {
+                if name::syntax_error(&request.query.name).is_some() {
                     return Err(
                         format!("invalid name after rewrite: {}", request.query.name).into(),
                     );

@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use serde_json::{Map, Value, json};
 use simple_dns::RCODE;
 
-use super::{Added, Shared, Site};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin};
 use crate::chain::{Failure, Next, Pending, Plugin, Request};
 use crate::corefile::{self, Directive, Result};
 use crate::message::{Message, RCODES};
@@ -26,7 +26,11 @@ struct Rule {
 
 struct Templates(Vec<Rule>);
 
-pub fn set_up(uses: &[Directive], site: &mut Site, _: &mut Shared) -> Added {
+pub fn set_up(
+    uses: &[Directive],
+    site: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     let rules = uses
         .iter()
         .map(|directive| Rule::parse(directive, &site.zones));
@@ -37,7 +41,7 @@ impl Rule {
     fn parse(directive: &Directive, zones: &[String]) -> Result<Self> {
         let text = match directive.words()[1..] {
             ["IN" | "ANY", kind, ..] => kind,
-            [] | ["IN" | "ANY"] => return Err(directive.wrong_count()),
+            [] | ["IN" | "ANY"] => return Err(directive.arg_count_error()),
             [class @ ("CH" | "CS" | "HS" | "NONE"), ..] => {
                 return Err(corefile::unsupported(class));
             }
@@ -55,14 +59,14 @@ impl Rule {
         directive
             .options
             .iter()
-            .try_for_each(|option| rule.set(option))?;
+            .try_for_each(|option| rule.set_option(option))?;
         if rule.patterns.is_empty() {
             rule.patterns.extend(Regex::new(".*"));
         }
         Ok(rule)
     }
 
-    fn set(&mut self, option: &Directive) -> Result<()> {
+    fn set_option(&mut self, option: &Directive) -> Result<()> {
         match option.words()[..] {
             ["match", _, ..] => {
                 for text in &option.args {
@@ -92,8 +96,8 @@ impl Rule {
             ["fallthrough", ..] => self.fallthrough = option.zones_or_root(),
             // Obsolete, and ignored by CoreDNS too.
             ["upstream", ..] => {}
-            ["ederror", ..] => return Err(option.refuse()),
-            _ => return Err(option.wrong_count_after(&option.name)),
+            ["ederror", ..] => return Err(option.unsupported_option()),
+            _ => return Err(option.arg_count_error_after(&option.name)),
         }
         Ok(())
     }
@@ -150,7 +154,7 @@ impl Rule {
                 _ => {
                     reply.answers.push(record.clone());
                     if matches!((request.query.kind, record.kind()), (A | AAAA, CNAME))
-                        && let Some(target) = request.follow(&record.text())
+                        && let Some(target) = request.for_alias(&record.text())
                     {
                         reply
                             .answers
@@ -171,12 +175,12 @@ impl Plugin for Templates {
             .iter()
             .filter(|rule| kind == ANY || [kind, ANY].contains(&rule.kind))
         {
-            let Some(zone) = name::closest(&name, &rule.zones) else {
+            let Some(zone) = name::closest_zone(&name, &rule.zones) else {
                 continue;
             };
             if let Some(data) = rule.data(request, zone) {
                 return Box::pin(rule.answer(data, request, next));
-            } else if name::closest(&name, &rule.fallthrough).is_none() {
+            } else if name::closest_zone(&name, &rule.fallthrough).is_none() {
                 return Box::pin(async { Err(RCODE::ServerFailure.into()) });
             }
         }

@@ -187,7 +187,7 @@ impl Dig {
             for candidate in self.resolver.candidates(&name) {
                 let Some(response) = self
                     .resolver
-                    .ask(&candidate, kind.or(self.default_kind).unwrap_or(record::A))
+                    .query(&candidate, kind.or(self.default_kind).unwrap_or(record::A))
                     .await
                 else {
                     println!(
@@ -296,7 +296,7 @@ fn columns(first: &str, fields: &[(usize, String)]) -> String {
 
 fn print_header(reply: &Message) {
     println!(";; Got answer:");
-    if name::is_in(&name::normalize(&reply.name), "local.") {
+    if name::is_in_zone(&name::normalize(&reply.name), "local.") {
         println!(";; WARNING: .local is reserved for Multicast DNS");
         println!(";; You are currently testing what happens when an mDNS query is leaked to DNS");
     }

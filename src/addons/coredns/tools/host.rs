@@ -2,7 +2,7 @@
 
 use simple_dns::RCODE;
 
-use super::{Resolver, UNREACHABLE, bare, canonical_name};
+use super::{Resolver, UNREACHABLE, canonical_name, without_final_dot};
 use crate::message::rcode_name;
 use crate::name;
 use crate::record::{A, AAAA, CNAME, MX, NS, PTR, Record, TXT, type_name};
@@ -59,7 +59,7 @@ async fn look_up(resolver: &mut Resolver, mut name: String, kinds: &[u16]) -> u8
             let shown = if is_first && reply.rcode == RCODE::NameError {
                 &name
             } else {
-                bare(&reply.name)
+                without_final_dot(&reply.name)
             };
             println!(
                 "Host {shown} not found: {}({})",
@@ -71,7 +71,11 @@ async fn look_up(resolver: &mut Resolver, mut name: String, kinds: &[u16]) -> u8
                 break;
             }
         } else if reply.answers.is_empty() && kinds.len() == 1 {
-            println!("{} has no {} record", bare(&reply.name), type_name(kind));
+            println!(
+                "{} has no {} record",
+                without_final_dot(&reply.name),
+                type_name(kind)
+            );
         }
         reply.answers.iter().for_each(print_record);
         name = canonical_name(reply);
@@ -90,5 +94,9 @@ fn print_record(record: &Record) {
         TXT => "descriptive text",
         other => &format!("has {} record", type_name(other)),
     };
-    println!("{} {phrase} {}", bare(&record.name), record.text());
+    println!(
+        "{} {phrase} {}",
+        without_final_dot(&record.name),
+        record.text()
+    );
 }

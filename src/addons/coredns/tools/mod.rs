@@ -110,7 +110,7 @@ impl Resolver {
 
     /// Reports a name that can't be sent.
     fn is_legal(&self, name: &str) -> bool {
-        name::defect(name)
+        name::syntax_error(name)
             .inspect(|why| eprintln!("{}: '{name}' is not a legal name ({why})", self.program))
             .is_none()
     }
@@ -140,7 +140,7 @@ impl Resolver {
             .filter(|_| is_relative)
             .map(|domain| format!("{name}.{domain}"));
         longer
-            .filter(|name| name::defect(name).is_none())
+            .filter(|name| name::syntax_error(name).is_none())
             .chain([name.into()])
             .collect()
     }
@@ -149,14 +149,14 @@ impl Resolver {
     async fn search(&mut self, name: &str, kind: u16) -> Option<Response> {
         let mut last = None;
         for name in self.candidates(name) {
-            if last.insert(self.ask(&name, kind).await?).message.rcode != RCODE::NameError {
+            if last.insert(self.query(&name, kind).await?).message.rcode != RCODE::NameError {
                 break;
             }
         }
         last
     }
 
-    async fn ask(&mut self, name: &str, kind: u16) -> Option<Response> {
+    async fn query(&mut self, name: &str, kind: u16) -> Option<Response> {
         let mut query = Message::query(name, kind);
         query.flags = self.flags;
         query.edns = self.udp_size_bytes.map(|udp_packet_size| {
@@ -171,11 +171,11 @@ impl Resolver {
             }
         });
         for (index, server) in self.servers.clone().into_iter().enumerate() {
-            let Some(response) = self.ask_server(server, name, &query).await else {
+            let Some(response) = self.query_server(server, name, &query).await else {
                 continue;
             };
             let is_last = index + 1 == self.servers.len();
-            let Some(complaint) = self.complaint(&response.message) else {
+            let Some(complaint) = self.rejection_reason(&response.message) else {
                 return Some(response);
             };
             println!(
@@ -190,7 +190,7 @@ impl Resolver {
     }
 
     /// Why `nslookup` would prefer another server's response.
-    fn complaint(&self, reply: &Message) -> Option<&'static str> {
+    fn rejection_reason(&self, reply: &Message) -> Option<&'static str> {
         let lacks_recursion = self.flags.contains(PacketFlag::RECURSION_DESIRED)
             && !reply.flags.contains(PacketFlag::RECURSION_AVAILABLE);
         match reply.rcode {
@@ -202,7 +202,7 @@ impl Resolver {
         }
     }
 
-    async fn ask_server(
+    async fn query_server(
         &mut self,
         server: IpAddr,
         name: &str,
@@ -264,7 +264,7 @@ impl Resolver {
 }
 
 /// A name without its final dot, unless it is the root.
-fn bare(name: &str) -> &str {
+fn without_final_dot(name: &str) -> &str {
     name.strip_suffix('.')
         .filter(|rest| !rest.is_empty())
         .unwrap_or(name)

@@ -2,7 +2,7 @@
 
 use simple_dns::{PacketFlag, RCODE};
 
-use super::{Resolver, UNREACHABLE, bare, canonical_name};
+use super::{Resolver, UNREACHABLE, canonical_name, without_final_dot};
 use crate::message::{Message, rcode_name};
 use crate::name;
 use crate::record::{A, AAAA, CNAME, MX, NS, PTR, Record, SOA, SRV, TXT};
@@ -66,12 +66,12 @@ async fn look_up(resolver: &mut Resolver, name: &str, kind: Option<u16>) -> Opti
     let mut name = name;
     if kind.is_none() && first == A {
         name = canonical_name(reply);
-        let second = resolver.ask(&name, AAAA).await?.message;
+        let second = resolver.query(&name, AAAA).await?.message;
         if !print_answers(&second, false) {
             return Some(1);
         }
         is_empty &= second.answers.is_empty();
-        name = bare(&name).into();
+        name = without_final_dot(&name).into();
     }
     if is_empty {
         println!("*** Can't find {name}: No answer");
@@ -92,7 +92,7 @@ fn print_answers(reply: &Message, has_heading: bool) -> bool {
     if reply.rcode != RCODE::NoError {
         println!(
             "** server can't find {}: {}",
-            bare(&reply.name),
+            without_final_dot(&reply.name),
             rcode_name(reply.rcode)
         );
         return false;
@@ -105,7 +105,7 @@ fn print_answers(reply: &Message, has_heading: bool) -> bool {
 }
 
 fn print_record(record: &Record) {
-    let (name, text) = (bare(&record.name), record.text());
+    let (name, text) = (without_final_dot(&record.name), record.text());
     let label = match record.kind() {
         A | AAAA => return println!("Name:\t{name}\nAddress: {text}"),
         SOA => {
@@ -120,7 +120,7 @@ fn print_record(record: &Record) {
                 "minimum",
             ];
             for (label, value) in labels.iter().zip(text.split(' ')) {
-                println!("\t{label} = {}", bare(value));
+                println!("\t{label} = {}", without_final_dot(value));
             }
             return;
         }

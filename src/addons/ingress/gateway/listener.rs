@@ -9,7 +9,7 @@ use net::tls::KeyPair;
 use serde_json::{Value, json};
 
 use super::conditions::{Checked, Conditions, refuse};
-use super::reference::{self, GROUP, is_to};
+use super::reference::{self, GROUP, refers_to};
 use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::table::{Api, Host, Pattern, Route, covers, specificity};
@@ -28,7 +28,7 @@ fn is_http(spec: &Value) -> bool {
 }
 
 fn certificate(cluster: &Cluster, gateway: &Value, reference: &Value) -> Checked<KeyPair> {
-    if !is_to(reference, "", "Secret") {
+    if !refers_to(reference, "", "Secret") {
         return refuse(
             "InvalidCertificateRef",
             &format!(
@@ -37,7 +37,7 @@ fn certificate(cluster: &Cluster, gateway: &Value, reference: &Value) -> Checked
             ),
         );
     }
-    let key = reference::permitted(cluster, "Gateway", gateway, "Secret", reference)?;
+    let key = reference::permitted_key(cluster, "Gateway", gateway, "Secret", reference)?;
     cluster
         .certificate(&key)
         .or_else(|error| refuse("InvalidCertificateRef", &error))
@@ -69,7 +69,7 @@ impl<'a> Listener<'a> {
         self.spec["protocol"] == "HTTPS"
     }
 
-    fn accepted(&self) -> Checked {
+    fn check_accepted(&self) -> Checked {
         if !is_http(self.spec) {
             return self.refuse("UnsupportedProtocol", "the protocol must be HTTP or HTTPS");
         }
@@ -81,12 +81,12 @@ impl<'a> Listener<'a> {
                 "tls.certificateRefs must be specified for protocol HTTPS"
             }
             true if !tls["options"].is_null() => "tls.options is not supported",
-            _ => return self.distinct(),
+            _ => return self.check_conflicts(),
         };
         self.refuse("UnsupportedValue", message)
     }
 
-    fn distinct(&self) -> Checked {
+    fn check_conflicts(&self) -> Checked {
         for other in list(self.gateway, "spec.listeners") {
             let same = |field: &str| other[field] == self.spec[field];
             if same("name") || !same("port") || !is_http(other) {
@@ -113,16 +113,16 @@ impl<'a> Listener<'a> {
     }
 
     /// Whether it can serve traffic.
-    pub fn valid(&self) -> Checked {
-        self.accepted()
+    pub fn is_valid(&self) -> Checked {
+        self.check_accepted()
             .and(self.has_certificates())
             .or_else(|problem| refuse("Invalid", &problem.message))
     }
 
-    fn resolved(&self) -> Checked {
+    fn check_references(&self) -> Checked {
         if !list(self.spec, "allowedRoutes.kinds")
             .iter()
-            .all(|kind| is_to(kind, GROUP, "HTTPRoute"))
+            .all(|kind| refers_to(kind, GROUP, "HTTPRoute"))
         {
             return self.refuse(
                 "InvalidRouteKinds",
@@ -135,7 +135,7 @@ impl<'a> Listener<'a> {
     fn takes_http_routes(&self) -> bool {
         let kinds = list(self.spec, "allowedRoutes.kinds");
         is_http(self.spec)
-            && (kinds.is_empty() || kinds.iter().any(|kind| is_to(kind, GROUP, "HTTPRoute")))
+            && (kinds.is_empty() || kinds.iter().any(|kind| refers_to(kind, GROUP, "HTTPRoute")))
     }
 
     /// Whether `allowedRoutes` admits the HTTPRoutes of a namespace.
@@ -187,18 +187,22 @@ impl<'a> Listener<'a> {
             previous: previous.unwrap_or(&Value::Null),
         };
         let conditions = [
-            conditions.check("Accepted", &self.accepted(), "The Listener is accepted"),
+            conditions.check(
+                "Accepted",
+                &self.check_accepted(),
+                "The Listener is accepted",
+            ),
             conditions.check(
                 "Programmed",
-                &self.valid().and(programmed.clone()),
+                &self.is_valid().and(programmed.clone()),
                 "The Listener is programmed",
             ),
             conditions.check(
                 "ResolvedRefs",
-                &self.resolved(),
+                &self.check_references(),
                 "All references are resolved",
             ),
-            match self.distinct() {
+            match self.check_conflicts() {
                 Ok(()) => conditions.condition("Conflicted", false, "NoConflicts", "No conflicts"),
                 Err(problem) => conditions.problem("Conflicted", true, &problem),
             },

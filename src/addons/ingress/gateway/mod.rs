@@ -76,7 +76,7 @@ pub fn translate(cluster: &Cluster, settings: &Settings) -> Plan {
         translator.class(class);
     }
     let mut gateways = cluster.oldest_first("Gateway");
-    gateways.retain(|gateway| translator.adopt(gateway));
+    gateways.retain(|gateway| translator.read_listeners(gateway));
     for route in cluster.oldest_first("HTTPRoute") {
         translator.route(route);
     }
@@ -108,7 +108,7 @@ impl<'a> Translator<'a> {
         if text(class, "spec.controllerName") != self.controller {
             return;
         }
-        let accepted = unset(class, "spec.parametersRef", "InvalidParameters");
+        let accepted = require_unset(class, "spec.parametersRef", "InvalidParameters");
         let accepted = self
             .conditions("GatewayClass", class, &class["status"])
             .check("Accepted", &accepted, "The GatewayClass is accepted");
@@ -118,10 +118,10 @@ impl<'a> Translator<'a> {
     }
 
     /// Reads the listeners of a Gateway. Returns false if it isn't ours.
-    fn adopt(&mut self, gateway: &'a Value) -> bool {
+    fn read_listeners(&mut self, gateway: &'a Value) -> bool {
         let name = text(gateway, "spec.gatewayClassName");
         let why = match self.cluster.get("GatewayClass", name) {
-            _ if object::deleting(gateway) => return false,
+            _ if object::is_deleting(gateway) => return false,
             None => "does not exist",
             Some(class) if text(class, "spec.controllerName") != self.controller => {
                 "belongs to another controller"
@@ -158,7 +158,7 @@ impl<'a> Translator<'a> {
                 .warn("HTTPRoute", route, "Ignored, because it has no parentRefs");
         }
         for parent in list(route, "spec.parentRefs") {
-            if !reference::is_to(parent, GROUP, "Gateway") {
+            if !reference::refers_to(parent, GROUP, "Gateway") {
                 continue;
             }
             let key = reference::key(route, parent);
@@ -220,10 +220,13 @@ impl<'a> Translator<'a> {
             .unwrap_or_default();
         let all_valid = listeners
             .iter()
-            .try_for_each(Listener::valid)
+            .try_for_each(Listener::is_valid)
             .or_else(|problem| refuse("ListenersNotValid", &problem.message));
         let mut accepted = check_supported(gateway);
-        if listeners.iter().all(|listener| listener.valid().is_err()) {
+        if listeners
+            .iter()
+            .all(|listener| listener.is_valid().is_err())
+        {
             accepted = accepted.and(all_valid.clone());
         }
         let programmed = match (&accepted, &exposure) {
@@ -252,7 +255,7 @@ impl<'a> Translator<'a> {
         }
         self.plan.set_status("Gateway", gateway, status);
 
-        listeners.retain(|listener| accepted.is_ok() && listener.valid().is_ok());
+        listeners.retain(|listener| accepted.is_ok() && listener.is_valid().is_ok());
         for listener in listeners {
             let number = cluster::port(listener.spec, "port").unwrap_or_default();
             let Some(target) = exposure.targets.get(&number) else {
@@ -276,7 +279,7 @@ impl<'a> Translator<'a> {
 }
 
 /// Refuses an object that sets `field`.
-fn unset(item: &Value, field: &str, reason: &'static str) -> Checked {
+fn require_unset(item: &Value, field: &str, reason: &'static str) -> Checked {
     match at(item, field) {
         Value::Null => Ok(()),
         _ => refuse(reason, &format!("kubedrill does not support {field}")),
@@ -293,12 +296,12 @@ fn check_supported(gateway: &Value) -> Checked {
             "kubedrill does not support static addresses",
         );
     }
-    unset(
+    require_unset(
         gateway,
         "spec.infrastructure.parametersRef",
         "InvalidParameters",
     )?;
-    unset(gateway, "spec.tls", "Invalid")
+    require_unset(gateway, "spec.tls", "Invalid")
 }
 
 /// Attaches a route to the listeners that the parentRef `parent` selects.

@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 pub const GROUP: &str = "gateway.networking.k8s.io";
 
 /// Whether a reference is to this group and kind, which are also its defaults.
-pub fn is_to(reference: &Value, group: &str, kind: &str) -> bool {
+pub fn refers_to(reference: &Value, group: &str, kind: &str) -> bool {
     reference["group"].as_str().unwrap_or(group) == group
         && reference["kind"].as_str().unwrap_or(kind) == kind
 }
@@ -26,7 +26,7 @@ pub fn key(from: &Value, reference: &Value) -> String {
 }
 
 /// Like [`key`] for a kind in the core group, if the reference is permitted.
-pub fn permitted(
+pub fn permitted_key(
     cluster: &Cluster,
     from_kind: &str,
     from: &Value,
@@ -34,9 +34,10 @@ pub fn permitted(
     reference: &Value,
 ) -> Checked<String> {
     let (source, target) = (object::namespace(from), namespace(from, reference));
-    let is_source = |entry: &Value| is_to(entry, GROUP, from_kind) && entry["namespace"] == source;
+    let is_source =
+        |entry: &Value| refers_to(entry, GROUP, from_kind) && entry["namespace"] == source;
     let is_target = |entry: &Value| {
-        is_to(entry, "", to_kind)
+        refers_to(entry, "", to_kind)
             && entry
                 .get("name")
                 .is_none_or(|name| *name == reference["name"])

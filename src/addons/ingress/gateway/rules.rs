@@ -9,7 +9,7 @@ use regex_lite::Regex;
 use serde_json::Value;
 
 use super::conditions::{Checked, refuse};
-use super::reference::{self, is_to};
+use super::reference::{self, refers_to};
 use crate::cluster::{self, Cluster};
 use crate::routing::normalize;
 use crate::table::{
@@ -36,13 +36,13 @@ pub fn translate(cluster: &Cluster, route: &Value) -> Checked<Vec<Route>> {
 
 /// The ready endpoints behind a backendRef.
 pub fn endpoints(cluster: &Cluster, route: &Value, backend: &Value) -> Checked<Vec<Endpoint>> {
-    if !is_to(backend, "", "Service") {
+    if !refers_to(backend, "", "Service") {
         return refuse(
             "InvalidKind",
             &format!("Backend {} is not a Service", backend["name"]),
         );
     }
-    let key = reference::permitted(cluster, "HTTPRoute", route, "Service", backend)?;
+    let key = reference::permitted_key(cluster, "HTTPRoute", route, "Service", backend)?;
     let Some(service) = cluster.get("Service", &key) else {
         return refuse(
             "BackendNotFound",

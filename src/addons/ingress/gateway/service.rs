@@ -57,7 +57,7 @@ impl<'a> Services<'a> {
             let Some(uid) = gateway_uid(service) else {
                 continue;
             };
-            if !object::deleting(service)
+            if !object::is_deleting(service)
                 && gateways.iter().all(|gateway| object::uid(gateway) != uid)
             {
                 plan.writes.push((Verb::Delete, "Service", service.clone()));
@@ -72,7 +72,7 @@ impl<'a> Services<'a> {
         }
         let pods = cluster
             .get("Service", own_service)
-            .map(|service| cluster.ready(service));
+            .map(|service| cluster.ready_endpoints(service));
         let pods = pods
             .into_iter()
             .flatten()

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::set::{FieldSet, describe};
 use crate::resources::Resource;
-use crate::schema::structural::{self, EMBEDDED, IMPLIED, LIST_TYPE, MAP_TYPE};
+use crate::schema::structural::{self, EMBEDDED, IMPLICIT_FIELDS, LIST_TYPE, MAP_TYPE};
 use crate::schema::{self, Struct, Type};
 
 /// How a value is divided among owners.
@@ -26,7 +26,7 @@ pub(super) enum Layout<'a> {
 
 /// How two values differ.
 #[derive(Default)]
-pub(super) struct Difference {
+pub(super) struct Diff {
     /// What was added or modified.
     pub changed: FieldSet,
     pub removed: FieldSet,
@@ -48,7 +48,7 @@ impl<'a> Layout<'a> {
     }
 
     /// Whether the parts of `value` can have different owners.
-    fn divides(self, value: &Value) -> bool {
+    fn is_granular(self, value: &Value) -> bool {
         match (self, value) {
             (Layout::Struct(_) | Layout::Map(_) | Layout::Custom(..), Value::Object(_))
             | (Layout::List(..), Value::Array(_)) => true,
@@ -62,7 +62,7 @@ impl<'a> Layout<'a> {
     /// Whether a step leads to a named field, rather than to an entry or an item.
     fn declares(self, step: &str) -> bool {
         match (self, step.strip_prefix("f:")) {
-            (Layout::Custom(_, true), Some(name)) if IMPLIED.contains(&name) => true,
+            (Layout::Custom(_, true), Some(name)) if IMPLICIT_FIELDS.contains(&name) => true,
             (Layout::Custom(schema, _), Some(name)) => schema["properties"].get(name).is_some(),
             _ => matches!(self, Layout::Struct(_)),
         }
@@ -80,7 +80,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    fn of(kind: &'a Type) -> Layout<'a> {
+    fn from_type(kind: &'a Type) -> Layout<'a> {
         match kind {
             Type::Struct(shape) if !schema::is_atomic(&shape.name) => Layout::Struct(shape),
             Type::Map(item) => Layout::Map(item),
@@ -93,7 +93,7 @@ impl<'a> Layout<'a> {
         let field = step.strip_prefix("f:").unwrap_or(step);
         let shape = match self {
             Layout::Atomic => return self,
-            Layout::Map(item) | Layout::List(item, _) => return Layout::of(item),
+            Layout::Map(item) | Layout::List(item, _) => return Layout::from_type(item),
             Layout::Struct(shape) => shape,
             Layout::Custom(_, true) if field == "metadata" => {
                 return Layout::Struct(schema::object_meta());
@@ -111,14 +111,14 @@ impl<'a> Layout<'a> {
                 .map_or(Layout::Atomic, |keys| Layout::List(item, keys)),
             (Some(Type::Struct(reference)), "claimRef") => Layout::Struct(reference),
             (Some(Type::Map(_)), "nodeSelector" | "selector") | (None, _) => Layout::Atomic,
-            (Some(kind), _) => Layout::of(kind),
+            (Some(kind), _) => Layout::from_type(kind),
         }
     }
 
     /// The parts of a value, in order, each with its step.
     fn parts(self, value: &Value) -> Vec<(String, &Value)> {
         match value {
-            _ if !self.divides(value) => Vec::new(),
+            _ if !self.is_granular(value) => Vec::new(),
             Value::Object(fields) => fields.iter().map(|(k, v)| (format!("f:{k}"), v)).collect(),
             Value::Array(items) => items.iter().map(|v| (self.step(v), v)).collect(),
             _ => Vec::new(),
@@ -128,7 +128,7 @@ impl<'a> Layout<'a> {
     /// The fields that applying `value` claims.
     pub fn fields(self, value: &Value) -> FieldSet {
         let mut set = FieldSet {
-            member: !self.divides(value),
+            member: !self.is_granular(value),
             ..FieldSet::default()
         };
         for (step, part) in self.parts(value) {
@@ -141,8 +141,8 @@ impl<'a> Layout<'a> {
         set
     }
 
-    pub fn compare(self, old: Option<&Value>, new: Option<&Value>) -> Difference {
-        let mut found = Difference::default();
+    pub fn compare(self, old: Option<&Value>, new: Option<&Value>) -> Diff {
+        let mut found = Diff::default();
         if old == new {
             return found;
         }
@@ -164,7 +164,7 @@ impl<'a> Layout<'a> {
 
     pub fn merge(self, live: &Value, applied: &Value) -> Value {
         let parts = self.parts(live);
-        if parts.is_empty() || !applied.is_null() && !self.divides(applied) {
+        if parts.is_empty() || !applied.is_null() && !self.is_granular(applied) {
             return applied.clone();
         }
         let Value::Object(fields) = live else {
@@ -211,7 +211,7 @@ impl<'a> Layout<'a> {
             !has(released) || owned.is_some_and(has)
         };
         match value {
-            _ if !self.divides(value) => {}
+            _ if !self.is_granular(value) => {}
             Value::Object(fields) => {
                 fields.retain(|name, part| keep(format!("f:{name}"), part));
             }

@@ -23,7 +23,7 @@ pub(super) struct Owner {
 
 impl Owner {
     /// An applier stays the same owner when it switches versions.
-    pub fn is(&self, other: &Owner) -> bool {
+    pub fn is_same_as(&self, other: &Owner) -> bool {
         self.manager == other.manager
             && self.applies == other.applies
             && self.subresource == other.subresource

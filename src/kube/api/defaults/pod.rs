@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{items, set_default};
+use super::{items_mut, set_default};
 use crate::object::{at, int, set, text};
 
 pub(crate) fn pod(object: &mut Value) {
@@ -28,7 +28,7 @@ fn host_ports(spec: &mut Value) {
         return;
     }
     for group in ["containers", "initContainers"] {
-        for port in items(spec, group).flat_map(|container| items(container, "ports")) {
+        for port in items_mut(spec, group).flat_map(|container| items_mut(container, "ports")) {
             if int(port, "hostPort").unwrap_or(0) == 0 {
                 let number = at(port, "containerPort").clone();
                 set(port, "hostPort", number);
@@ -40,7 +40,7 @@ fn host_ports(spec: &mut Value) {
 /// In a Pod (but not a template), missing requests default to the limits.
 fn requests(spec: &mut Value) {
     for group in ["containers", "initContainers"] {
-        for container in items(spec, group) {
+        for container in items_mut(spec, group) {
             let Some(limits) = at(container, "resources.limits").as_object().cloned() else {
                 continue;
             };
@@ -55,7 +55,7 @@ fn requests(spec: &mut Value) {
 }
 
 /// The defaults of a type that depend on its other fields.
-pub(super) fn of_type(name: &str, value: &mut Value) {
+pub(super) fn dependent_defaults(name: &str, value: &mut Value) {
     match name {
         "PodSpec" => {
             let fields = ["serviceAccountName", "serviceAccount"];
@@ -82,7 +82,7 @@ fn pull_policy(owner: &mut Value, image_field: &str, policy_field: &str) {
         .and_then(|name| name.rsplit('/').next());
     let tag = name.and_then(|name| name.split_once(':'));
     let latest = tag.map_or(!image.contains('@'), |(_, tag)| tag == "latest");
-    let policy = if latest && crate::image::well_formed(image) {
+    let policy = if latest && crate::image::is_well_formed(image) {
         "Always"
     } else {
         "IfNotPresent"

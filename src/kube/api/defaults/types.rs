@@ -31,18 +31,20 @@ static DEFAULTS: LazyLock<HashMap<&str, Defaults>> = LazyLock::new(|| {
 
 /// Normalizes `object` and everything in it. Types that aren't built in are left alone.
 pub(crate) fn normalize(shape: &Struct, object: &mut Value) {
-    let tags = tags::of(&shape.name);
+    let tags = tags::for_definition(&shape.name);
     if let Some(map) = object.as_object_mut().filter(|_| !tags.is_empty()) {
         fields(shape, tags, map);
-        super::pod::of_type(shape.short(), object);
+        super::pod::dependent_defaults(shape.short_name(), object);
     }
 }
 
 fn fields(shape: &Struct, tags: &[Tag], map: &mut Map<String, Value>) {
-    let defaults = DEFAULTS.get(shape.short()).map_or(&[][..], Vec::as_slice);
+    let defaults = DEFAULTS
+        .get(shape.short_name())
+        .map_or(&[][..], Vec::as_slice);
     for tag in tags {
         if let Some(inline) = tag.inline {
-            fields(shape, tags::of(inline), map);
+            fields(shape, tags::for_definition(inline), map);
         }
         let Some(kind) = shape.fields.get(tag.name) else {
             continue;
@@ -55,7 +57,7 @@ fn fields(shape: &Struct, tags: &[Tag], map: &mut Map<String, Value>) {
             .get(tag.name)
             .is_none_or(|value| is_unset(tag, kind, value))
         {
-            match default.cloned().or_else(|| unset(tag, kind)) {
+            match default.cloned().or_else(|| unset_value(tag, kind)) {
                 Some(value) => map.insert(tag.name.to_owned(), value),
                 None => map.remove(tag.name),
             };
@@ -67,15 +69,18 @@ fn fields(shape: &Struct, tags: &[Tag], map: &mut Map<String, Value>) {
 }
 
 /// The JSON of a struct's zero value, without defaults.
-pub(crate) fn zero(shape: &Struct) -> Value {
+pub(crate) fn zero_value(shape: &Struct) -> Value {
     let field = |tag: &Tag| {
         let kind = shape.fields.get(tag.name)?;
-        Some(match (kind, unset(tag, kind)?) {
-            (Type::Struct(inner), Value::Object(_)) => (tag.name, zero(inner)),
+        Some(match (kind, unset_value(tag, kind)?) {
+            (Type::Struct(inner), Value::Object(_)) => (tag.name, zero_value(inner)),
             (_, value) => (tag.name, value),
         })
     };
-    tags::of(&shape.name).iter().filter_map(field).collect()
+    tags::for_definition(&shape.name)
+        .iter()
+        .filter_map(field)
+        .collect()
 }
 
 fn is_unset(tag: &Tag, kind: &Type, value: &Value) -> bool {
@@ -89,7 +94,7 @@ fn is_unset(tag: &Tag, kind: &Type, value: &Value) -> bool {
 }
 
 /// What Go writes for a field that isn't set; `None` if it leaves the field out.
-fn unset(tag: &Tag, kind: &Type) -> Option<Value> {
+fn unset_value(tag: &Tag, kind: &Type) -> Option<Value> {
     Some(match kind {
         _ if tag.omit_zero || (tag.pointer && tag.omit_empty) => return None,
         _ if tag.pointer => Value::Null,

@@ -7,8 +7,8 @@ use std::borrow::Cow;
 use std::cell::Cell;
 use std::cmp::Ordering;
 
-type Found<'v> = Vec<Cow<'v, Value>>;
-type Outcome<'v> = Result<Found<'v>, JsonPathError>;
+type Matches<'v> = Vec<Cow<'v, Value>>;
+type Outcome<'v> = Result<Matches<'v>, JsonPathError>;
 
 fn fail<T>(message: impl Into<String>) -> Result<T, JsonPathError> {
     Err(JsonPathError(message.into()))
@@ -54,7 +54,7 @@ impl Walker {
         from: usize,
         value: &'v Value,
         in_range: bool,
-        out: &mut Vec<Found<'v>>,
+        out: &mut Vec<Matches<'v>>,
     ) -> Result<(), JsonPathError> {
         let mut at = from;
         while let Some(node) = nodes.get(at) {
@@ -91,8 +91,8 @@ impl Walker {
         &self,
         nodes: &[Node],
         body: usize,
-        over: Found<'v>,
-        out: &mut Vec<Found<'v>>,
+        over: Matches<'v>,
+        out: &mut Vec<Matches<'v>>,
     ) -> Result<(), JsonPathError> {
         if over.is_empty() {
             // Still walk the body, to find where it ends.
@@ -122,14 +122,14 @@ impl Walker {
         Ok(())
     }
 
-    fn list<'v>(&self, input: Found<'v>, nodes: &[Node]) -> Outcome<'v> {
+    fn list<'v>(&self, input: Matches<'v>, nodes: &[Node]) -> Outcome<'v> {
         nodes
             .iter()
             .try_fold(input, |current, node| self.step(current, node))
     }
 
-    fn step<'v>(&self, input: Found<'v>, node: &Node) -> Outcome<'v> {
-        let repeat = |value: Value, input: &Found<'v>| {
+    fn step<'v>(&self, input: Matches<'v>, node: &Node) -> Outcome<'v> {
+        let repeat = |value: Value, input: &Matches<'v>| {
             input.iter().map(|_| Cow::Owned(value.clone())).collect()
         };
         Ok(match node {
@@ -162,11 +162,11 @@ impl Walker {
         })
     }
 
-    fn field<'v>(&self, input: Found<'v>, name: &str) -> Outcome<'v> {
+    fn field<'v>(&self, input: Matches<'v>, name: &str) -> Outcome<'v> {
         if input.is_empty() {
             return Ok(input);
         }
-        let found: Found<'v> = input
+        let found: Matches<'v> = input
             .into_iter()
             .filter_map(|value| match value {
                 Cow::Borrowed(Value::Object(map)) => map.get(name).map(Cow::Borrowed),
@@ -182,7 +182,7 @@ impl Walker {
 
     fn filter<'v>(
         &self,
-        input: Found<'v>,
+        input: Matches<'v>,
         left: &[Node],
         operator: &str,
         right: &[Node],
@@ -230,7 +230,7 @@ fn children(value: Cow<'_, Value>) -> Vec<Cow<'_, Value>> {
 }
 
 /// Collects all non-empty collections, parents first.
-fn descend<'v>(input: Found<'v>, out: &mut Found<'v>) {
+fn descend<'v>(input: Matches<'v>, out: &mut Matches<'v>) {
     for value in input {
         let inner = children(value.clone());
         if !inner.is_empty() {
@@ -252,7 +252,7 @@ fn type_name(value: &Value) -> &'static str {
     }
 }
 
-fn array<'v>(input: Found<'v>, params: &[Param; 3]) -> Outcome<'v> {
+fn array<'v>(input: Matches<'v>, params: &[Param; 3]) -> Outcome<'v> {
     let mut out = Vec::new();
     for value in input {
         if value.is_null() {

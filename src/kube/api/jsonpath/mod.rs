@@ -101,7 +101,7 @@ pub fn to_text(value: &Value) -> String {
 ///
 /// # Errors
 /// The text is neither an expression nor one in braces.
-pub fn relaxed(expression: &str) -> Result<String, JsonPathError> {
+pub fn expand_relaxed(expression: &str) -> Result<String, JsonPathError> {
     if expression.is_empty() {
         return Ok(String::new());
     }

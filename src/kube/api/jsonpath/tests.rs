@@ -1,6 +1,6 @@
 //! Expected values follow the reference's own behaviour (kubectl 1.32.3).
 
-use super::{JsonPath, relaxed};
+use super::{JsonPath, expand_relaxed};
 use serde_json::{Value, json};
 
 fn pods() -> Value {
@@ -99,7 +99,7 @@ fn templates_render_as_kubectls() {
 }
 
 #[test]
-fn errors_have_kubectls_words() {
+fn errors_match_kubectl() {
     for (template, want) in [
         (
             "{.items[5].metadata.name}",
@@ -122,14 +122,14 @@ fn errors_have_kubectls_words() {
 }
 
 #[test]
-fn relaxed_forms() {
+fn relaxed_expressions_are_expanded() {
     for form in [
         "metadata.name",
         ".metadata.name",
         "{metadata.name}",
         "{.metadata.name}",
     ] {
-        assert_eq!(relaxed(form).unwrap(), "{.metadata.name}");
+        assert_eq!(expand_relaxed(form).unwrap(), "{.metadata.name}");
     }
-    assert!(relaxed("{.metadata.name").is_err());
+    assert!(expand_relaxed("{.metadata.name").is_err());
 }

@@ -32,7 +32,7 @@ pub(super) fn merge(
             whole.remove(DIRECTIVE);
             return Ok(whole);
         }
-        Some(other) => return Err(unknown(other, &Value::Object(patch.clone()))),
+        Some(other) => return Err(unknown_directive(other, &Value::Object(patch.clone()))),
     }
     retain(&mut original, patch)?;
     // Handle lists with an explicit order first, so that deletions see the added items.
@@ -41,7 +41,7 @@ pub(super) fn merge(
             continue;
         };
         let before = original.remove(field);
-        if let Some(list) = ordered(before, patch.get(field), order, field, shape)? {
+        if let Some(list) = merge_ordered(before, patch.get(field), order, field, shape)? {
             original.insert(field.to_owned(), list);
         }
     }
@@ -59,7 +59,7 @@ pub(super) fn merge(
             && !key.starts_with(ORDER)
             && !patch.contains_key(&format!("{ORDER}{key}"))
         {
-            match field(original.remove(key), value, key, shape)? {
+            match merge_field(original.remove(key), value, key, shape)? {
                 Some(merged) => original.insert(key.clone(), merged),
                 None => None,
             };
@@ -68,7 +68,7 @@ pub(super) fn merge(
     Ok(original)
 }
 
-fn unknown(directive: &Value, patch: &Value) -> PatchError {
+fn unknown_directive(directive: &Value, patch: &Value) -> PatchError {
     let (directive, patch) = (verb_v(directive), verb_v(patch));
     PatchError::Unmergeable(format!("unknown patch type: {directive} in map: {patch}"))
 }
@@ -95,7 +95,7 @@ fn retain(original: &mut Fields, patch: &Fields) -> Result<(), PatchError> {
 }
 
 /// A field's merged value; `None` if the patch only has a directive.
-fn field(
+fn merge_field(
     before: Option<Value>,
     value: &Value,
     key: &str,
@@ -104,37 +104,41 @@ fn field(
     let kind = shape.and_then(|shape| shape.fields.get(key));
     match (before, value) {
         (Some(Value::Object(before)), Value::Object(fields)) => {
-            if shape.is_some_and(|shape| schema::replaced(&shape.name, key)) {
+            if shape.is_some_and(|shape| schema::is_replaced(&shape.name, key)) {
                 return Ok(Some(value.clone()));
             }
-            merge(before, fields, inner(kind).as_deref()).map(|merged| Some(Value::Object(merged)))
+            merge(before, fields, nested_struct(kind).as_deref())
+                .map(|merged| Some(Value::Object(merged)))
         }
         (Some(Value::Array(before)), Value::Array(items)) => {
-            list(before, items, key, shape).map(|merged| Some(Value::Array(merged)))
+            merge_list(before, items, key, shape).map(|merged| Some(Value::Array(merged)))
         }
-        _ => Ok(plain(value, true)),
+        _ => Ok(strip_directives(value, true)),
     }
 }
 
-fn inner(kind: Option<&Type>) -> Option<std::sync::Arc<Struct>> {
+fn nested_struct(kind: Option<&Type>) -> Option<std::sync::Arc<Struct>> {
     match kind? {
         Type::Struct(nested) => Some(nested.clone()),
-        Type::List(item) => inner(Some(item)),
+        Type::List(item) => nested_struct(Some(item)),
         _ => None,
     }
 }
 
 /// Strips directives, and optionally nulls, from a value that has nothing to merge with.
-fn plain(value: &Value, drop_nulls: bool) -> Option<Value> {
+fn strip_directives(value: &Value, drop_nulls: bool) -> Option<Value> {
     match value {
         Value::Object(fields) if fields.contains_key(DIRECTIVE) => None,
         Value::Object(fields) => {
             let kept = fields.iter().filter(|(_, v)| !drop_nulls || !v.is_null());
-            let kept = kept.filter_map(|(k, v)| Some((k.clone(), plain(v, drop_nulls)?)));
+            let kept =
+                kept.filter_map(|(k, v)| Some((k.clone(), strip_directives(v, drop_nulls)?)));
             Some(Value::Object(kept.collect()))
         }
         Value::Array(items) => {
-            let kept = items.iter().filter_map(|item| plain(item, drop_nulls));
+            let kept = items
+                .iter()
+                .filter_map(|item| strip_directives(item, drop_nulls));
             Some(Value::Array(kept.collect()))
         }
         other => Some(other.clone()),
@@ -145,7 +149,7 @@ fn rule_of(shape: Option<&Struct>, field: &str) -> Option<ListRule> {
     shape.and_then(|shape| schema::list_rule(&shape.name, field))
 }
 
-fn list(
+fn merge_list(
     before: Vec<Value>,
     items: &[Value],
     key: &str,
@@ -161,18 +165,23 @@ fn list(
                     merged.push(item.clone());
                 }
             }
-            Ok(arrange(merged, items, &before, ""))
+            Ok(sort_merged(merged, items, &before, ""))
         }
         Some(rule) => {
             let kind = shape.and_then(|shape| shape.fields.get(key));
-            objects(before, items, rule.merge_key, inner(kind).as_deref())
+            merge_objects(
+                before,
+                items,
+                rule.merge_key,
+                nested_struct(kind).as_deref(),
+            )
         }
     }
 }
 
 /// Merges lists of objects by their key. What only the patch has comes before what only the
 /// server has, unless their neighbours say otherwise.
-fn objects(
+fn merge_objects(
     mut before: Vec<Value>,
     items: &[Value],
     key: &str,
@@ -195,14 +204,14 @@ fn objects(
                 let why = "merging lists cannot yet be specified in the patch";
                 return Err(PatchError::Unmergeable(why.to_owned()));
             }
-            Some(other) => return Err(unknown(other, item)),
+            Some(other) => return Err(unknown_directive(other, item)),
         }
     }
     if replace {
         return Ok(wanted);
     }
     let gone = positions(&gone, "");
-    before.retain(|item| !gone.contains_key(identity(item, key)));
+    before.retain(|item| !gone.contains_key(merge_key_value(item, key)));
     let (mut merged, mut places) = (before.clone(), positions(&before, key));
     for item in &wanted {
         let value = value_of(item, key)?;
@@ -217,7 +226,7 @@ fn objects(
             _ => merged.push(item.clone()),
         }
     }
-    Ok(arrange(merged, &wanted, &before, key))
+    Ok(sort_merged(merged, &wanted, &before, key))
 }
 
 fn value_of<'a>(item: &'a Value, key: &str) -> Result<&'a Value, PatchError> {
@@ -229,7 +238,7 @@ fn value_of<'a>(item: &'a Value, key: &str) -> Result<&'a Value, PatchError> {
 }
 
 /// A list with `$setElementOrder`, merged with the patch's, if there is one.
-fn ordered(
+fn merge_ordered(
     before: Option<Value>,
     value: Option<&Value>,
     order: &Value,
@@ -244,29 +253,33 @@ fn ordered(
         None => None,
     };
     if let Some(items) = items {
-        in_order(items, order, merge_key)?;
+        check_order(items, order, merge_key)?;
     }
     let (merged, server) = match (before, items) {
         (Some(Value::Array(before)), None) => (before.clone(), before),
         (Some(Value::Array(before)), Some(items)) => {
-            (list(before.clone(), items, key, shape)?, before)
+            (merge_list(before.clone(), items, key, shape)?, before)
         }
         (_, Some(items)) => {
-            let items = items.iter().filter_map(|item| plain(item, false));
+            let items = items
+                .iter()
+                .filter_map(|item| strip_directives(item, false));
             (items.collect(), Vec::new())
         }
         (other, None) => return Ok(other),
     };
-    Ok(Some(Value::Array(arrange(
+    Ok(Some(Value::Array(sort_merged(
         merged, order, &server, merge_key,
     ))))
 }
 
 /// Rejects a patch whose items are missing from, or contradict, its `$setElementOrder`.
-fn in_order(items: &[Value], order: &[Value], key: &str) -> Result<(), PatchError> {
+fn check_order(items: &[Value], order: &[Value], key: &str) -> Result<(), PatchError> {
     let mut left = order.iter();
     let mut kept = items.iter().filter(|item| item.get(DIRECTIVE).is_none());
-    if order.is_empty() || kept.all(|item| left.any(|o| identity(o, key) == identity(item, key))) {
+    if order.is_empty()
+        || kept.all(|item| left.any(|o| merge_key_value(o, key) == merge_key_value(item, key)))
+    {
         return Ok(());
     }
     let shown = |list: &[Value]| verb_v(&Value::Array(list.to_vec()));
@@ -278,7 +291,7 @@ fn in_order(items: &[Value], order: &[Value], key: &str) -> Result<(), PatchErro
 }
 
 /// A list item's merge key value.
-fn identity<'a>(item: &'a Value, key: &str) -> &'a Value {
+fn merge_key_value<'a>(item: &'a Value, key: &str) -> &'a Value {
     if key.is_empty() {
         item
     } else {
@@ -288,10 +301,10 @@ fn identity<'a>(item: &'a Value, key: &str) -> &'a Value {
 
 /// Sorts a merged list. Items in `order` follow it, the others keep the server's order, and the two
 /// are interleaved by their positions on the server.
-fn arrange(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> Vec<Value> {
+fn sort_merged(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> Vec<Value> {
     let (order, server) = (&positions(order, key), &positions(server, key));
     let place =
-        |list: &HashMap<&Value, usize>, item: &Value| list.get(identity(item, key)).copied();
+        |list: &HashMap<&Value, usize>, item: &Value| list.get(merge_key_value(item, key)).copied();
     let (mut listed, mut rest): (Vec<Value>, Vec<Value>) = merged
         .into_iter()
         .partition(|item| place(order, item).is_some());
@@ -320,5 +333,7 @@ fn arrange(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> 
 /// Where each merge key value first occurs.
 fn positions<'a>(list: &'a [Value], key: &str) -> HashMap<&'a Value, usize> {
     let items = list.iter().enumerate().rev();
-    items.map(|(at, item)| (identity(item, key), at)).collect()
+    items
+        .map(|(at, item)| (merge_key_value(item, key), at))
+        .collect()
 }

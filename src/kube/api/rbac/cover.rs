@@ -25,33 +25,33 @@ enum Target {
 
 /// The smallest part of a rule: one verb on one target.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Right {
+pub struct Permission {
     verb: String,
     target: Target,
 }
 
-fn words<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> + Clone {
+fn strings<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> + Clone {
     list(rule, field).iter().filter_map(Value::as_str)
 }
 
 /// Splits a rule into individual permissions.
-fn rights(rule: &Value) -> Vec<Right> {
-    let names: Vec<Option<String>> = match words(rule, "resourceNames").count() {
+fn permissions(rule: &Value) -> Vec<Permission> {
+    let names: Vec<Option<String>> = match strings(rule, "resourceNames").count() {
         0 => vec![None],
-        _ => words(rule, "resourceNames")
+        _ => strings(rule, "resourceNames")
             .map(|name| Some(name.to_owned()))
             .collect(),
     };
     let mut targets = Vec::new();
-    for group in words(rule, "apiGroups") {
-        for resource in words(rule, "resources") {
+    for group in strings(rule, "apiGroups") {
+        for resource in strings(rule, "resources") {
             targets.push((group, resource));
         }
     }
     let mut found = Vec::new();
     for (group, resource) in targets {
-        for verb in words(rule, "verbs") {
-            found.extend(names.iter().map(|name| Right {
+        for verb in strings(rule, "verbs") {
+            found.extend(names.iter().map(|name| Permission {
                 verb: verb.to_owned(),
                 target: Target::Objects {
                     group: group.to_owned(),
@@ -61,8 +61,8 @@ fn rights(rule: &Value) -> Vec<Right> {
             }));
         }
     }
-    for path in words(rule, "nonResourceURLs") {
-        found.extend(words(rule, "verbs").map(|verb| Right {
+    for path in strings(rule, "nonResourceURLs") {
+        found.extend(strings(rule, "verbs").map(|verb| Permission {
             verb: verb.to_owned(),
             target: Target::Path(path.to_owned()),
         }));
@@ -73,9 +73,9 @@ fn rights(rule: &Value) -> Vec<Right> {
 /// Estimates the memory that [`missing`] needs for these rules, which grows with the product of
 /// their lists' lengths.
 pub fn expanded_bytes(rules: &[Value]) -> usize {
-    const BYTES_PER_RIGHT: usize = 256;
+    const BYTES_PER_PERMISSION: usize = 256;
     let sizes = rules.iter().map(|rule| {
-        let (mut count, mut bytes) = (1_usize, BYTES_PER_RIGHT);
+        let (mut count, mut bytes) = (1_usize, BYTES_PER_PERMISSION);
         for field in [
             "apiGroups",
             "resources",
@@ -84,16 +84,16 @@ pub fn expanded_bytes(rules: &[Value]) -> usize {
             "verbs",
         ] {
             count = count.saturating_mul(list(rule, field).len().max(1));
-            bytes += words(rule, field).map(str::len).max().unwrap_or(0);
+            bytes += strings(rule, field).map(str::len).max().unwrap_or(0);
         }
         count.saturating_mul(bytes)
     });
     sizes.fold(0, usize::saturating_add)
 }
 
-impl Right {
+impl Permission {
     /// Whether a rule includes it.
-    fn within(&self, rule: &Value) -> bool {
+    fn is_allowed_by(&self, rule: &Value) -> bool {
         let names = list(rule, "resourceNames");
         has(rule, "verbs", &self.verb)
             && match &self.target {
@@ -138,14 +138,14 @@ impl Right {
 }
 
 /// What the rules `wanted` allow and the rules `held` do not; empty if all is covered.
-pub fn missing(held: &[Value], wanted: &[Value]) -> Vec<Right> {
-    let mut rights: Vec<Right> = wanted.iter().flat_map(rights).collect();
-    rights.retain(|right| !held.iter().any(|rule| right.within(rule)));
+pub fn missing(held: &[Value], wanted: &[Value]) -> Vec<Permission> {
+    let mut rights: Vec<Permission> = wanted.iter().flat_map(permissions).collect();
+    rights.retain(|right| !held.iter().any(|rule| right.is_allowed_by(rule)));
     rights
 }
 
 /// Formats permissions for the error message: one line per target, sorted.
-pub fn describe(rights: &[Right]) -> String {
+pub fn describe(rights: &[Permission]) -> String {
     let quoted = |words: &[&str]| {
         let words: Vec<String> = words.iter().map(quote).collect();
         format!("[{}]", words.join(" "))
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_held_is_told() {
+    fn missing_permissions_are_listed() {
         let pods = rule(&[""], &["pods"], &["get", "list"]);
         let all = rule(&["*"], &["*"], &["*"]);
         let paths = json!({"nonResourceURLs": ["*"], "verbs": ["*"]});

@@ -33,25 +33,25 @@ pub fn extended(current: &Value, expected: &Value) -> Value {
         if at(current, "roleRef") != at(expected, "roleRef") {
             return expected.clone();
         }
-        complete(&mut new, expected, "subjects");
+        add_missing(&mut new, expected, "subjects");
     } else {
         let lost = cover::missing(list(current, "rules"), list(expected, "rules"));
         if !lost.is_empty() {
             let mut rules = list(current, "rules").to_vec();
-            rules.extend(lost.iter().map(cover::Right::to_rule));
+            rules.extend(lost.iter().map(cover::Permission::to_rule));
             set(&mut new, "rules", json!(rules));
         }
         if at(expected, "aggregationRule").is_null() {
             object::remove(&mut new, "aggregationRule");
         } else {
-            complete(&mut new, expected, "aggregationRule.clusterRoleSelectors");
+            add_missing(&mut new, expected, "aggregationRule.clusterRoleSelectors");
         }
     }
     new
 }
 
 /// Adds the items of a list that only `expected` has.
-fn complete(new: &mut Value, expected: &Value, path: &str) {
+fn add_missing(new: &mut Value, expected: &Value, path: &str) {
     let mut items = list(new, path).to_vec();
     let lost = list(expected, path).iter().filter(|i| !items.contains(i));
     let lost: Vec<Value> = lost.cloned().collect();
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_role_gets_back_what_it_lost_and_keeps_what_it_was_given() {
+    fn reconciling_a_role_restores_missing_rules_and_keeps_extra_ones() {
         let rule =
             |verbs: &[&str]| json!({"apiGroups": [""], "resources": ["pods"], "verbs": verbs});
         let expected = json!({"metadata": {"name": "r", "labels": {"a": "1"}},
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_gets_back_its_subjects() {
+    fn reconciling_a_binding_restores_its_subjects() {
         let binding = |role: &str, subjects: &[&str]| json!({"metadata": {"name": "b"}, "roleRef": {"name": role}, "subjects": subjects});
         let expected = binding("r", &["a"]);
         assert_eq!(repaired(&binding("r", &["a", "b"]), &expected), None);

@@ -1,4 +1,4 @@
-//! Describing a kind: start with `of` or [`Resource::custom`], then add what is special.
+//! Builds a kind: start with `from_type` or [`Resource::custom`], then add its special rules.
 
 use std::any::TypeId;
 use std::sync::Arc;
@@ -28,14 +28,15 @@ fn strings(words: &[&str]) -> Vec<String> {
 
 /// A built-in kind with the names, scope and schema of its type in `k8s-openapi`. It supports
 /// all verbs and is stored under its plural.
-pub(super) fn of<T: k8s_openapi::Resource<Scope: 'static> + schemars::JsonSchema>() -> Resource {
+pub(super) fn from_type<T: k8s_openapi::Resource<Scope: 'static> + schemars::JsonSchema>()
+-> Resource {
     let namespaced = TypeId::of::<T::Scope>() != TypeId::of::<k8s_openapi::ClusterResourceScope>();
     Resource::with_schema(
         T::API_VERSION,
         T::KIND,
         T::URL_PATH_SEGMENT,
         namespaced,
-        Schema::of::<T>(),
+        Schema::from_type::<T>(),
     )
 }
 
@@ -82,11 +83,11 @@ impl Resource {
             .generation()
             .conditional_updates()
             .any_finalizers()
-            .warn(validate::custom::warnings)
+            .warning_rules(validate::custom::warnings)
     }
 
     /// Sets the short names.
-    pub fn short(mut self, names: &[&str]) -> Resource {
+    pub fn short_names(mut self, names: &[&str]) -> Resource {
         self.short_names = strings(names);
         self
     }
@@ -151,7 +152,7 @@ impl Resource {
     }
 
     /// Sets what finds the things in a valid object that deserve a warning.
-    pub(super) fn warn(mut self, rules: Rules) -> Resource {
+    pub(super) fn warning_rules(mut self, rules: Rules) -> Resource {
         self.validation.warnings = rules;
         self
     }
@@ -168,7 +169,7 @@ impl Resource {
         self
     }
 
-    pub(super) fn created_by_put(mut self) -> Resource {
+    pub(super) fn create_on_update(mut self) -> Resource {
         self.create_on_update = true;
         self
     }

@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock};
 use k8s_openapi::api;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions;
 
-use super::builder::of;
+use super::builder::from_type;
 use super::{Resource, Subresource, custom};
 use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
 use crate::validate::{self, dns_label, path_segment, status, warnings};
@@ -27,33 +27,33 @@ macro_rules! kinds {
 }
 
 kinds! {
-    BINDINGS = of::<api::core::v1::Binding>().not_stored(CREATE);
-    COMPONENT_STATUSES = of::<api::core::v1::ComponentStatus>()
-        .short(&["cs"])
+    BINDINGS = from_type::<api::core::v1::Binding>().not_stored(CREATE);
+    COMPONENT_STATUSES = from_type::<api::core::v1::ComponentStatus>()
+        .short_names(&["cs"])
         .not_stored(&["get", "list"])
         .table(rows::component, &[string("Status"), string("Message"), string("Error")]);
-    CONFIG_MAPS = of::<api::core::v1::ConfigMap>()
-        .short(&["cm"])
+    CONFIG_MAPS = from_type::<api::core::v1::ConfigMap>()
+        .short_names(&["cm"])
         .rules(validate::config::config_map)
         .table(rows::config_map, &[string("Data"), AGE]);
-    ENDPOINTS = of::<api::core::v1::Endpoints>()
-        .short(&["ep"])
+    ENDPOINTS = from_type::<api::core::v1::Endpoints>()
+        .short_names(&["ep"])
         .stored_at("services/endpoints")
         .rules(validate::endpoints::endpoints)
-        .created_by_put()
-        .warn(warnings::endpoints)
+        .create_on_update()
+        .warning_rules(warnings::endpoints)
         .table(rows::endpoints, &[string("Endpoints"), AGE]);
-    EVENTS = event(of::<api::core::v1::Event>())
+    EVENTS = event(from_type::<api::core::v1::Event>())
         .rules(|event| validate::event::event(event, false))
         .name_format(path_segment)
         .any_finalizers();
-    LIMIT_RANGES = of::<api::core::v1::LimitRange>()
-        .short(&["limits"])
+    LIMIT_RANGES = from_type::<api::core::v1::LimitRange>()
+        .short_names(&["limits"])
         .defaults(defaults::limit_range)
         .rules(validate::quota::limit_range)
-        .created_by_put();
-    NAMESPACES = of::<api::core::v1::Namespace>()
-        .short(&["ns"])
+        .create_on_update();
+    NAMESPACES = from_type::<api::core::v1::Namespace>()
+        .short_names(&["ns"])
         .without_verb("deletecollection")
         .subresources(&[Subresource::new("finalize", &["update"]), STATUS])
         .selectable(&["status.phase"])
@@ -64,8 +64,8 @@ kinds! {
         .status_rules(status::namespace)
         .subresource_rules("finalize", validate::namespace::finalize)
         .columns(&[string("Status").at(".status.phase"), AGE]);
-    NODES = of::<api::core::v1::Node>()
-        .short(&["no"])
+    NODES = from_type::<api::core::v1::Node>()
+        .short_names(&["no"])
         .stored_at("minions")
         .subresources(&[PROXY.body("", "NodeProxyOptions"), STATUS])
         .initial_status()
@@ -73,37 +73,37 @@ kinds! {
         .defaults(defaults::node)
         .rules(validate::node::node)
         .status_rules(validate::node::update)
-        .warn(warnings::node)
+        .warning_rules(warnings::node)
         .table(rows::node, &[
             string("Status"), string("Roles"), AGE, string("Version"), wide("Internal-IP"),
             wide("External-IP"), wide("OS-Image"), wide("Kernel-Version"),
             wide("Container-Runtime"),
         ]);
-    PERSISTENT_VOLUME_CLAIMS = of::<api::core::v1::PersistentVolumeClaim>()
-        .short(&["pvc"])
+    PERSISTENT_VOLUME_CLAIMS = from_type::<api::core::v1::PersistentVolumeClaim>()
+        .short_names(&["pvc"])
         .subresources(&[STATUS])
         .rules(validate::claim::claim)
         .strategy(strategy::claim)
         .status_rules(status::claim)
-        .warn(warnings::claim)
+        .warning_rules(warnings::claim)
         .table(table::storage::claim, &[
             string("Status"), string("Volume"), string("Capacity"), string("Access Modes"),
             string("StorageClass"), string("VolumeAttributesClass"), AGE, wide("VolumeMode"),
         ]);
-    PERSISTENT_VOLUMES = of::<api::core::v1::PersistentVolume>()
-        .short(&["pv"])
+    PERSISTENT_VOLUMES = from_type::<api::core::v1::PersistentVolume>()
+        .short_names(&["pv"])
         .subresources(&[STATUS])
         .defaults(defaults::persistent_volume)
         .rules(validate::persistent_volume::volume)
         .strategy(strategy::persistent_volume)
-        .warn(warnings::persistent_volume)
+        .warning_rules(warnings::persistent_volume)
         .table(table::storage::volume, &[
             string("Capacity"), string("Access Modes"), string("Reclaim Policy"), string("Status"),
             string("Claim"), string("StorageClass"), string("VolumeAttributesClass"),
             string("Reason"), AGE, wide("VolumeMode"),
         ]);
-    PODS = of::<api::core::v1::Pod>()
-        .short(&["po"])
+    PODS = from_type::<api::core::v1::Pod>()
+        .short_names(&["po"])
         .category("all")
         .subresources(&[
             Subresource::new("attach", CONNECT).body("", "PodAttachOptions"),
@@ -129,45 +129,45 @@ kinds! {
         .status_rules(validate::pod_status::status)
         .subresource_rules("ephemeralcontainers", validate::pod_update::ephemeral_containers)
         .subresource_rules("resize", validate::pod_update::resize)
-        .warn(warnings::pod)
+        .warning_rules(warnings::pod)
         .table(table::pod::cells, &[
             string("Ready"), string("Status"), string("Restarts"), AGE, wide("IP"), wide("Node"),
             wide("Nominated Node"), wide("Readiness Gates"),
         ])
         .row_conditions(table::pod::row_conditions);
-    POD_TEMPLATES = of::<api::core::v1::PodTemplate>()
+    POD_TEMPLATES = from_type::<api::core::v1::PodTemplate>()
         .rules(validate::workload::pod_template)
         .generation()
-        .warn(warnings::pod_template)
+        .warning_rules(warnings::pod_template)
         .table(workload::template, &[string("Containers"), string("Images"), string("Pod Labels")]);
-    REPLICATION_CONTROLLERS = replica_set(of::<api::core::v1::ReplicationController>())
-        .short(&["rc"])
+    REPLICATION_CONTROLLERS = replica_set(from_type::<api::core::v1::ReplicationController>())
+        .short_names(&["rc"])
         .stored_at("controllers")
         .defaults(defaults::replication_controller)
         .rules(validate::workload::replication_controller);
-    RESOURCE_QUOTAS = of::<api::core::v1::ResourceQuota>()
-        .short(&["quota"])
+    RESOURCE_QUOTAS = from_type::<api::core::v1::ResourceQuota>()
+        .short_names(&["quota"])
         .subresources(&[STATUS])
         .rules(validate::quota::quota)
         .status_rules(validate::quota::status)
-        .warn(warnings::quota)
+        .warning_rules(warnings::quota)
         .table(rows::quota, &[string("Request"), string("Limit"), AGE]);
-    SECRETS = of::<api::core::v1::Secret>()
+    SECRETS = from_type::<api::core::v1::Secret>()
         .selectable(&["type"])
         .defaults(defaults::secret)
         .rules(validate::config::secret)
-        .warn(warnings::secret)
+        .warning_rules(warnings::secret)
         .table(rows::secret, &[string("Type"), string("Data"), AGE]);
-    SERVICE_ACCOUNTS = of::<api::core::v1::ServiceAccount>()
-        .short(&["sa"])
+    SERVICE_ACCOUNTS = from_type::<api::core::v1::ServiceAccount>()
+        .short_names(&["sa"])
         .subresources(&[
             Subresource::new("token", CREATE).body("authentication.k8s.io", "TokenRequest"),
         ])
         .defaults(defaults::service_account)
-        .warn(warnings::service_account)
+        .warning_rules(warnings::service_account)
         .columns(&[AGE]);
-    SERVICES = of::<api::core::v1::Service>()
-        .short(&["svc"])
+    SERVICES = from_type::<api::core::v1::Service>()
+        .short_names(&["svc"])
         .category("all")
         .stored_at("services/specs")
         .subresources(&[PROXY.body("", "ServiceProxyOptions"), STATUS])
@@ -175,20 +175,20 @@ kinds! {
         .name_format(dns_label)
         .defaults(defaults::service)
         .rules(validate::service::service)
-        .created_by_put()
+        .create_on_update()
         .strategy(strategy::service)
         .status_rules(status::service)
-        .warn(warnings::service)
+        .warning_rules(warnings::service)
         .table(rows::service, &[
             string("Type"), string("Cluster-IP"), string("External-IP"), string("Port(s)"), AGE,
             SELECTOR,
         ]);
 
-    CONTROLLER_REVISIONS = of::<api::apps::v1::ControllerRevision>()
+    CONTROLLER_REVISIONS = from_type::<api::apps::v1::ControllerRevision>()
         .rules(validate::workload::revision)
         .table(workload::revision, &[string("Controller"), string("Revision"), AGE]);
-    DAEMON_SETS = of::<api::apps::v1::DaemonSet>()
-        .short(&["ds"])
+    DAEMON_SETS = from_type::<api::apps::v1::DaemonSet>()
+        .short_names(&["ds"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
@@ -196,13 +196,13 @@ kinds! {
         .rules(validate::workload::daemon_set)
         .strategy(strategy::daemon_set)
         .status_rules(status::daemon_set)
-        .warn(warnings::daemon_set)
+        .warning_rules(warnings::daemon_set)
         .table(workload::daemon_set, &[
             integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
             integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
-    DEPLOYMENTS = of::<api::apps::v1::Deployment>()
-        .short(&["deploy"])
+    DEPLOYMENTS = from_type::<api::apps::v1::Deployment>()
+        .short_names(&["deploy"])
         .category("all")
         .subresources(&[SCALE, STATUS])
         .generation()
@@ -210,16 +210,16 @@ kinds! {
         .rules(validate::workload::deployment)
         .strategy(strategy::deployment)
         .status_rules(status::deployment)
-        .warn(warnings::workload)
+        .warning_rules(warnings::workload)
         .table(workload::deployment, &[
             string("Ready"), string("Up-to-date"), string("Available"), AGE, CONTAINERS, IMAGES,
             SELECTOR,
         ]);
-    REPLICA_SETS = replica_set(of::<api::apps::v1::ReplicaSet>())
-        .short(&["rs"])
+    REPLICA_SETS = replica_set(from_type::<api::apps::v1::ReplicaSet>())
+        .short_names(&["rs"])
         .rules(validate::workload::replica_set);
-    STATEFUL_SETS = of::<api::apps::v1::StatefulSet>()
-        .short(&["sts"])
+    STATEFUL_SETS = from_type::<api::apps::v1::StatefulSet>()
+        .short_names(&["sts"])
         .category("all")
         .subresources(&[SCALE, STATUS])
         .generation()
@@ -227,42 +227,42 @@ kinds! {
         .defaults(defaults::stateful_set)
         .rules(validate::workload::stateful_set)
         .status_rules(status::stateful_set)
-        .warn(warnings::stateful_set)
+        .warning_rules(warnings::stateful_set)
         .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
 
-    EVENTS_V1 = event(of::<api::events::v1::Event>())
+    EVENTS_V1 = event(from_type::<api::events::v1::Event>())
         .converted(&EVENTS, events::to_events_v1, events::to_core)
         .rules(|event| validate::event::event(event, true));
 
-    SELF_SUBJECT_REVIEWS = of::<api::authentication::v1::SelfSubjectReview>().not_stored(CREATE);
-    TOKEN_REVIEWS = of::<api::authentication::v1::TokenReview>().not_stored(CREATE);
+    SELF_SUBJECT_REVIEWS = from_type::<api::authentication::v1::SelfSubjectReview>().not_stored(CREATE);
+    TOKEN_REVIEWS = from_type::<api::authentication::v1::TokenReview>().not_stored(CREATE);
 
-    LOCAL_SUBJECT_ACCESS_REVIEWS = of::<api::authorization::v1::LocalSubjectAccessReview>()
+    LOCAL_SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::LocalSubjectAccessReview>()
         .not_stored(CREATE);
-    SELF_SUBJECT_ACCESS_REVIEWS = of::<api::authorization::v1::SelfSubjectAccessReview>()
+    SELF_SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::SelfSubjectAccessReview>()
         .not_stored(CREATE);
-    SELF_SUBJECT_RULES_REVIEWS = of::<api::authorization::v1::SelfSubjectRulesReview>()
+    SELF_SUBJECT_RULES_REVIEWS = from_type::<api::authorization::v1::SelfSubjectRulesReview>()
         .not_stored(CREATE);
-    SUBJECT_ACCESS_REVIEWS = of::<api::authorization::v1::SubjectAccessReview>().not_stored(CREATE);
+    SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::SubjectAccessReview>().not_stored(CREATE);
 
     HORIZONTAL_POD_AUTOSCALERS =
-        autoscaler(of::<api::autoscaling::v2::HorizontalPodAutoscaler>(), table::scaler::cells);
+        autoscaler(from_type::<api::autoscaling::v2::HorizontalPodAutoscaler>(), table::autoscaler::cells);
     HORIZONTAL_POD_AUTOSCALERS_V1 =
-        autoscaler(of::<api::autoscaling::v1::HorizontalPodAutoscaler>(), table::scaler::cells_v1)
+        autoscaler(from_type::<api::autoscaling::v1::HorizontalPodAutoscaler>(), table::autoscaler::cells_v1)
             .converted(&HORIZONTAL_POD_AUTOSCALERS, autoscaling::to_v1, autoscaling::to_v2);
 
-    CRON_JOBS = of::<api::batch::v1::CronJob>()
-        .short(&["cj"])
+    CRON_JOBS = from_type::<api::batch::v1::CronJob>()
+        .short_names(&["cj"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
         .rules(validate::job::cron_job)
-        .warn(warnings::cron_job)
+        .warning_rules(warnings::cron_job)
         .table(workload::cron_job, &[
             string("Schedule"), string("Timezone"), boolean("Suspend"), integer("Active"),
             string("Last Schedule"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
-    JOBS = of::<api::batch::v1::Job>()
+    JOBS = from_type::<api::batch::v1::Job>()
         .category("all")
         .subresources(&[STATUS])
         .generation()
@@ -271,14 +271,14 @@ kinds! {
         .rules(validate::job::job)
         .strategy(strategy::job)
         .status_rules(validate::job_status::status)
-        .warn(warnings::job)
+        .warning_rules(warnings::job)
         .table(workload::job, &[
             string("Status"), string("Completions"), string("Duration"), AGE, CONTAINERS, IMAGES,
             SELECTOR,
         ]);
 
-    CERTIFICATE_SIGNING_REQUESTS = of::<api::certificates::v1::CertificateSigningRequest>()
-        .short(&["csr"])
+    CERTIFICATE_SIGNING_REQUESTS = from_type::<api::certificates::v1::CertificateSigningRequest>()
+        .short_names(&["csr"])
         .subresources(&[Subresource::part("approval"), STATUS])
         .selectable(&["spec.signerName"])
         .name_format(path_segment)
@@ -291,31 +291,31 @@ kinds! {
             string("Condition"),
         ]);
 
-    INGRESS_CLASSES = of::<api::networking::v1::IngressClass>()
+    INGRESS_CLASSES = from_type::<api::networking::v1::IngressClass>()
         .generation()
         .rules(validate::ingress::class)
         .table(rows::ingress_class, &[string("Controller"), string("Parameters"), AGE]);
-    INGRESSES = of::<api::networking::v1::Ingress>()
-        .short(&["ing"])
+    INGRESSES = from_type::<api::networking::v1::Ingress>()
+        .short_names(&["ing"])
         .stored_at("ingress")
         .subresources(&[STATUS])
         .generation()
         .rules(validate::ingress::ingress)
         .status_rules(status::ingress)
-        .warn(warnings::ingress)
+        .warning_rules(warnings::ingress)
         .table(rows::ingress, &[
             string("Class"), string("Hosts"), string("Address"), string("Ports"), AGE,
         ]);
-    NETWORK_POLICIES = of::<api::networking::v1::NetworkPolicy>()
-        .short(&["netpol"])
+    NETWORK_POLICIES = from_type::<api::networking::v1::NetworkPolicy>()
+        .short_names(&["netpol"])
         .generation()
         .defaults(defaults::network_policy)
         .rules(validate::network_policy::policy)
-        .warn(warnings::network_policy)
+        .warning_rules(warnings::network_policy)
         .table(rows::network_policy, &[string("Pod-Selector"), AGE]);
 
-    POD_DISRUPTION_BUDGETS = of::<api::policy::v1::PodDisruptionBudget>()
-        .short(&["pdb"])
+    POD_DISRUPTION_BUDGETS = from_type::<api::policy::v1::PodDisruptionBudget>()
+        .short_names(&["pdb"])
         .subresources(&[STATUS])
         .generation()
         .rules(validate::budget::budget)
@@ -327,47 +327,47 @@ kinds! {
             string("Min Available"), string("Max Unavailable"), integer("Allowed Disruptions"), AGE,
         ]);
 
-    CLUSTER_ROLE_BINDINGS = role_binding(of::<api::rbac::v1::ClusterRoleBinding>())
+    CLUSTER_ROLE_BINDINGS = role_binding(from_type::<api::rbac::v1::ClusterRoleBinding>())
         .rules(|binding| validate::rbac::binding(binding, false));
-    CLUSTER_ROLES = of::<api::rbac::v1::ClusterRole>()
+    CLUSTER_ROLES = from_type::<api::rbac::v1::ClusterRole>()
         .name_format(path_segment)
         .rules(|role| validate::rbac::role(role, false))
-        .created_by_put();
-    ROLE_BINDINGS = role_binding(of::<api::rbac::v1::RoleBinding>())
+        .create_on_update();
+    ROLE_BINDINGS = role_binding(from_type::<api::rbac::v1::RoleBinding>())
         .rules(|binding| validate::rbac::binding(binding, true));
-    ROLES = of::<api::rbac::v1::Role>()
+    ROLES = from_type::<api::rbac::v1::Role>()
         .name_format(path_segment)
         .rules(|role| validate::rbac::role(role, true))
-        .created_by_put();
+        .create_on_update();
 
-    CSI_DRIVERS = of::<api::storage::v1::CSIDriver>()
+    CSI_DRIVERS = from_type::<api::storage::v1::CSIDriver>()
         .rules(validate::storage::driver)
         .conditional_updates()
-        .strategy(|new, write| strategy::count_changes(new, write, "spec"))
-        .warn(warnings::driver)
+        .strategy(|new, write| strategy::bump_generation_on_change(new, write, "spec"))
+        .warning_rules(warnings::driver)
         .table(table::storage::driver, &[
             boolean("AttachRequired"), boolean("PodInfoOnMount"), boolean("StorageCapacity"),
             string("TokenRequests"), boolean("RequiresRepublish"), string("Modes"), AGE,
         ]);
-    CSI_NODES = of::<api::storage::v1::CSINode>()
+    CSI_NODES = from_type::<api::storage::v1::CSINode>()
         .subresources(&[STATUS])
         .strategy(strategy::status_only)
         .rules(validate::storage::node)
         .conditional_updates()
         .table(table::storage::node, &[integer("Drivers"), AGE]);
-    CSI_STORAGE_CAPACITIES = of::<api::storage::v1::CSIStorageCapacity>()
+    CSI_STORAGE_CAPACITIES = from_type::<api::storage::v1::CSIStorageCapacity>()
         .rules(validate::storage::capacity)
         .conditional_updates()
-        .warn(warnings::capacity);
-    STORAGE_CLASSES = of::<api::storage::v1::StorageClass>()
-        .short(&["sc"])
+        .warning_rules(warnings::capacity);
+    STORAGE_CLASSES = from_type::<api::storage::v1::StorageClass>()
+        .short_names(&["sc"])
         .rules(validate::storage::class)
-        .warn(warnings::storage_class)
+        .warning_rules(warnings::storage_class)
         .table(table::storage::class, &[
             string("Provisioner"), string("ReclaimPolicy"), string("VolumeBindingMode"),
             string("AllowVolumeExpansion"), AGE,
         ]);
-    VOLUME_ATTACHMENTS = of::<api::storage::v1::VolumeAttachment>()
+    VOLUME_ATTACHMENTS = from_type::<api::storage::v1::VolumeAttachment>()
         .subresources(&[STATUS])
         .rules(validate::storage::attachment)
         .conditional_updates()
@@ -376,18 +376,18 @@ kinds! {
         .table(table::storage::attachment, &[
             string("Attacher"), string("PV"), string("Node"), boolean("Attached"), AGE,
         ]);
-    VOLUME_ATTRIBUTES_CLASSES = of::<api::storage::v1::VolumeAttributesClass>()
-        .short(&["vac"])
+    VOLUME_ATTRIBUTES_CLASSES = from_type::<api::storage::v1::VolumeAttributesClass>()
+        .short_names(&["vac"])
         .rules(validate::storage::attributes_class)
         .columns(&[string("DriverName").at(".driverName"), AGE]);
 
     MUTATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(of::<api::admissionregistration::v1::MutatingWebhookConfiguration>());
+        webhooks(from_type::<api::admissionregistration::v1::MutatingWebhookConfiguration>());
     VALIDATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(of::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
+        webhooks(from_type::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
 
-    CUSTOM_RESOURCE_DEFINITIONS = of::<apiextensions::v1::CustomResourceDefinition>()
-        .short(&["crd", "crds"])
+    CUSTOM_RESOURCE_DEFINITIONS = from_type::<apiextensions::v1::CustomResourceDefinition>()
+        .short_names(&["crd", "crds"])
         .category("api-extensions")
         .stored_at("apiextensions.k8s.io/customresourcedefinitions")
         .subresources(&[STATUS])
@@ -398,60 +398,60 @@ kinds! {
         .strategy(custom::definition::strategy)
         .rules(validate::custom::definition::definition)
         .status_rules(validate::custom::definition::status)
-        .warn(validate::custom::definition::warnings)
+        .warning_rules(validate::custom::definition::warnings)
         .table(custom::definition::cells, &[
             string("Scope"), string("Versions"), Column::new("Created At", "date"), wide("Group"),
             wide("Kind"), wide("ShortNames"), boolean("Established").wide(),
         ]);
 
-    PRIORITY_CLASSES = of::<api::scheduling::v1::PriorityClass>()
-        .short(&["pc"])
+    PRIORITY_CLASSES = from_type::<api::scheduling::v1::PriorityClass>()
+        .short_names(&["pc"])
         .rules(validate::class::priority)
         .strategy(strategy::priority_class)
         .table(rows::priority_class, &[
             integer("Value"), boolean("Global-Default"), AGE, string("PreemptionPolicy"),
         ]);
 
-    LEASES = of::<api::coordination::v1::Lease>()
+    LEASES = from_type::<api::coordination::v1::Lease>()
         .rules(validate::event::lease)
-        .created_by_put()
+        .create_on_update()
         .conditional_updates()
         .any_finalizers()
         .table(rows::lease, &[string("Holder"), AGE]);
 
-    RUNTIME_CLASSES = of::<api::node::v1::RuntimeClass>()
+    RUNTIME_CLASSES = from_type::<api::node::v1::RuntimeClass>()
         .rules(validate::class::runtime)
-        .created_by_put()
+        .create_on_update()
         .conditional_updates()
         .any_finalizers()
-        .warn(warnings::runtime_class)
+        .warning_rules(warnings::runtime_class)
         .columns(&[string("Handler").at(".handler"), AGE]);
 
-    ENDPOINT_SLICES = of::<api::discovery::v1::EndpointSlice>()
+    ENDPOINT_SLICES = from_type::<api::discovery::v1::EndpointSlice>()
         .generation()
         .defaults(defaults::endpoint_slice)
         .rules(validate::endpoints::slice)
-        .strategy(|new, write| strategy::count_changes(new, write, "metadata.labels"))
-        .warn(warnings::endpoint_slice)
+        .strategy(|new, write| strategy::bump_generation_on_change(new, write, "metadata.labels"))
+        .warning_rules(warnings::endpoint_slice)
         .table(rows::slice, &[string("AddressType"), string("Ports"), string("Endpoints"), AGE]);
 
-    FLOW_SCHEMAS = of::<api::flowcontrol::v1::FlowSchema>()
+    FLOW_SCHEMAS = from_type::<api::flowcontrol::v1::FlowSchema>()
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::flow::schema)
+        .rules(validate::flow_control::flow_schema)
         .strategy(strategy::status_only)
         .status_rules(status::flow)
-        .table(table::flow::schema, &[
+        .table(table::flow_control::flow_schema, &[
             string("PriorityLevel"), string("MatchingPrecedence"), string("DistinguisherMethod"),
             AGE, string("MissingPL"),
         ]);
-    PRIORITY_LEVEL_CONFIGURATIONS = of::<api::flowcontrol::v1::PriorityLevelConfiguration>()
+    PRIORITY_LEVEL_CONFIGURATIONS = from_type::<api::flowcontrol::v1::PriorityLevelConfiguration>()
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::flow::level)
+        .rules(validate::flow_control::priority_level)
         .strategy(strategy::status_only)
         .status_rules(status::flow)
-        .table(table::flow::level, &[
+        .table(table::flow_control::priority_level, &[
             string("Type"), string("NominalConcurrencyShares"), string("Queues"),
             string("HandSize"), string("QueueLengthLimit"), AGE,
         ]);
@@ -460,15 +460,15 @@ kinds! {
 /// The body of the `scale` subresource. It is in no registry, because it has no path of its own.
 pub static SCALES: LazyLock<Resource> = LazyLock::new(|| {
     let columns = [integer("Desired"), integer("Available"), AGE];
-    of::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
+    from_type::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
 });
 
 /// The body of the `eviction` subresource.
-pub static EVICTIONS: LazyLock<Resource> = LazyLock::new(of::<api::policy::v1::Eviction>);
+pub static EVICTIONS: LazyLock<Resource> = LazyLock::new(from_type::<api::policy::v1::Eviction>);
 
 /// The body of the `token` subresource.
 pub static TOKEN_REQUESTS: LazyLock<Resource> =
-    LazyLock::new(of::<api::authentication::v1::TokenRequest>);
+    LazyLock::new(from_type::<api::authentication::v1::TokenRequest>);
 
 // What several kinds have in common.
 
@@ -505,9 +505,9 @@ fn event(kind: Resource) -> Resource {
         wide("Count"),
         NAME.wide(),
     ];
-    kind.short(&["ev"])
+    kind.short_names(&["ev"])
         .expiring()
-        .created_by_put()
+        .create_on_update()
         .table(rows::event, &columns)
 }
 
@@ -526,7 +526,7 @@ fn replica_set(kind: Resource) -> Resource {
         .generation()
         .selectable(&["status.replicas"])
         .status_rules(status::replica_set)
-        .warn(warnings::workload)
+        .warning_rules(warnings::workload)
         .table(workload::replica_set, &columns)
 }
 
@@ -539,7 +539,7 @@ fn autoscaler(kind: Resource, cells: table::Cells) -> Resource {
         string("Replicas"),
         AGE,
     ];
-    kind.short(&["hpa"])
+    kind.short_names(&["hpa"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
@@ -559,7 +559,7 @@ fn role_binding(kind: Resource) -> Resource {
     ];
     kind.name_format(path_segment)
         .defaults(defaults::binding)
-        .created_by_put()
+        .create_on_update()
         .table(rows::binding, &columns)
 }
 

@@ -63,8 +63,8 @@ impl Custom {
 }
 
 /// The versions that a definition serves, the preferred one first; none until it is established.
-pub fn served(definition: &Value) -> Vec<Resource> {
-    if !object::condition_true(definition, "Established") {
+pub fn served_versions(definition: &Value) -> Vec<Resource> {
+    if !object::is_condition_true(definition, "Established") {
         return Vec::new();
     }
     let group = text(definition, "spec.group");

@@ -35,7 +35,7 @@ impl Registry {
     /// with another's, its versions disagree, or a column has no valid path.
     pub fn register(&mut self, resource: Arc<Resource>) -> Result<(), RegisterError> {
         let problem = malformed_name(&resource)
-            .or_else(|| resource.printer.problem())
+            .or_else(|| resource.printer.column_error())
             .or_else(|| self.iter().find_map(|other| conflict(&resource, other)));
         if let Some(reason) = problem {
             return Err(RegisterError {
@@ -60,7 +60,7 @@ impl Registry {
     /// One resource for each collection in etcd, however many versions and groups serve it.
     pub fn stored(&self) -> Vec<Arc<Resource>> {
         let mut found = self.distinct(|a, b| a.prefix == b.prefix);
-        found.retain(|resource| resource.stored());
+        found.retain(|resource| resource.is_stored());
         found
     }
 
@@ -172,6 +172,6 @@ pub(super) fn conflict(new: &Resource, other: &Resource) -> Option<String> {
     }
     let (keys, other_keys) = (new.key_prefix(""), other.key_prefix(""));
     let overlap = keys.starts_with(&other_keys) || other_keys.starts_with(&keys);
-    (overlap && new.stored() && new.conversion.is_none())
+    (overlap && new.is_stored() && new.conversion.is_none())
         .then(|| format!("its keys in etcd would overlap with {}", other.qualified()))
 }

@@ -41,7 +41,7 @@ fn names_resolve_as_people_type_them() {
 }
 
 #[test]
-fn keys_are_where_the_real_server_puts_them() {
+fn etcd_keys_match_upstream() {
     let key = |name: &str, ns: &str, n: &str| by_name(name).map(|r| r.key(ns, n));
     assert_eq!(
         key("svc", "default", "kubernetes").as_deref(),
@@ -65,7 +65,7 @@ fn custom(api_version: &str, kind: &str, plural: &str) -> Resource {
 fn builtin_kinds_are_consistent() {
     let all = Registry::builtin().iter().as_slice();
     for (index, resource) in all.iter().enumerate() {
-        assert_eq!(resource.printer.problem(), None, "{resource:?}");
+        assert_eq!(resource.printer.column_error(), None, "{resource:?}");
         for earlier in &all[..index] {
             assert_eq!(registry::conflict(resource, earlier), None, "{resource:?}");
         }
@@ -103,7 +103,7 @@ fn malformed_and_conflicting_kinds_are_rejected() {
         (custom("a.io/v1", "Cat", "cats"), "already registered"),
         (custom("a.io/v2", "Dog", "cats"), "differs from version v1"),
         (custom("apps/v2", "Deployment", "deployments"), "differs"),
-        (dogs().short(&["cat"]), "already used by cats.a.io"),
+        (dogs().short_names(&["cat"]), "already used by cats.a.io"),
         (
             custom("secrets/v1", "Dog", "default"),
             "overlap with secrets",
@@ -157,7 +157,7 @@ fn both_forms_of_discovery_round_trip() {
 fn one_entry_makes_a_builtin_kind() {
     use crate::table::{AGE, cells, string};
     use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicyBinding;
-    let kind = builder::of::<ValidatingAdmissionPolicyBinding>()
+    let kind = builder::from_type::<ValidatingAdmissionPolicyBinding>()
         .category("api-extensions")
         .generation()
         .rules(|binding| _ = binding.at("spec.policyName").required(""))

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::Resource;
 use crate::object::{self, copy, remove, set};
-use crate::strategy::{Write, content, inherit, keep_metadata, next_generation};
+use crate::strategy::{WriteContext, desired_state, inherit, keep_metadata, next_generation};
 use crate::validate::{FieldError, check, custom, metadata};
 
 impl Resource {
@@ -22,7 +22,7 @@ impl Resource {
         self.apply_defaults(new);
         (self.strategy)(
             new,
-            &Write {
+            &WriteContext {
                 old,
                 subresource,
                 now,
@@ -31,7 +31,7 @@ impl Resource {
         match old {
             _ if !self.has_generation => {}
             None => set(new, "metadata.generation", json!(1)),
-            Some(old) if content(old).ne(content(new)) => next_generation(new, old),
+            Some(old) if desired_state(old).ne(desired_state(new)) => next_generation(new, old),
             // Without the subresource, the status is a field like any other.
             Some(old) if !self.has_subresource("status") && old["status"] != new["status"] => {
                 next_generation(new, old)
@@ -83,13 +83,13 @@ impl Resource {
         ] {
             copy(old, new, path);
         }
-        if object::deleting(old) {
+        if object::is_deleting(old) {
             copy(old, new, "metadata.deletionTimestamp");
         }
         inherit(old, new, "metadata.uid");
         inherit(old, new, "metadata.deletionGracePeriodSeconds");
         if matches!(subresource, "status" | "approval") {
-            let fields = content(old).chain(content(new));
+            let fields = desired_state(old).chain(desired_state(new));
             for field in fields.map(|(field, _)| field.clone()).collect::<Vec<_>>() {
                 copy(old, new, &field);
             }

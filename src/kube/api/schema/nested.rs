@@ -19,7 +19,7 @@ pub(super) fn decode(
                 for (name, field) in fields {
                     // Unknown fields are reported with the map's key, and type errors without.
                     let mut below = Vec::new();
-                    one(shape, field, &path, &mut below)?;
+                    decode_schema(shape, field, &path, &mut below)?;
                     unknown.extend(
                         below
                             .iter()
@@ -29,14 +29,14 @@ pub(super) fn decode(
             }
             ("allOf" | "anyOf" | "oneOf", Value::Array(items)) => {
                 for (index, item) in items.iter_mut().enumerate() {
-                    one(shape, item, &format!("{}[{index}]", path()), unknown)?;
+                    decode_schema(shape, item, &format!("{}[{index}]", path()), unknown)?;
                 }
             }
-            ("not", value) => one(shape, value, &path(), unknown)?,
+            ("not", value) => decode_schema(shape, value, &path(), unknown)?,
             ("items", Value::Array(_)) | ("additionalProperties", Value::Bool(_)) => {}
             // These have their own decoders in Go, which drop unknown fields silently.
             ("items" | "additionalProperties", value) => {
-                one(shape, value, &path(), &mut Vec::new())?
+                decode_schema(shape, value, &path(), &mut Vec::new())?
             }
             _ => {}
         }
@@ -44,7 +44,7 @@ pub(super) fn decode(
     Ok(())
 }
 
-fn one(
+fn decode_schema(
     shape: &Struct,
     value: &mut Value,
     path: &str,

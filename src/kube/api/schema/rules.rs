@@ -12,7 +12,7 @@ pub struct ListRule {
 /// How strategic merge patches treat a list field; `None` if they replace it. Source: the
 /// `patchMergeKey` and `patchStrategy` tags of Kubernetes 1.37.
 pub fn list_rule(definition: &str, field: &str) -> Option<ListRule> {
-    let merge_key = match (short(definition), field) {
+    let merge_key = match (short_name(definition), field) {
         ("PodSpec", "containers" | "initContainers" | "ephemeralContainers")
         | ("PodSpec", "imagePullSecrets" | "volumes" | "schedulingGates" | "resourceClaims")
         | ("PodStatus", "resourceClaimStatuses")
@@ -58,7 +58,7 @@ pub fn apply_keys(definition: &str, field: &str) -> Option<&'static [&'static st
         &["type"],
         &["uid"],
     ];
-    let first = match (short(definition), field) {
+    let first = match (short_name(definition), field) {
         ("JobStatus", "conditions") | ("PodStatus", "hostIPs") => return None,
         ("CertificateSigningRequestStatus", "conditions") => "type",
         ("ResourceRequirements", "claims") => "name",
@@ -92,10 +92,11 @@ pub fn is_atomic(definition: &str) -> bool {
         "ServiceBackendPort",
         "TypedLocalObjectReference",
     ];
-    ATOMIC.contains(&short(definition)) || definition.ends_with(".v1.CrossVersionObjectReference")
+    ATOMIC.contains(&short_name(definition))
+        || definition.ends_with(".v1.CrossVersionObjectReference")
 }
 
-fn short(definition: &str) -> &str {
+fn short_name(definition: &str) -> &str {
     definition.rsplit('.').next().unwrap_or(definition)
 }
 
@@ -105,6 +106,6 @@ pub fn retains_keys(definition: &str, field: &str) -> bool {
 }
 
 /// Whether a map field is replaced as a whole in strategic merge patches.
-pub fn replaced(definition: &str, field: &str) -> bool {
+pub fn is_replaced(definition: &str, field: &str) -> bool {
     definition.ends_with(".PodDisruptionBudgetSpec") && field == "selector"
 }

@@ -34,7 +34,7 @@ type Structs = BTreeMap<String, Arc<Struct>>;
 
 impl Schema {
     /// The schema of a type in `k8s-openapi`.
-    pub(crate) const fn of<T: JsonSchema>() -> Schema {
+    pub(crate) const fn from_type<T: JsonSchema>() -> Schema {
         Schema {
             source: Source::Builtin {
                 name: T::schema_name,
@@ -79,7 +79,7 @@ impl Schema {
             Source::Custom { schema, .. } => {
                 let mut schema = Value::clone(schema);
                 let metadata = generator.subschema_for::<ObjectMeta>().to_value();
-                structural::complete(&mut schema, &metadata);
+                structural::add_implicit_fields(&mut schema, &metadata);
                 schema
             }
         }

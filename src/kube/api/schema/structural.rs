@@ -14,7 +14,7 @@ pub(crate) const PRESERVE_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields"
 pub(crate) const RULES: &str = "x-kubernetes-validations";
 
 /// The fields that every API object has, whatever its schema says.
-pub(crate) const IMPLIED: [&str; 3] = ["apiVersion", "kind", "metadata"];
+pub(crate) const IMPLICIT_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 /// The schema of an object's field; null if it has none.
 pub(crate) fn field<'a>(schema: &'a Value, name: &str) -> &'a Value {
@@ -102,7 +102,8 @@ impl Pruner {
                 }
             }
             Value::Object(fields) => fields.retain(|name, part| {
-                let implied = (embedded || path.is_empty()) && IMPLIED.contains(&name.as_str());
+                let implied =
+                    (embedded || path.is_empty()) && IMPLICIT_FIELDS.contains(&name.as_str());
                 // Paths are copied for each value below, so a huge key must not get into them.
                 let (schema, path) = (field(schema, name), format!("{path:.1024}.{name:.1024}"));
                 if implied || schema.is_null() && preserve {
@@ -164,7 +165,7 @@ pub(crate) fn rewrite(schema: &mut Value, change: &dyn Fn(&mut Value)) {
 }
 
 /// Spells out what a kind's schema implies. `metadata` refers to the schema of `ObjectMeta`.
-pub(crate) fn complete(schema: &mut Value, metadata: &Value) {
+pub(crate) fn add_implicit_fields(schema: &mut Value, metadata: &Value) {
     let add_implied = |schema: &mut Value| {
         let string = |description| json!({"type": "string", "description": description});
         set(
@@ -204,7 +205,7 @@ pub(crate) fn int_or_string() -> Value {
 }
 
 /// Removes from one level of a schema what OpenAPI v2 can't express.
-pub(crate) fn downgrade(schema: &mut Value) {
+pub(crate) fn downgrade_to_v2(schema: &mut Value) {
     let mut dropped = vec!["allOf", "anyOf", "oneOf", "not", "default", "nullable"];
     if flag(schema, "nullable") || flag(schema, PRESERVE_UNKNOWN) {
         dropped.extend(["type", "items", "properties", "required"]);

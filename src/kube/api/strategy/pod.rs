@@ -2,15 +2,15 @@
 
 use serde_json::{Value, json};
 
-use super::{Write, add_entry, inherit, keep_metadata, push};
-use crate::defaults::{field, items};
+use super::{WriteContext, add_entry, inherit, keep_metadata, push};
+use crate::defaults::{field, items_mut};
 use crate::object::{at, condition, copy, list, set, set_default, text};
-use crate::pod_resources::{of_containers, qos_class, read};
+use crate::pod_resources::{container_total, qos_class, read};
 use crate::validate::annotation::{APP_ARMOR, profile};
 
 const GROUPS: [&str; 2] = ["spec.containers", "spec.initContainers"];
 
-pub(crate) fn pod(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn pod(new: &mut Value, write: &WriteContext<'_>) {
     let Some(old) = write.old else {
         return create(new, write.now);
     };
@@ -55,7 +55,7 @@ fn status(new: &mut Value, old: &Value) {
     ] {
         inherit(old, new, &format!("status.{field}"));
     }
-    for this in items(new, "status.conditions") {
+    for this in items_mut(new, "status.conditions") {
         if let Some(before) = condition(old, text(this, "type")) {
             inherit(before, this, "observedGeneration");
         }
@@ -76,7 +76,7 @@ fn resize(new: &mut Value, old: &Value) {
     copy(old, new, "spec");
     copy(&sent, new, "spec.resources");
     for group in GROUPS {
-        for (container, sent) in items(new, group).zip(list(&sent, group)) {
+        for (container, sent) in items_mut(new, group).zip(list(&sent, group)) {
             for field in ["name", "resources", "resizePolicy"] {
                 copy(sent, container, field);
             }
@@ -104,12 +104,12 @@ fn merge_label_keys(pod: &mut Value) {
     for kind in ["podAffinity", "podAntiAffinity"] {
         let path =
             |level| format!("spec.affinity.{kind}.{level}DuringSchedulingIgnoredDuringExecution");
-        items(pod, &path("required")).for_each(merge);
-        items(pod, &path("preferred"))
+        items_mut(pod, &path("required")).for_each(merge);
+        items_mut(pod, &path("preferred"))
             .filter_map(|term| field(term, "podAffinityTerm"))
             .for_each(merge);
     }
-    items(pod, "spec.topologySpreadConstraints").for_each(merge);
+    items_mut(pod, "spec.topologySpreadConstraints").for_each(merge);
 }
 
 /// Copies the deprecated AppArmor annotations to the fields that replaced them.
@@ -120,7 +120,7 @@ fn app_armor(pod: &mut Value) {
     let annotations = at(pod, "metadata.annotations").clone();
     let shared = at(pod, "spec.securityContext.appArmorProfile").clone();
     for group in GROUPS {
-        for container in items(pod, group) {
+        for container in items_mut(pod, group) {
             let name = annotations[format!("{APP_ARMOR}{}", text(container, "name"))].as_str();
             if let Some(own) = name.and_then(profile).filter(|own| *own != shared) {
                 set_default(container, "securityContext.appArmorProfile", own);
@@ -137,7 +137,7 @@ fn pod_level_resources(pod: &mut Value) {
         return;
     }
     let [requests, limits] =
-        ["requests", "limits"].map(|kind| of_containers(at(pod, "spec"), kind));
+        ["requests", "limits"].map(|kind| container_total(at(pod, "spec"), kind));
     let is_huge = |name: &str| name.starts_with("hugepages-");
     let is_compute = |name: &str| matches!(name, "cpu" | "memory");
     for (name, limit) in &limits {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{age, or_none};
-use crate::object::{at, condition_true, flag, int, list, text};
+use crate::object::{at, flag, int, is_condition_true, list, text};
 
 fn signal_or_exit(state: &Value) -> String {
     match int(state, "signal") {
@@ -90,7 +90,7 @@ fn summarize(pod: &Value) -> Summary {
         sum.reason = "SchedulingGated".to_string();
     }
     let busy = initializing(pod, &mut sum);
-    if !busy || condition_true(pod, "Initialized") {
+    if !busy || is_condition_true(pod, "Initialized") {
         running(pod, &mut sum);
     }
     if !text(pod, "metadata.deletionTimestamp").is_empty() {
@@ -135,7 +135,9 @@ fn running(pod: &Value, sum: &mut Summary) {
     }
     if sum.reason == "Completed" {
         match failure {
-            _ if has_running && condition_true(pod, "Ready") => sum.reason = "Running".to_string(),
+            _ if has_running && is_condition_true(pod, "Ready") => {
+                sum.reason = "Running".to_string()
+            }
             Some(reason) => sum.reason = reason,
             None if has_running => sum.reason = "NotReady".to_string(),
             None => {}
@@ -159,7 +161,7 @@ pub(crate) fn cells(pod: &Value, now: i64) -> Vec<Value> {
     let gates = list(pod, "spec.readinessGates");
     let passed = gates
         .iter()
-        .filter(|gate| condition_true(pod, text(gate, "conditionType")))
+        .filter(|gate| is_condition_true(pod, text(gate, "conditionType")))
         .count();
     let gates = if gates.is_empty() {
         "<none>".to_string()

@@ -168,7 +168,7 @@ pub(crate) fn service(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
-fn count(object: &Value, paths: &[&str]) -> Value {
+fn count_entries(object: &Value, paths: &[&str]) -> Value {
     let total: usize = paths
         .iter()
         .map(|path| map(object, path).map_or(0, |m| m.len()))
@@ -176,7 +176,7 @@ fn count(object: &Value, paths: &[&str]) -> Value {
     json!(total)
 }
 
-fn limited(items: &[String], limit: usize) -> String {
+fn join_limited(items: &[String], limit: usize) -> String {
     if items.len() > limit {
         return format!(
             "{} + {} more...",
@@ -225,7 +225,7 @@ pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
     let ports = if ports.is_empty() {
         "<unset>".to_string()
     } else {
-        limited(&ports, 3)
+        join_limited(&ports, 3)
     };
     let addresses: Vec<String> = list(object, "endpoints")
         .iter()
@@ -236,7 +236,7 @@ pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
     let addresses = if addresses.is_empty() {
         "<unset>".to_string()
     } else {
-        limited(&addresses, 3)
+        join_limited(&addresses, 3)
     };
     vec![
         at(object, "addressType").clone(),
@@ -296,7 +296,7 @@ pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
     let hosts = if hosts.is_empty() {
         "*".to_string()
     } else {
-        limited(&hosts, 3)
+        join_limited(&hosts, 3)
     };
     let ports = if list(object, "spec.tls").is_empty() {
         "80"
@@ -374,13 +374,16 @@ pub(crate) fn component(object: &Value, _now: i64) -> Vec<Value> {
 }
 
 pub(crate) fn config_map(object: &Value, now: i64) -> Vec<Value> {
-    vec![count(object, &["data", "binaryData"]), age(object, now)]
+    vec![
+        count_entries(object, &["data", "binaryData"]),
+        age(object, now),
+    ]
 }
 
 pub(crate) fn secret(object: &Value, now: i64) -> Vec<Value> {
     vec![
         at(object, "type").clone(),
-        count(object, &["data"]),
+        count_entries(object, &["data"]),
         age(object, now),
     ]
 }

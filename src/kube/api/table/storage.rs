@@ -27,7 +27,7 @@ pub(crate) fn volume(object: &Value, now: i64) -> Vec<Value> {
         ),
         None => String::new(),
     };
-    let phase = if crate::object::deleting(object) {
+    let phase = if crate::object::is_deleting(object) {
         "Terminating"
     } else {
         text(object, "status.phase")
@@ -51,7 +51,7 @@ fn unset(text: &str) -> Value {
 }
 
 pub(crate) fn claim(object: &Value, now: i64) -> Vec<Value> {
-    let phase = if crate::object::deleting(object) {
+    let phase = if crate::object::is_deleting(object) {
         "Terminating"
     } else {
         text(object, "status.phase")

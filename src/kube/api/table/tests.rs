@@ -10,7 +10,7 @@ fn row_of(name: &str, object: Value) -> Vec<Value> {
 }
 
 #[test]
-fn pods_sum_up_their_containers() {
+fn a_pod_row_summarises_its_containers() {
     let pod = json!({"metadata": {"name": "a", "creationTimestamp": "1970-01-01T00:15:00Z"},
         "spec": {"containers": [{}, {}], "nodeName": "n"},
         "status": {"phase": "Running", "containerStatuses": [

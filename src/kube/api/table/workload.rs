@@ -128,12 +128,12 @@ pub(crate) fn job(object: &Value, now: i64) -> Vec<Value> {
     let duration = start.map_or(String::new(), |start| {
         crate::time::human_duration(end.unwrap_or(now) - start)
     });
-    let is = |kind: &str| crate::object::condition_true(object, kind);
+    let is = |kind: &str| crate::object::is_condition_true(object, kind);
     let status = if is("Complete") {
         "Complete"
     } else if is("Failed") {
         "Failed"
-    } else if crate::object::deleting(object) {
+    } else if crate::object::is_deleting(object) {
         "Terminating"
     } else if is("Suspended") {
         "Suspended"

@@ -5,7 +5,7 @@ use core::net::{IpAddr, Ipv4Addr};
 use super::field::Field;
 
 /// Reads an address as Go's older parser does, which takes `010.0.0.1` for `10.0.0.1`.
-pub(super) fn sloppy(text: &str) -> Option<IpAddr> {
+pub(super) fn parse_sloppy(text: &str) -> Option<IpAddr> {
     text.parse().ok().or_else(|| {
         let parts: Vec<&str> = text.split('.').collect();
         let digits = |part: &&str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
@@ -18,20 +18,20 @@ pub(super) fn sloppy(text: &str) -> Option<IpAddr> {
     })
 }
 
-fn mapped(ip: IpAddr) -> bool {
+fn is_ipv4_mapped(ip: IpAddr) -> bool {
     matches!(ip, IpAddr::V6(ip) if ip.to_ipv4_mapped().is_some())
 }
 
 /// The field must be an IP address. Returns it if it can be read at all.
 pub(super) fn ip(field: &Field<'_>) -> Option<IpAddr> {
     let text = field.text();
-    let Some(ip) = sloppy(text) else {
+    let Some(ip) = parse_sloppy(text) else {
         field.invalid("must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
         return None;
     };
     if text.parse::<IpAddr>().is_err() {
         field.invalid("must not have leading 0s");
-    } else if mapped(ip) {
+    } else if is_ipv4_mapped(ip) {
         field.invalid("must not be an IPv4-mapped IPv6 address");
     }
     Some(ip)
@@ -47,7 +47,7 @@ pub(super) struct Block {
 impl Block {
     fn parse(text: &str) -> Option<(IpAddr, Block)> {
         let (address, length) = text.split_once('/')?;
-        let ip = sloppy(address)?;
+        let ip = parse_sloppy(address)?;
         if length.is_empty() || !length.bytes().all(|b| b.is_ascii_digit()) {
             return None;
         }
@@ -103,7 +103,7 @@ pub(super) fn cidr(field: &Field<'_>, known: &[&str]) -> Option<Block> {
     let (address, length) = text.split_once('/').unwrap_or((text, ""));
     if address.parse::<IpAddr>().is_err() || (length.starts_with('0') && length != "0") {
         field.invalid("must not have leading 0s in IP or prefix length");
-    } else if mapped(ip) {
+    } else if is_ipv4_mapped(ip) {
         field.invalid("must not have an IPv4-mapped IPv6 address");
     } else if ip != block.start {
         field.invalid("must not have bits set beyond the prefix length");
@@ -112,7 +112,7 @@ pub(super) fn cidr(field: &Field<'_>, known: &[&str]) -> Option<Block> {
 }
 
 /// An endpoint's address must be one that others can reach.
-pub(super) fn reachable(field: &Field<'_>, ip: IpAddr) {
+pub(super) fn require_reachable(field: &Field<'_>, ip: IpAddr) {
     let text = field.text();
     let (local, multicast) = match ip {
         IpAddr::V4(ip) => (ip.is_link_local(), ip.octets()[..3] == [224, 0, 0]),
@@ -141,7 +141,7 @@ pub(super) fn dual_stack(list: &Field<'_>, kind: &str, addresses: &[&str]) {
     if addresses.len() < 2 {
         return;
     }
-    if let Some(index) = addresses.iter().position(|ip| sloppy(ip).is_none()) {
+    if let Some(index) = addresses.iter().position(|ip| parse_sloppy(ip).is_none()) {
         let bad = addresses[index];
         list.internal_error(&format!(
             "failed to check for dual stack with error:invalid IP[{index}]: {bad}"
@@ -153,10 +153,10 @@ pub(super) fn dual_stack(list: &Field<'_>, kind: &str, addresses: &[&str]) {
 }
 
 /// Warns about an address or CIDR block that isn't in its canonical form.
-pub(super) fn canonical(field: &Field<'_>) {
+pub(super) fn warn_unless_canonical(field: &Field<'_>) {
     let text = field.text();
     let (address, length) = text.split_at(text.find('/').unwrap_or(text.len()));
-    let Some(ip) = sloppy(address).map(|ip| ip.to_canonical()) else {
+    let Some(ip) = parse_sloppy(address).map(|ip| ip.to_canonical()) else {
         return;
     };
     let (proper, what) = (
@@ -183,7 +183,7 @@ mod tests {
     use super::Block;
 
     #[test]
-    fn blocks_know_what_is_within() {
+    fn a_cidr_block_contains_its_strict_subsets() {
         let block = |text: &str| Block::parse(text).expect(text).1;
         for (outer, inner, within) in [
             ("10.0.0.0/8", "10.1.0.0/16", true),

@@ -44,9 +44,9 @@ pub(super) fn values(annotations: &Field<'_>, spec: &Field<'_>) {
     for key in keys(annotations.value)
         .filter(|key| *key == POD_SECCOMP || key.starts_with(CONTAINER_SECCOMP))
     {
-        let name = annotations.at(key).of(&annotations.value[key]);
+        let name = annotations.at(key).with_value(&annotations.value[key]);
         if let Some(path) = name.text().strip_prefix("localhost/") {
-            name.of(&path.into()).format(descending_path);
+            name.with_value(&path.into()).format(descending_path);
         } else if name.text() != "docker/default" && profile(name.text()).is_none() {
             name.invalid("must be a valid seccomp profile");
         }
@@ -74,14 +74,14 @@ pub(super) fn values(annotations: &Field<'_>, spec: &Field<'_>) {
 
 /// Some annotations of a Pod are immutable.
 pub(super) fn changes(annotations: &Field<'_>) {
-    for key in keys(annotations.before()).chain(keys(annotations.value)) {
+    for key in keys(annotations.old_value()).chain(keys(annotations.value)) {
         let what = match key.as_str() {
             MIRROR => "mirror pod annotation",
             _ if key.starts_with(APP_ARMOR) => "AppArmor annotations",
             _ => continue,
         };
         let entry = annotations.key(key);
-        let verb = if entry.before().is_null() {
+        let verb = if entry.old_value().is_null() {
             "add"
         } else {
             "remove or update"
@@ -95,13 +95,13 @@ pub(super) fn changes(annotations: &Field<'_>) {
 /// Profiles that are given both as an annotation and as a field must agree.
 pub(super) fn profiles(annotations: &Field<'_>, spec: &Field<'_>) {
     const SECCOMP: &str = "securityContext.seccompProfile";
-    const ARMOR: &str = "securityContext.appArmorProfile";
-    agree(&annotations.key(POD_SECCOMP), &spec.at(SECCOMP), "seccomp");
+    const APP_ARMOR_FIELD: &str = "securityContext.appArmorProfile";
+    require_same_profile(&annotations.key(POD_SECCOMP), &spec.at(SECCOMP), "seccomp");
     let of = |prefix: &str, container: &Field<'_>| {
         annotations.key(&format!("{prefix}{}", container.text_at("name")))
     };
     for container in all(spec) {
-        agree(
+        require_same_profile(
             &of(CONTAINER_SECCOMP, &container),
             &container.at(SECCOMP),
             "seccomp",
@@ -111,17 +111,17 @@ pub(super) fn profiles(annotations: &Field<'_>, spec: &Field<'_>) {
         .iter()
         .filter(|_| spec.text_at("os.name") != "windows")
     {
-        let own = container.at(ARMOR);
+        let own = container.at(APP_ARMOR_FIELD);
         let effective = if own.is_set() {
             own
         } else {
-            own.of(spec.at(ARMOR).value)
+            own.with_value(spec.at(APP_ARMOR_FIELD).value)
         };
-        agree(&of(APP_ARMOR, container), &effective, "apparmor");
+        require_same_profile(&of(APP_ARMOR, container), &effective, "apparmor");
     }
 }
 
-fn agree(annotation: &Field<'_>, field: &Field<'_>, what: &str) {
+fn require_same_profile(annotation: &Field<'_>, field: &Field<'_>, what: &str) {
     if !annotation.is_set()
         || !matches!(
             field.text_at("type"),

@@ -84,7 +84,7 @@ fn metric(metric: &Field<'_>) {
     ];
     let kind = metric.at("type");
     kind.required("must specify a metric source type");
-    kind.must_be(&TYPES);
+    kind.required_one_of(&TYPES);
     let present: Vec<&Source> = SOURCES
         .iter()
         .filter(|(_, field, _)| metric.at(field).is_set())
@@ -100,7 +100,7 @@ fn metric(metric: &Field<'_>) {
                 field.missing("must populate information for the given metric source");
             }
         }
-        None => kind.must_be(&TYPES),
+        None => kind.required_one_of(&TYPES),
     }
     let expected = expected.map_or("", |(_, field, _)| field);
     for (_, field, _) in present.iter().filter(|_| present.len() > 1) {
@@ -217,7 +217,7 @@ fn scaling(rules: &Field<'_>) {
         .at("policies")
         .required("must specify at least one Policy");
     for policy in rules.items("policies") {
-        policy.at("type").must_be(&["Percent", "Pods"]);
+        policy.at("type").required_one_of(&["Percent", "Pods"]);
         for field in ["value", "periodSeconds"] {
             if policy.int_at(field) <= 0 {
                 let shown = policy.int_at(field).into();

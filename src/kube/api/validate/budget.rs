@@ -1,7 +1,7 @@
 //! Validation of PodDisruptionBudgets. (`pkg/apis/policy/validation`, 1.37.)
 
 use super::field::Field;
-use super::format::{NO_PERCENT, percent};
+use super::format::{INVALID_PERCENT, percent};
 use super::internal;
 
 /// A PodDisruptionBudget.
@@ -29,7 +29,7 @@ fn count_or_percent(limit: &Field<'_>) {
         return;
     }
     match percent(limit.text()) {
-        None => limit.invalid(NO_PERCENT),
+        None => limit.invalid(INVALID_PERCENT),
         Some(101..) => limit.invalid("must not be greater than 100%"),
         Some(_) => {}
     }

@@ -25,7 +25,7 @@ pub(super) fn spec(spec: &Field<'_>) {
     spec.at("selector").selector();
     access_modes(spec);
     let size = spec.at("resources.requests.storage").value;
-    let size = spec.at("resources[storage]").of(size);
+    let size = spec.at("resources[storage]").with_value(size);
     if size.is_set() {
         size.positive();
     } else {
@@ -89,7 +89,7 @@ fn changes(claim: &Field<'_>, old: &Value) {
         && named == after.get("storageClassName");
     if !moved {
         annotation
-            .called(&format!("metadata.annotations.{CLASS}"))
+            .with_path(&format!("metadata.annotations.{CLASS}"))
             .immutable_typed("s");
     }
     if at(&before, "storageClassName").is_null()
@@ -116,7 +116,10 @@ fn changes(claim: &Field<'_>, old: &Value) {
             .at(SIZE)
             .forbidden("field can not be less than status.capacity");
     }
-    claim.at("spec.volumeMode").called("volumeMode").immutable();
+    claim
+        .at("spec.volumeMode")
+        .with_path("volumeMode")
+        .immutable();
     let class = claim.at("spec.volumeAttributesClassName");
     if class.changed()
         && class.is_empty()

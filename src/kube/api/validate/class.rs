@@ -6,14 +6,14 @@ use super::scheduling::tolerations;
 use super::{dns_label, internal};
 
 /// The built-in priority classes.
-const SYSTEM: [(&str, i64); 2] = [
+const SYSTEM_CLASSES: [(&str, i64); 2] = [
     ("system-node-critical", 2_000_001_000),
     ("system-cluster-critical", 2_000_000_000),
 ];
 
 /// A PriorityClass.
 pub(crate) fn priority(class: &Field<'_>) {
-    const MOST: i64 = 1_000_000_000;
+    const MAX_USER_PRIORITY: i64 = 1_000_000_000;
     let (name, value) = (class.at("metadata.name"), class.int_at("value"));
     let policy = class.at("preemptionPolicy");
     if class.old.is_some() {
@@ -27,7 +27,7 @@ pub(crate) fn priority(class: &Field<'_>) {
     }
     if name.text().starts_with("system-") {
         let name = name.text();
-        let known = SYSTEM.iter().find(|(system, _)| *system == name);
+        let known = SYSTEM_CLASSES.iter().find(|(system, _)| *system == name);
         let why = match known {
             None => format!("{name} is not a known system priority class"),
             Some((_, right)) if *right != value => {
@@ -41,9 +41,9 @@ pub(crate) fn priority(class: &Field<'_>) {
         if !why.is_empty() {
             class.at("metadata.name").forbidden(&format!("priority class names with 'system-' prefix are reserved for system use only. error: {why}"));
         }
-    } else if value > MOST {
+    } else if value > MAX_USER_PRIORITY {
         class.at("value").forbidden(&format!(
-            "maximum allowed value of a user defined priority is {MOST}"
+            "maximum allowed value of a user defined priority is {MAX_USER_PRIORITY}"
         ));
     }
     if policy.is_set() && policy.required("") {
@@ -54,7 +54,7 @@ pub(crate) fn priority(class: &Field<'_>) {
 /// A RuntimeClass.
 pub(crate) fn runtime(class: &Field<'_>) {
     let handler = class.at("handler");
-    handler.fixed(|handler| {
+    handler.immutable_with(|handler| {
         if !handler.is_empty() {
             handler.format(|name| {
                 dns_label(name)
@@ -64,10 +64,10 @@ pub(crate) fn runtime(class: &Field<'_>) {
         }
     });
     handler.declared().required("");
-    super::resources::overhead(&class.at("overhead.podFixed").called("overhead"));
+    super::resources::overhead(&class.at("overhead.podFixed").with_path("overhead"));
     class.at("scheduling.nodeSelector").labels();
     tolerations(&class.at("scheduling"));
-    for (toleration, repeated) in class.keyed(
+    for (toleration, repeated) in class.items_with_duplicates(
         "scheduling.tolerations",
         &["key", "operator", "value", "effect"],
     ) {

@@ -8,58 +8,58 @@ use super::names::config_key;
 use crate::object::{annotation, at, flag};
 
 /// Maximum total size of the values, in bytes.
-const MOST: usize = 1024 * 1024;
+const MAX_TOTAL_BYTES: usize = 1024 * 1024;
 
 /// A ConfigMap.
 pub(crate) fn config_map(map: &Field<'_>) {
-    frozen(map, &["data", "binaryData"]);
+    immutable_data(map, &["data", "binaryData"]);
     let mut size = 0;
     for (key, value) in map.entries("data") {
         let shown = Value::from(key);
-        value.of(&shown).format(config_key);
+        value.with_value(&shown).format(config_key);
         if at(map.value, "binaryData").get(key).is_some() {
             value
-                .of(&shown)
+                .with_value(&shown)
                 .invalid("duplicate of key present in binaryData");
         }
         size += value.text().len();
     }
     for (key, value) in map.entries("binaryData") {
-        value.of(&Value::from(key)).format(config_key);
+        value.with_value(&Value::from(key)).format(config_key);
         size += bytes(value.value).len();
     }
-    if size > MOST {
-        map.called("[]").too_long(MOST);
+    if size > MAX_TOTAL_BYTES {
+        map.with_path("[]").too_long(MAX_TOTAL_BYTES);
     }
 }
 
 /// A Secret.
 pub(crate) fn secret(secret: &Field<'_>) {
     secret.at("type").immutable();
-    frozen(secret, &["data"]);
+    immutable_data(secret, &["data"]);
     let mut size = 0;
     for (key, value) in secret.entries("data") {
-        value.of(&Value::from(key)).format(config_key);
+        value.with_value(&Value::from(key)).format(config_key);
         size += bytes(value.value).len();
     }
-    if size > MOST {
-        secret.at("data").too_long(MOST);
+    if size > MAX_TOTAL_BYTES {
+        secret.at("data").too_long(MAX_TOTAL_BYTES);
     }
-    kind(secret);
+    keys_for_type(secret);
 }
 
 /// With `immutable: true`, neither the data nor the flag itself can change.
-fn frozen(object: &Field<'_>, fields: &[&str]) {
-    const WHY: &str = "field is immutable when `immutable` is set";
+fn immutable_data(object: &Field<'_>, fields: &[&str]) {
+    const MESSAGE: &str = "field is immutable when `immutable` is set";
     if !object.old.is_some_and(|old| flag(old, "immutable")) {
         return;
     }
     if !flag(object.value, "immutable") {
-        object.at("immutable").forbidden(WHY);
+        object.at("immutable").forbidden(MESSAGE);
     }
     for field in fields.iter().map(|field| object.at(field)) {
         if field.changed() {
-            field.forbidden(WHY);
+            field.forbidden(MESSAGE);
         }
     }
 }
@@ -71,7 +71,7 @@ fn bytes(value: &Value) -> Vec<u8> {
 }
 
 /// Checks the keys that a Secret's type requires.
-fn kind(secret: &Field<'_>) {
+fn keys_for_type(secret: &Field<'_>) {
     let data = at(secret.value, "data");
     let field = |key: &str| secret.at(&format!("data[{key}]"));
     let needs = |key: &str| {
@@ -117,13 +117,13 @@ fn json(field: &Field<'_>, value: Option<&Value>) {
     let Some(value) = value else {
         return field.missing("");
     };
-    if let Some(why) = no_object(&bytes(value)) {
+    if let Some(why) = json_object_error(&bytes(value)) {
         field.invalid_as(&"<secret contents redacted>".into(), &why);
     }
 }
 
 /// Go's error if the bytes aren't a JSON object; `None` if they are.
-fn no_object(bytes: &[u8]) -> Option<String> {
+fn json_object_error(bytes: &[u8]) -> Option<String> {
     let why = match serde_json::from_slice::<Value>(bytes) {
         Ok(Value::Object(_) | Value::Null) => return None,
         Ok(value) => {

@@ -43,12 +43,12 @@ pub(super) fn containers(spec: &Field<'_>, pod: &Pod<'_>) {
             container.at("name").duplicate();
         }
         // Each is checked alone, and reported as the first.
-        host_ports(&[spec.at("initContainers[0]").of(container.value)]);
+        host_ports(&[spec.at("initContainers[0]").with_value(container.value)]);
         if policy.text() == "Always" {
             lifecycle(&container, pod);
             probes(&container, pod);
         } else {
-            container.forbids(
+            container.forbid_fields(
                 &[
                     "lifecycle",
                     "livenessProbe",
@@ -67,7 +67,7 @@ pub(super) fn containers(spec: &Field<'_>, pod: &Pod<'_>) {
         }
     }
     for container in spec.items("ephemeralContainers") {
-        debugging(&container, pod, &mut names);
+        ephemeral_container(&container, pod, &mut names);
     }
 }
 
@@ -90,10 +90,10 @@ fn restart_policy(container: &Field<'_>) {
     rules.at_most_items(20);
     for rule in container.items("restartPolicyRules") {
         rule.at("action")
-            .must_be(&["Restart", "RestartAllContainers"]);
+            .required_one_of(&["Restart", "RestartAllContainers"]);
         let codes = rule.at("exitCodes");
         if codes.is_set() {
-            codes.at("operator").must_be(&["In", "NotIn"]);
+            codes.at("operator").required_one_of(&["In", "NotIn"]);
             codes.at("values").at_most_items(255);
         } else {
             codes.missing("must be specified");
@@ -134,9 +134,9 @@ fn ports(container: &Field<'_>) {
     for port in container.items("ports") {
         let name = port.at("name");
         if !name.is_empty() {
-            let before = name.errors();
+            let before = name.error_count();
             name.format(port_name);
-            if name.errors() == before && !names.insert(name.text()) {
+            if name.error_count() == before && !names.insert(name.text()) {
                 name.duplicate();
             }
         }
@@ -167,7 +167,9 @@ fn host_ports(containers: &[Field<'_>]) {
                 port.text_at("hostIP")
             );
             if number != 0 && !taken.insert(key.clone()) {
-                port.at("hostPort").of(&Value::from(key)).duplicate();
+                port.at("hostPort")
+                    .with_value(&Value::from(key))
+                    .duplicate();
             }
         }
     }
@@ -179,27 +181,27 @@ fn resize_policy(container: &Field<'_>, pod: &Pod<'_>) {
     for policy in container.items("resizePolicy") {
         let (resource, restart) = (policy.at("resourceName"), policy.at("restartPolicy"));
         if !seen.insert(resource.text()) {
-            policy.of(resource.value).duplicate();
+            policy.with_value(resource.value).duplicate();
         }
         for (field, allowed) in [
             (&resource, ["cpu", "memory"]),
             (&restart, ["NotRequired", "RestartContainer"]),
         ] {
-            let field = list.of(field.value);
+            let field = list.with_value(field.value);
             if field.required("") {
                 field.one_of(&allowed);
             }
         }
         if text(pod.spec, "restartPolicy") == "Never" && restart.text() != "NotRequired" {
-            list.of(restart.value)
+            list.with_value(restart.value)
                 .invalid("must be 'NotRequired' when pod `restartPolicy` is 'Never'");
         }
     }
 }
 
 /// Checks an ephemeral container.
-fn debugging<'a>(container: &Field<'a>, pod: &Pod<'_>, names: &mut HashSet<&'a str>) {
-    const NOT: &str = "cannot be set for an Ephemeral Container";
+fn ephemeral_container<'a>(container: &Field<'a>, pod: &Pod<'_>, names: &mut HashSet<&'a str>) {
+    const NOT_FOR_EPHEMERAL: &str = "cannot be set for an Ephemeral Container";
     common(container, pod);
     untrimmed_image(container);
     let target = container.at("targetContainerName");
@@ -226,13 +228,13 @@ fn debugging<'a>(container: &Field<'a>, pod: &Pod<'_>, names: &mut HashSet<&'a s
     ] {
         if container.at(field).is_set() && !(field == "resources" && container.at(field).is_empty())
         {
-            container.at(field).forbidden(NOT);
+            container.at(field).forbidden(NOT_FOR_EPHEMERAL);
         }
     }
     for mount in container.items("volumeMounts") {
         for field in ["subPath", "subPathExpr"] {
             if !mount.at(field).is_empty() {
-                mount.at(field).forbidden(NOT);
+                mount.at(field).forbidden(NOT_FOR_EPHEMERAL);
             }
         }
     }

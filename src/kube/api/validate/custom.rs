@@ -33,7 +33,11 @@ pub(crate) fn object(
     replicas(object, actual);
     walk(schema, object, embedded);
     // Objects that were stored with duplicates can still be updated.
-    if check(object.before(), None, &|old| walk(schema, old, duplicates)).is_empty() {
+    if check(object.old_value(), None, &|old| {
+        walk(schema, old, duplicates)
+    })
+    .is_empty()
+    {
         walk(schema, object, duplicates);
     }
 }
@@ -42,7 +46,7 @@ pub(crate) fn object(
 pub(crate) fn warnings(object: &Field<'_>) {
     const PATH: &str = "metadata.finalizers";
     let known =
-        strings(object.before(), PATH).chain(["orphan", "foregroundDeletion", "kubernetes"]);
+        strings(object.old_value(), PATH).chain(["orphan", "foregroundDeletion", "kubernetes"]);
     let added = &BTreeSet::from_iter(strings(object.value, PATH)) - &known.collect();
     for name in added.into_iter().filter(|name| !name.contains('/')) {
         let path = if name.contains('.') {
@@ -61,7 +65,7 @@ fn replicas(object: &Field<'_>, path: &str) {
     if path.is_empty() {
         return;
     }
-    let field = object.at(path).called(&format!(".{path}"));
+    let field = object.at(path).with_path(&format!(".{path}"));
     let mismatch = |value: &Value, path: &str, expected: &str| {
         let (shown, found) = (go::fmt::verb_v(value), dynamic_type(value));
         field.invalid_text(
@@ -94,7 +98,7 @@ fn walk(schema: &Value, field: &Field<'_>, rules: fn(&Value, &Field<'_>)) {
     for (index, item) in field.value.as_array().into_iter().flatten().enumerate() {
         walk(
             &schema["items"],
-            &field.with(item, &format!("[{index}]")),
+            &field.child(item, &format!("[{index}]")),
             rules,
         );
     }
@@ -105,7 +109,7 @@ fn walk(schema: &Value, field: &Field<'_>, rules: fn(&Value, &Field<'_>)) {
         };
         walk(
             structural::field(schema, name),
-            &field.with(part, &step),
+            &field.child(part, &step),
             rules,
         );
     }
@@ -134,14 +138,14 @@ fn duplicates(schema: &Value, list: &Field<'_>) {
         let Some(key) = structural::item_key(schema, item) else {
             return;
         };
-        let field = list.with(item, &format!("[{index}]"));
+        let field = list.child(item, &format!("[{index}]"));
         if schema[LIST_TYPE] == "map" && !item.is_object() && !item.is_null() {
             return field.invalid("must be an object for an array of list-type map");
         }
         let count = counts.entry(key.clone()).or_insert(0);
         *count += 1;
         if *count == 2 {
-            field.of(&key).duplicate();
+            field.with_value(&key).duplicate();
         }
     }
 }

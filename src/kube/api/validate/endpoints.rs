@@ -1,6 +1,6 @@
 //! Validation of Endpoints and EndpointSlices. (`pkg/apis/{core,discovery}/validation`, 1.37.)
 
-use super::address::{ip, reachable};
+use super::address::{ip, require_reachable};
 use super::field::Field;
 use super::{dns_label, dns_subdomain, label_value, qualified_name};
 
@@ -27,7 +27,9 @@ pub(crate) fn endpoints(endpoints: &Field<'_>) {
                 name.missing("");
             }
             let number = port.at("port");
-            number.of(&port.int_at("port").into()).between(1, 65535);
+            number
+                .with_value(&port.int_at("port").into())
+                .between(1, 65535);
             port.at("protocol").one_of(&PROTOCOLS);
             app_protocol(port);
         }
@@ -44,7 +46,7 @@ fn address(address: &Field<'_>) {
         address.at("nodeName").format(dns_subdomain);
     }
     match parsed {
-        Some(ip) => reachable(&field, ip),
+        Some(ip) => require_reachable(&field, ip),
         None => field.invalid("must be a valid IP address"),
     }
 }
@@ -59,7 +61,7 @@ fn app_protocol(port: &Field<'_>) {
 /// An EndpointSlice.
 pub(crate) fn slice(slice: &Field<'_>) {
     if slice.at("ports").at_most_items(20000) {
-        for (port, repeated) in &slice.keyed("ports", &["name"]) {
+        for (port, repeated) in &slice.items_with_duplicates("ports", &["name"]) {
             let name = port.at("name");
             if !name.is_empty() {
                 name.format(dns_label);
@@ -78,7 +80,7 @@ pub(crate) fn slice(slice: &Field<'_>) {
             self::endpoint(&endpoint, kind.text());
         }
     }
-    kind.fixed(|kind| {
+    kind.immutable_with(|kind| {
         if kind.required("") {
             kind.one_of(&["FQDN", "IPv4", "IPv6"]);
         }
@@ -89,16 +91,16 @@ fn endpoint(endpoint: &Field<'_>, kind: &str) {
     for address in endpoint.items("addresses") {
         match kind {
             "IPv4" | "IPv6" => {
-                let before = address.errors();
+                let before = address.error_count();
                 let parsed = ip(&address);
-                let Some(ip) = parsed.filter(|_| address.errors() == before) else {
+                let Some(ip) = parsed.filter(|_| address.error_count() == before) else {
                     continue;
                 };
                 if ip.is_ipv4() != (kind == "IPv4") {
-                    let list = endpoint.at("addresses").of(address.value);
+                    let list = endpoint.at("addresses").with_value(address.value);
                     list.invalid(&format!("must be an {kind} address"));
                 }
-                reachable(&address, ip);
+                require_reachable(&address, ip);
             }
             "FQDN" => domain(&address),
             _ => {}
@@ -118,7 +120,7 @@ fn endpoint(endpoint: &Field<'_>, kind: &str) {
         if !endpoint.at(path).at_most_items(8) {
             break;
         }
-        for (hint, repeated) in endpoint.keyed(path, &["name"]) {
+        for (hint, repeated) in endpoint.items_with_duplicates(path, &["name"]) {
             if repeated {
                 hint.at("name").duplicate();
             }
@@ -137,9 +139,9 @@ fn domain(address: &Field<'_>) {
     }
     let name = address.text();
     let name = name.strip_suffix('.').unwrap_or(name);
-    let before = address.errors();
+    let before = address.error_count();
     address.format(|_| dns_subdomain(name));
-    if address.errors() == before && !name.contains('.') {
+    if address.error_count() == before && !name.contains('.') {
         address.invalid("should be a domain with at least two segments separated by dots");
     }
 }

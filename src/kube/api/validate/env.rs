@@ -140,7 +140,7 @@ pub(super) fn field_ref(reference: &Field<'_>, allowed: &[&str]) {
         Some(_) => path.invalid(&format!(
             "error converting fieldPath: field label does not support subscript: {text}"
         )),
-        None if text == "spec.host" => path.of(&"spec.nodeName".into()).one_of(allowed),
+        None if text == "spec.host" => path.with_value(&"spec.nodeName".into()).one_of(allowed),
         None if !KNOWN.contains(&text) => path.invalid(&format!(
             "error converting fieldPath: field label not supported: {text}"
         )),

@@ -23,7 +23,7 @@ pub(crate) fn event(event: &Field<'_>, strict: bool) {
         } else {
             "reportingComponent"
         };
-        let reporter = event.at("reportingComponent").called(name);
+        let reporter = event.at("reportingComponent").with_path(name);
         reporter.required("");
         reporter.format(qualified_name);
         for (field, most) in [
@@ -43,12 +43,12 @@ pub(crate) fn event(event: &Field<'_>, strict: bool) {
         }
     }
     if strict {
-        newer_rules(event);
+        events_v1_rules(event);
     }
 }
 
 /// What `events.k8s.io` requires in addition.
-fn newer_rules(event: &Field<'_>) {
+fn events_v1_rules(event: &Field<'_>) {
     let series = event.at("series");
     if series.is_set() && (event.old.is_none() || series.changed()) {
         if series.int_at("count") < 2 {
@@ -56,7 +56,7 @@ fn newer_rules(event: &Field<'_>) {
                 .at("count")
                 .invalid_as(&"".into(), "should be at least 2");
         }
-        series.needs(&["lastObservedTime"]);
+        series.require_fields(&["lastObservedTime"]);
     }
     for (field, kind) in [
         ("involvedObject", "ObjectReference"),
@@ -75,7 +75,7 @@ fn newer_rules(event: &Field<'_>) {
     }
     event
         .at("reportingComponent")
-        .called("reportingController")
+        .with_path("reportingController")
         .immutable();
     event.at("reportingInstance").immutable();
     if event.old.is_none() {

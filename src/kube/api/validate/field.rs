@@ -8,7 +8,7 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
-use super::{FieldError, NameFormat, internal, quantity, shown};
+use super::{FieldError, NameFormat, format_value, internal, quantity};
 use crate::object::{at, int, list, map, text};
 use crate::quantity::Quantity;
 
@@ -18,13 +18,13 @@ const MAX_ERRORS: usize = 1000;
 const MAX_ERROR_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
-struct Found {
+struct Findings {
     written: RefCell<Vec<FieldError>>,
     declared: RefCell<Vec<FieldError>>,
     size_bytes: Cell<usize>,
 }
 
-impl Found {
+impl Findings {
     fn has_room(&self) -> bool {
         self.written.borrow().len() + self.declared.borrow().len() < MAX_ERRORS
             && self.size_bytes.get() < MAX_ERROR_BYTES
@@ -39,7 +39,7 @@ pub(crate) fn check(
     rules: &dyn Fn(&Field<'_>),
 ) -> Vec<FieldError> {
     let mut errors = Vec::new();
-    let found = Found::default();
+    let found = Findings::default();
     rules(&Field {
         value: object,
         old,
@@ -67,7 +67,7 @@ pub(crate) struct Field<'a> {
     /// items may have moved.
     pub(super) old: Option<&'a Value>,
     pub(super) path: String,
-    found: &'a Found,
+    found: &'a Findings,
     declared: bool,
 }
 
@@ -77,7 +77,7 @@ impl<'a> Field<'a> {
     pub(crate) fn at(&self, path: &str) -> Field<'a> {
         Field {
             old: self.old.map(|old| at(old, path)),
-            ..self.with(at(self.value, path), &format!(".{path}"))
+            ..self.child(at(self.value, path), &format!(".{path}"))
         }
     }
 
@@ -85,13 +85,17 @@ impl<'a> Field<'a> {
     pub(crate) fn items(&self, path: &str) -> Vec<Field<'a>> {
         let items = list(self.value, path).iter().enumerate();
         items
-            .map(|(index, value)| self.with(value, &format!(".{path}[{index}]")))
+            .map(|(index, value)| self.child(value, &format!(".{path}[{index}]")))
             .collect()
     }
 
     /// Like [`Field::items`], and whether an earlier item has the same values at `keys`. Without
     /// keys, whole items are compared.
-    pub(crate) fn keyed(&self, path: &str, keys: &[&str]) -> Vec<(Field<'a>, bool)> {
+    pub(crate) fn items_with_duplicates(
+        &self,
+        path: &str,
+        keys: &[&str],
+    ) -> Vec<(Field<'a>, bool)> {
         let mut seen = HashSet::new();
         let repeats = list(self.value, path).iter().map(|item| {
             !seen.insert(match keys {
@@ -106,12 +110,12 @@ impl<'a> Field<'a> {
     pub(crate) fn key(&self, key: &str) -> Field<'a> {
         Field {
             old: self.old.map(|old| at_key(old, key)),
-            ..self.with(at_key(self.value, key), &format!("[{key}]"))
+            ..self.child(at_key(self.value, key), &format!("[{key}]"))
         }
     }
 
     /// The stored value; null if there is none.
-    pub(crate) fn before(&self) -> &'a Value {
+    pub(crate) fn old_value(&self) -> &'a Value {
         self.old.unwrap_or(&Value::Null)
     }
 
@@ -119,13 +123,13 @@ impl<'a> Field<'a> {
     pub(crate) fn entries(&self, path: &str) -> Vec<(&'a str, Field<'a>)> {
         let entries = map(self.value, path).into_iter().flatten();
         entries
-            .map(|(key, value)| (key.as_str(), self.with(value, &format!(".{path}[{key}]"))))
+            .map(|(key, value)| (key.as_str(), self.child(value, &format!(".{path}[{key}]"))))
             .collect()
     }
 
     /// The same value, reported under another path. Some upstream errors don't use the field's real
     /// path.
-    pub(crate) fn called(&self, path: &str) -> Field<'a> {
+    pub(crate) fn with_path(&self, path: &str) -> Field<'a> {
         Field {
             path: path.to_string(),
             ..self.clone()
@@ -133,7 +137,7 @@ impl<'a> Field<'a> {
     }
 
     /// Another value, reported under this field's path.
-    pub(crate) fn of(&self, value: &'a Value) -> Field<'a> {
+    pub(crate) fn with_value(&self, value: &'a Value) -> Field<'a> {
         Field {
             value,
             ..self.clone()
@@ -141,7 +145,7 @@ impl<'a> Field<'a> {
     }
 
     /// How many errors were found so far, in the whole object.
-    pub(crate) fn errors(&self) -> usize {
+    pub(crate) fn error_count(&self) -> usize {
         self.found.written.borrow().len()
     }
 
@@ -154,7 +158,7 @@ impl<'a> Field<'a> {
     }
 
     /// A value below this one. `step` is `.name` or `[key]`.
-    pub(super) fn with(&self, value: &'a Value, step: &str) -> Field<'a> {
+    pub(super) fn child(&self, value: &'a Value, step: &str) -> Field<'a> {
         let path = format!("{}{step}", self.path);
         Field {
             value,
@@ -255,7 +259,7 @@ impl Field<'_> {
 
     /// Adds a warning without a path.
     pub(crate) fn warn_plain(&self, text: &str) {
-        self.called("").add_text("", text.to_owned());
+        self.with_path("").add_text("", text.to_owned());
     }
 
     /// Reports that a check could not be made.
@@ -263,18 +267,18 @@ impl Field<'_> {
         self.add_text("InternalError", format!("Internal error: {detail}"));
     }
 
-    /// Reports a value longer than `most` bytes.
-    pub(crate) fn too_long(&self, most: usize) {
-        let message = format!("Too long: may not be more than {most} bytes");
+    /// Reports a value longer than `max` bytes.
+    pub(crate) fn too_long(&self, max: usize) {
+        let message = format!("Too long: may not be more than {max} bytes");
         self.add_text("FieldValueTooLong", message);
     }
 
-    /// Reports a list or map of `count` items, where `most` are allowed.
-    pub(crate) fn too_many(&self, count: usize, most: usize) {
-        let items = if most == 1 { "item" } else { "items" };
+    /// Reports a list or map of `count` items, where `max` are allowed.
+    pub(crate) fn too_many(&self, count: usize, max: usize) {
+        let items = if max == 1 { "item" } else { "items" };
         self.add_text(
             "FieldValueTooMany",
-            format!("Too many: {count}: must have at most {most} {items}"),
+            format!("Too many: {count}: must have at most {max} {items}"),
         );
     }
 
@@ -311,7 +315,7 @@ impl Field<'_> {
     pub(crate) fn unsupported(&self, allowed: &[&str]) {
         match self.value {
             Value::Null => self.unsupported_text("\"\"", allowed),
-            value => self.unsupported_text(&shown(value), allowed),
+            value => self.unsupported_text(&format_value(value), allowed),
         }
     }
 
@@ -353,14 +357,14 @@ impl Field<'_> {
     }
 
     /// Requires each of the fields below this one.
-    pub(crate) fn needs(&self, fields: &[&str]) {
+    pub(crate) fn require_fields(&self, fields: &[&str]) {
         for field in fields {
             self.at(field).required("");
         }
     }
 
     /// Forbids each of the fields below this one.
-    pub(crate) fn forbids(&self, fields: &[&str], detail: &str) {
+    pub(crate) fn forbid_fields(&self, fields: &[&str], detail: &str) {
         for field in fields
             .iter()
             .filter(|field| !at(self.value, field).is_null())
@@ -384,7 +388,7 @@ impl Field<'_> {
     }
 
     /// It must be one of `allowed`; a missing one counts as an empty string.
-    pub(crate) fn must_be(&self, allowed: &[&str]) {
+    pub(crate) fn required_one_of(&self, allowed: &[&str]) {
         if !allowed.contains(&self.text()) {
             self.unsupported(allowed);
         }
@@ -397,10 +401,10 @@ impl Field<'_> {
         }
     }
 
-    /// If it is set, the number must not be below `least`.
-    pub(crate) fn at_least(&self, least: i64) {
-        if self.value.as_i64().is_some_and(|number| number < least) {
-            self.invalid(&format!("must be greater than or equal to {least}"));
+    /// If it is set, the number must not be below `min`.
+    pub(crate) fn at_least(&self, min: i64) {
+        if self.value.as_i64().is_some_and(|number| number < min) {
+            self.invalid(&format!("must be greater than or equal to {min}"));
         }
     }
 
@@ -426,38 +430,38 @@ impl Field<'_> {
         }
     }
 
-    /// A text must not be longer than `most` bytes.
-    pub(crate) fn shorter(&self, most: usize) {
-        if self.text().len() > most {
-            self.too_long(most);
+    /// A text must not be longer than `max` bytes.
+    pub(crate) fn max_length(&self, max: usize) {
+        if self.text().len() > max {
+            self.too_long(max);
         }
     }
 
-    /// Allows at most `most` items, and returns whether the list complies.
-    pub(crate) fn at_most_items(&self, most: usize) -> bool {
+    /// Allows at most `max` items, and returns whether the list complies.
+    pub(crate) fn at_most_items(&self, max: usize) -> bool {
         let count = self.value.as_array().map_or(0, Vec::len);
-        if count > most {
-            self.too_many(count, most);
+        if count > max {
+            self.too_many(count, max);
         }
-        count <= most
+        count <= max
     }
 
     /// Forbids changes on update.
     pub(crate) fn immutable(&self) {
         if self.changed() {
-            const WHY: &str = "field is immutable";
+            const MESSAGE: &str = "field is immutable";
             // Declared rules do not show the value.
             if self.declared {
-                self.invalid_text("null", WHY);
+                self.invalid_text("null", MESSAGE);
             } else {
-                self.invalid_as(self.value, WHY);
+                self.invalid_as(self.value, MESSAGE);
             }
         }
     }
 
     /// The declarative rule "immutable" and other `rules`. If the field has changed, their
     /// handwritten twins apply instead.
-    pub(crate) fn fixed(&self, rules: Rules) {
+    pub(crate) fn immutable_with(&self, rules: Rules) {
         if self.changed() {
             rules(self);
             self.declared().immutable();
@@ -472,7 +476,7 @@ impl Field<'_> {
             for problem in super::qualified_name(key) {
                 self.invalid_as(&key.as_str().into(), &problem);
             }
-            self.of(value).format(super::label_value);
+            self.with_value(value).format(super::label_value);
         }
     }
 

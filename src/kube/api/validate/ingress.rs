@@ -20,7 +20,7 @@ pub(crate) fn ingress(ingress: &Field<'_>) {
     }
     for rule in &rules {
         let host = rule.at("host");
-        if super::address::sloppy(host.text()).is_some() {
+        if super::address::parse_sloppy(host.text()).is_some() {
             host.invalid("must be a DNS name, not an IP address");
         }
         if !host.is_empty() {
@@ -49,10 +49,12 @@ pub(crate) fn ingress(ingress: &Field<'_>) {
         && class.is_set()
         && value != class.value
     {
-        ingress.called(&format!("annotations.{CLASS}")).invalid_as(
-            value,
-            "must match `ingressClassName` when both are specified",
-        );
+        ingress
+            .with_path(&format!("annotations.{CLASS}"))
+            .invalid_as(
+                value,
+                "must match `ingressClassName` when both are specified",
+            );
     }
 }
 
@@ -141,7 +143,7 @@ fn reference(reference: &Field<'_>) {
 pub(crate) fn class(class: &Field<'_>) {
     let controller = class.at("spec.controller");
     controller.immutable_typed("s");
-    controller.shorter(250);
+    controller.max_length(250);
     domain_path(&controller);
     let parameters = class.at("spec.parameters");
     if !parameters.is_set() {

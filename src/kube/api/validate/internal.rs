@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use super::unified;
+use super::unified_diff;
 use crate::object::at;
 
 /// One type per line: its name, then its fields as `Name=json:type` (`=json` is omitted if it is
@@ -61,7 +61,7 @@ pub(super) fn diff(kind: &str, old: &Value, new: &Value) -> String {
         write(kind, value, Some(0), &mut out);
         out
     };
-    unified::diff(&pretty(old), &pretty(new))
+    unified_diff::diff(&pretty(old), &pretty(new))
 }
 
 fn write(kind: &str, value: &Value, depth: Option<usize>, out: &mut String) {

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 
 use super::field::Field;
 use super::names::{dns_label, qualified_name};
-use super::workload::fixed_selector;
+use super::workload::immutable_selector;
 use super::{internal, pod};
 use crate::cron;
-use crate::object::{at, condition_true, copy, flag, int, list, remove, text};
+use crate::object::{at, copy, flag, int, is_condition_true, list, remove, text};
 use crate::selector::LabelSelector;
 
 /// A Job.
@@ -23,9 +23,9 @@ pub(crate) fn job(job: &Field<'_>) {
     if !selector.is_set() {
         selector.missing("");
     }
-    let before = selector.errors();
+    let before = selector.error_count();
     selector.selector();
-    let sound = selector.errors() == before;
+    let sound = selector.error_count() == before;
     let labels = spec.at("template.metadata.labels");
     if sound && !LabelSelector::from_object(selector.value).matches(labels.value) {
         labels.invalid_as(labels.value, "`selector` does not match template `labels`");
@@ -65,7 +65,9 @@ fn generated_selector(job: &Field<'_>) {
     for (label, source) in LABELS {
         let value = text(job.value, source);
         wanted[label] = value.into();
-        let here = meta.at(&format!("labels[{label}]")).of(labels.value);
+        let here = meta
+            .at(&format!("labels[{label}]"))
+            .with_value(labels.value);
         match labels.value.get(label).and_then(Value::as_str) {
             None => here.missing(&format!("must be '{value}'")),
             Some(found) if found != value => here.invalid(&format!("must be '{value}'")),
@@ -98,7 +100,7 @@ fn job_spec(spec: &Field<'_>) {
     }
     if spec.at("managedBy").is_set() {
         super::ingress::domain_path(&spec.at("managedBy"));
-        spec.at("managedBy").shorter(63);
+        spec.at("managedBy").max_length(63);
     }
     let mode = spec.at("completionMode");
     mode.one_of(&["NonIndexed", "Indexed"]);
@@ -136,14 +138,14 @@ fn job_spec(spec: &Field<'_>) {
 }
 
 fn indexed(spec: &Field<'_>) {
-    const MANY: i64 = 100_000;
+    const COMPLETIONS_SOFT_LIMIT: i64 = 100_000;
     let completions = spec.at("completions");
     if !completions.is_set() {
         completions.missing("when completion mode is Indexed");
     }
-    if spec.int_at("parallelism") > MANY {
+    if spec.int_at("parallelism") > COMPLETIONS_SOFT_LIMIT {
         spec.at("parallelism").invalid(&format!(
-            "must be less than or equal to {MANY} when completion mode is Indexed"
+            "must be less than or equal to {COMPLETIONS_SOFT_LIMIT} when completion mode is Indexed"
         ));
     }
     let failed = spec.at("maxFailedIndexes");
@@ -151,16 +153,20 @@ fn indexed(spec: &Field<'_>) {
         if completions.value.as_i64().is_some_and(|all| count > all) {
             failed.invalid("must be less than or equal to completions");
         }
-        if count > MANY {
-            failed.invalid(&format!("must be less than or equal to {MANY}"));
+        if count > COMPLETIONS_SOFT_LIMIT {
+            failed.invalid(&format!(
+                "must be less than or equal to {COMPLETIONS_SOFT_LIMIT}"
+            ));
         }
     }
-    if spec.int_at("completions") > MANY && spec.at("backoffLimitPerIndex").is_set() {
-        const WHY: &str = "must be less than or equal to 10000 when completions are above 100000 and used with backoff limit per index";
+    if spec.int_at("completions") > COMPLETIONS_SOFT_LIMIT
+        && spec.at("backoffLimitPerIndex").is_set()
+    {
+        const MESSAGE: &str = "must be less than or equal to 10000 when completions are above 100000 and used with backoff limit per index";
         failed.required("must be specified when completions is above 100000");
         for field in ["parallelism", "maxFailedIndexes"] {
             if spec.int_at(field) > 10_000 {
-                spec.at(field).invalid(WHY);
+                spec.at(field).invalid(MESSAGE);
             }
         }
     }
@@ -184,7 +190,7 @@ fn failure_rule(spec: &Field<'_>, rule: &Field<'_>) {
         condition.at("type").format(qualified_name);
         condition
             .at("status")
-            .must_be(&["False", "True", "Unknown"]);
+            .required_one_of(&["False", "True", "Unknown"]);
     }
     let conditions = !rule.at("onPodConditions").is_empty();
     if codes.is_set() == conditions {
@@ -261,7 +267,7 @@ fn success_policy(spec: &Field<'_>) {
         if !count.is_set() && !rule.at("succeededIndexes").is_set() {
             rule.missing("at least one of succeededCount or succeededIndexes must be specified");
         }
-        rule.at("succeededIndexes").shorter(64 * 1024);
+        rule.at("succeededIndexes").max_length(64 * 1024);
         let ranges = super::job_status::indexes(&rule, "succeededIndexes", all);
         count.at_least(0);
         if rule.int_at("succeededCount") > all {
@@ -287,8 +293,8 @@ fn changes(spec: &Field<'_>, old: &Value) {
     {
         completions.invalid("can only be modified in tandem with spec.parallelism");
     }
-    fixed_selector(&spec.at("selector"));
-    let idle = at(old, "status.startTime").is_null() || condition_true(old, "Suspended");
+    immutable_selector(&spec.at("selector"));
+    let idle = at(old, "status.startTime").is_null() || is_condition_true(old, "Suspended");
     if flag(old, "spec.suspend") && idle && int(old, "status.active").unwrap_or(0) == 0 {
         suspended(&spec.at("template.spec"));
     } else {
@@ -304,7 +310,7 @@ fn changes(spec: &Field<'_>, old: &Value) {
 
 /// The scheduling constraints and resources of a suspended Job's Pods may change.
 fn suspended(spec: &Field<'_>) {
-    let mut allowed = spec.before().clone();
+    let mut allowed = spec.old_value().clone();
     for field in [
         "affinity.nodeAffinity",
         "nodeSelector",
@@ -314,7 +320,9 @@ fn suspended(spec: &Field<'_>) {
         copy(spec.value, &mut allowed, field);
     }
     for group in ["containers", "initContainers"] {
-        for (old, new) in crate::defaults::items(&mut allowed, group).zip(list(spec.value, group)) {
+        for (old, new) in
+            crate::defaults::items_mut(&mut allowed, group).zip(list(spec.value, group))
+        {
             copy(new, old, "resources");
         }
     }
@@ -334,7 +342,7 @@ pub(crate) fn cron_job(job: &Field<'_>) {
     let spec = job.at("spec");
     let schedule = spec.at("schedule");
     if schedule.declared().required("") {
-        schedule.format(cron::problem);
+        schedule.format(cron::syntax_error);
         if schedule.text().contains("TZ") {
             schedule.invalid("cannot use TZ or CRON_TZ in schedule, use timeZone field instead");
         }
@@ -374,7 +382,7 @@ fn time_zone(zone: &Field<'_>) {
         zone.invalid(
             "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones",
         );
-    } else if cron::Zone::named(name).is_none() {
+    } else if cron::Zone::from_name(name).is_none() {
         zone.invalid(&format!("unknown time zone {name}"));
     }
 }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::field::Field;
 use super::status::counters;
-use crate::object::{condition, condition_true, flag};
+use crate::object::{condition, flag, is_condition_true};
 
 /// An update through `status`.
 pub(crate) fn status(job: &Field<'_>) {
@@ -20,13 +20,13 @@ pub(crate) fn status(job: &Field<'_>) {
         }
     }
     consistency(job, &status);
-    progress(job, &status);
+    no_regression(job, &status);
 }
 
 fn consistency(job: &Field<'_>, status: &Field<'_>) {
     let [complete, failed, failing, succeeding] =
         ["Complete", "Failed", "FailureTarget", "SuccessCriteriaMet"]
-            .map(|kind| condition_true(job.value, kind));
+            .map(|kind| is_condition_true(job.value, kind));
     let never = |broken: bool, what: &str| {
         if broken {
             status
@@ -53,7 +53,7 @@ fn consistency(job: &Field<'_>, status: &Field<'_>) {
         end.invalid("must be equal to or after `startTime`");
     }
     never(
-        failed && !failing && !condition_true(job.before(), "Failed"),
+        failed && !failing && !is_condition_true(job.old_value(), "Failed"),
         "Failed=True condition without the FailureTarget=true condition",
     );
     never(
@@ -172,9 +172,10 @@ fn parse_indexes(text: &str, completions: i64) -> Result<Vec<(i64, i64)>, String
 }
 
 /// A Job can't go back.
-fn progress(job: &Field<'_>, status: &Field<'_>) {
+fn no_regression(job: &Field<'_>, status: &Field<'_>) {
     let conditions = status.at("conditions");
-    let disabled = |kind| condition_true(job.before(), kind) && !condition_true(job.value, kind);
+    let disabled =
+        |kind| is_condition_true(job.old_value(), kind) && !is_condition_true(job.value, kind);
     for kind in ["Failed", "Complete", "FailureTarget"] {
         if disabled(kind) {
             conditions.invalid_text(
@@ -187,7 +188,7 @@ fn progress(job: &Field<'_>, status: &Field<'_>) {
         && job.int_at("spec.completions") == job.int_at("spec.parallelism");
     for (name, may_shrink) in [("failed", false), ("succeeded", elastic)] {
         let (field, count) = (status.at(name), status.int_at(name));
-        if !may_shrink && count < field.before().as_i64().unwrap_or(0) {
+        if !may_shrink && count < field.old_value().as_i64().unwrap_or(0) {
             field.invalid_as(
                 &count.into(),
                 &format!("cannot decrease the {name} counter"),
@@ -195,12 +196,15 @@ fn progress(job: &Field<'_>, status: &Field<'_>) {
         }
     }
     let (start, end) = (status.at("startTime"), status.at("completionTime"));
-    if end.is_set() && !end.before().is_null() {
+    if end.is_set() && !end.old_value().is_null() {
         end.immutable();
     }
     let resuming = disabled("Suspended")
         && condition(job.value, "Suspended").is_some_and(|now| now["status"] == "False");
-    if start.changed() && !start.before().is_null() && !resuming && !flag(job.value, "spec.suspend")
+    if start.changed()
+        && !start.old_value().is_null()
+        && !resuming
+        && !flag(job.value, "spec.suspend")
     {
         start.invalid_as(
             start.value,

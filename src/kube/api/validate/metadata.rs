@@ -9,10 +9,10 @@ use super::{Validation, path_segment, qualified_name};
 use crate::object::{flag, list};
 
 /// Maximum total size of the annotations, in bytes.
-const ANNOTATIONS: usize = 256 * 1024;
+const MAX_ANNOTATION_BYTES: usize = 256 * 1024;
 
 /// The kinds whose updates repeat the checks of a creation, and so that of `generateName`.
-const RECHECKED: &str = "CSINode CSIStorageCapacity ConfigMap ControllerRevision EndpointSlice \
+const REVALIDATED_ON_UPDATE: &str = "CSINode CSIStorageCapacity ConfigMap ControllerRevision EndpointSlice \
     Endpoints FlowSchema Ingress IngressClass LimitRange MutatingWebhookConfiguration Namespace Node \
     PersistentVolume PersistentVolumeClaim Pod PriorityLevelConfiguration RuntimeClass Secret \
     ServiceAccount StorageClass ValidatingWebhookConfiguration VolumeAttachment VolumeAttributesClass";
@@ -22,7 +22,7 @@ pub(crate) fn metadata(validation: &Validation, object: &Field<'_>, subresource:
     let meta = object.at("metadata");
     let prefix = meta.at("generateName");
     let rechecked = !matches!(subresource, "status" | "finalize")
-        && RECHECKED
+        && REVALIDATED_ON_UPDATE
             .split(' ')
             .any(|kind| object.value["kind"] == kind);
     if object.old.is_some() {
@@ -65,8 +65,8 @@ pub(super) fn annotations(annotations: &Field<'_>) {
         }
         size += key.len() + value.as_str().map_or(0, str::len);
     }
-    if size > ANNOTATIONS {
-        annotations.too_long(ANNOTATIONS);
+    if size > MAX_ANNOTATION_BYTES {
+        annotations.too_long(MAX_ANNOTATION_BYTES);
     }
 }
 
@@ -104,19 +104,19 @@ fn finalizers(meta: &Field<'_>) {
     let all = meta.at("finalizers");
     let finalizers = meta.items("finalizers");
     for finalizer in &finalizers {
-        all.of(finalizer.value).format(qualified_name);
+        all.with_value(finalizer.value).format(qualified_name);
     }
     let mut names: BTreeSet<&str> = finalizers.iter().map(Field::text).collect();
     if names.contains("orphan") && names.contains("foregroundDeletion") {
         all.invalid("finalizer orphan and foregroundDeletion cannot be both set");
     }
-    for old in list(meta.before(), "finalizers")
+    for old in list(meta.old_value(), "finalizers")
         .iter()
         .filter_map(Value::as_str)
     {
         names.remove(old);
     }
-    if !names.is_empty() && !meta.at("deletionTimestamp").before().is_null() {
+    if !names.is_empty() && !meta.at("deletionTimestamp").old_value().is_null() {
         let added: Vec<String> = names.into_iter().map(go::quote).collect();
         let added = added.join(", ");
         all.forbidden(&format!("no new finalizers can be added if the object is being deleted, found new finalizers []string{{{added}}}"));

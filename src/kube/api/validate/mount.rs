@@ -30,7 +30,7 @@ pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
             path.invalid("must not already exist as a path in volumeDevices");
         }
         // The reference names the list here, not the mount.
-        let under = |field: &str| all.at(field).of(mount.at(field).value);
+        let under = |field: &str| all.at(field).with_value(mount.at(field).value);
         let (plain, expression) = (under("subPath"), under("subPathExpr"));
         if !plain.is_empty() {
             plain.format(descending_path);

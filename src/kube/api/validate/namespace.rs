@@ -6,7 +6,7 @@ use super::qualified_name;
 
 pub(crate) fn namespace(namespace: &Field<'_>) {
     for item in namespace.items("spec.finalizers") {
-        finalizer(&item.called("spec.finalizers"));
+        finalizer(&item.with_path("spec.finalizers"));
     }
 }
 

@@ -27,7 +27,7 @@ pub(crate) fn policy(policy: &Field<'_>) {
             .invalid("may not specify more than two policyTypes");
         return;
     }
-    types.iter().for_each(|kind| kind.must_be(&TYPES));
+    types.iter().for_each(|kind| kind.required_one_of(&TYPES));
 }
 
 /// The CIDR blocks of a stored policy, which stay valid on update.

@@ -11,7 +11,7 @@ pub(crate) fn node(node: &Field<'_>) {
     resources(node);
     let swap = node.at("status.nodeInfo.swap.capacity");
     if swap.value.as_i64().is_some_and(|size| size <= 0) {
-        swap.called("metadata.nodeSwapStatus.capacity")
+        swap.with_path("metadata.nodeSwapStatus.capacity")
             .invalid("must be greater than zero");
     }
     features(node);
@@ -33,16 +33,16 @@ pub(crate) fn node(node: &Field<'_>) {
 pub(crate) fn update(node: &Field<'_>) {
     resources(node);
     features(node);
-    for (address, repeated) in node.keyed("status.addresses", &[]) {
+    for (address, repeated) in node.items_with_duplicates("status.addresses", &[]) {
         if repeated {
             address.duplicate_text(&internal::json("NodeAddress", address.value), "");
         }
     }
     let (blocks, provider) = (node.at("spec.podCIDRs"), node.at("spec.providerID"));
-    if blocks.changed() && !blocks.before().is_null() {
+    if blocks.changed() && !blocks.old_value().is_null() {
         blocks.forbidden("node updates may not change podCIDR except from \"\" to valid");
     }
-    if provider.changed() && !provider.before().is_null() {
+    if provider.changed() && !provider.old_value().is_null() {
         let what = if provider.is_empty() {
             "cleared"
         } else {
@@ -58,7 +58,7 @@ pub(crate) fn update(node: &Field<'_>) {
 fn resources(node: &Field<'_>) {
     for map in ["status.capacity", "status.allocatable"] {
         for (name, size) in node.entries(map) {
-            amount(&size.called(&format!("{map}.{name}")), name);
+            amount(&size.with_path(&format!("{map}.{name}")), name);
         }
     }
 }
@@ -91,12 +91,12 @@ fn features(node: &Field<'_>) {
 
 fn taints(node: &Field<'_>) {
     for (index, (taint, repeated)) in node
-        .keyed("spec.taints", &["key", "effect"])
+        .items_with_duplicates("spec.taints", &["key", "effect"])
         .into_iter()
         .enumerate()
     {
         // The reference looks for them in the metadata.
-        let taint = taint.called(&format!("metadata.taints[{index}]"));
+        let taint = taint.with_path(&format!("metadata.taints[{index}]"));
         let [key, value, effect] = ["key", "value", "effect"].map(|field| taint.at(field));
         key.format(qualified_name);
         value.format(label_value);

@@ -5,14 +5,14 @@ use super::field::Field;
 use super::{dns_label, dns_subdomain};
 
 /// Checks `os`, and that the Pod uses nothing that its system lacks.
-pub(super) fn system(spec: &Field<'_>) {
+pub(super) fn pod_os(spec: &Field<'_>) {
     let name = spec.at("os.name");
     match name.text() {
         _ if !spec.at("os").is_set() => {}
         "" => name.missing(""),
         "linux" => {
             for owner in [spec].into_iter().chain(&all(spec)) {
-                owner.forbids(
+                owner.forbid_fields(
                     &["securityContext.windowsOptions"],
                     "windows options cannot be set for a linux pod",
                 );
@@ -21,13 +21,13 @@ pub(super) fn system(spec: &Field<'_>) {
         "windows" => windows(spec),
         _ => spec
             .at("os")
-            .of(name.value)
+            .with_value(name.value)
             .unsupported(&["linux", "windows"]),
     }
 }
 
 fn windows(spec: &Field<'_>) {
-    const WHY: &str = "cannot be set for a windows pod";
+    const MESSAGE: &str = "cannot be set for a windows pod";
     const PROFILES: &[&str] = &["appArmorProfile", "seLinuxOptions", "seccompProfile"];
     const POD: &[&str] = &[
         "fsGroup",
@@ -49,15 +49,15 @@ fn windows(spec: &Field<'_>) {
         "runAsGroup",
     ];
     spec.at("securityContext")
-        .forbids(&[PROFILES, POD].concat(), WHY);
-    spec.forbids(
+        .forbid_fields(&[PROFILES, POD].concat(), MESSAGE);
+    spec.forbid_fields(
         &["hostUsers", "hostPID", "hostIPC", "shareProcessNamespace"],
-        WHY,
+        MESSAGE,
     );
     for container in all(spec) {
         container
             .at("securityContext")
-            .forbids(&[PROFILES, CONTAINER].concat(), WHY);
+            .forbid_fields(&[PROFILES, CONTAINER].concat(), MESSAGE);
     }
 }
 
@@ -143,8 +143,8 @@ pub(super) fn host_process(spec: &Field<'_>) {
         return;
     }
     if count < containers.len() {
-        const WHY: &str = "If pod contains any hostProcess containers then all containers must be HostProcess containers";
-        spec.invalid_as(&"".into(), WHY);
+        const MESSAGE: &str = "If pod contains any hostProcess containers then all containers must be HostProcess containers";
+        spec.invalid_as(&"".into(), MESSAGE);
     }
     if !spec.at("hostNetwork").is_set() {
         spec.at("hostNetwork").invalid_text(

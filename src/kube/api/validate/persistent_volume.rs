@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::field::Field;
 use super::names::no_backsteps;
 use super::scheduling::node_selector;
-use super::volume_source::{exactly_one, iscsi_interface, shared};
+use super::volume_source::{common_source, exactly_one, iscsi_interface};
 use super::{dns_label, dns_subdomain, internal};
 use crate::object::{at, remove};
 
@@ -15,7 +15,7 @@ const SOURCES: &str = "hostPath gcePersistentDisk awsElasticBlockStore glusterfs
     portworxVolume azureDisk scaleIO local storageos csi";
 
 /// The sources that take mount options from an annotation.
-const MOUNTABLE: &str = "gcePersistentDisk awsElasticBlockStore glusterfs nfs rbd quobyte iscsi \
+const SOURCES_WITH_MOUNT_OPTIONS: &str = "gcePersistentDisk awsElasticBlockStore glusterfs nfs rbd quobyte iscsi \
     cinder cephfs azureFile vsphereVolume azureDisk photonPersistentDisk";
 
 /// The valid access modes.
@@ -63,7 +63,10 @@ pub(crate) fn volume(volume: &Field<'_>) {
     }
     const OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
     let annotations = volume.at("metadata.annotations");
-    if annotations.key(OPTIONS).is_set() && !MOUNTABLE.split(' ').any(|kind| spec.at(kind).is_set())
+    if annotations.key(OPTIONS).is_set()
+        && !SOURCES_WITH_MOUNT_OPTIONS
+            .split(' ')
+            .any(|kind| spec.at(kind).is_set())
     {
         annotations
             .at(OPTIONS)
@@ -87,17 +90,17 @@ fn changes(spec: &Field<'_>) {
     }
     let difference = internal::diff("PersistentVolumeSource", &before, &after);
     if !difference.is_empty() {
-        let source = spec.called("spec.persistentvolumesource");
+        let source = spec.with_path("spec.persistentvolumesource");
         source.forbidden(&format!(
             "spec.persistentvolumesource is immutable after creation\n{difference}"
         ));
     }
-    spec.at("volumeMode").called("volumeMode").immutable();
+    spec.at("volumeMode").with_path("volumeMode").immutable();
     let affinity = spec.at("nodeAffinity");
     if !at(old, "nodeAffinity").is_null()
-        && !same_but_for_beta_labels(affinity.before(), affinity.value)
+        && !equal_except_beta_labels(affinity.old_value(), affinity.value)
     {
-        affinity.called("nodeAffinity").invalid_text(
+        affinity.with_path("nodeAffinity").invalid_text(
             &internal::json("*VolumeNodeAffinity", affinity.value),
             "field is immutable, except for updating from beta label to GA",
         );
@@ -109,7 +112,9 @@ pub(super) fn access_modes(spec: &Field<'_>) {
     let modes = spec.items("accessModes");
     for mode in &modes {
         // The reference names the list, not the item.
-        spec.at("accessModes").of(mode.value).must_be(&MODES);
+        spec.at("accessModes")
+            .with_value(mode.value)
+            .required_one_of(&MODES);
     }
     let one_pod = |mode: &Field<'_>| mode.text() == "ReadWriteOncePod";
     if modes.iter().any(one_pod)
@@ -144,7 +149,9 @@ fn sources(spec: &Field<'_>, name: &str) {
     iscsi_interface(
         &iscsi,
         name,
-        &iscsi.at("targetportal").of(&iscsi.value["targetPortal"]),
+        &iscsi
+            .at("targetportal")
+            .with_value(&iscsi.value["targetPortal"]),
     );
     exactly_one(spec, SOURCES, &|kind, source| match kind {
         "local" => {
@@ -156,7 +163,7 @@ fn sources(spec: &Field<'_>, name: &str) {
         }
         "csi" => {
             driver_name(&source.at("driver"));
-            source.needs(&["volumeHandle"]);
+            source.require_fields(&["volumeHandle"]);
             for secret in [
                 "controllerPublish",
                 "controllerExpand",
@@ -166,7 +173,7 @@ fn sources(spec: &Field<'_>, name: &str) {
                 secret_reference(&source.at(&format!("{secret}SecretRef")));
             }
         }
-        _ => shared(kind, source, true),
+        _ => common_source(kind, source, true),
     });
 }
 
@@ -176,17 +183,17 @@ pub(super) fn inline(spec: &Field<'_>) {
     let never = inline("may not be specified");
     let only = |field: &str, value: &str, text: &str| {
         if spec.text_at(field) != value {
-            spec.forbids(&[field], &inline(&format!("{text} {value}")));
+            spec.forbid_fields(&[field], &inline(&format!("{text} {value}")));
         }
     };
-    spec.forbids(&["claimRef", "capacity"], &never);
+    spec.forbid_fields(&["claimRef", "capacity"], &never);
     spec.at("csi").required(&inline("has to be specified"));
-    spec.needs(&["accessModes"]);
+    spec.require_fields(&["accessModes"]);
     access_modes(spec);
     only("persistentVolumeReclaimPolicy", "Retain", "may only be");
-    spec.forbids(&["nodeAffinity"], &never);
+    spec.forbid_fields(&["nodeAffinity"], &never);
     sources(spec, "");
-    spec.forbids(&["storageClassName"], &never);
+    spec.forbid_fields(&["storageClassName"], &never);
     only(
         "volumeMode",
         "Filesystem",
@@ -204,7 +211,7 @@ pub(super) fn basic_quantity(size: &Field<'_>) {
 /// The name of a CSI driver.
 pub(super) fn driver_name(name: &Field<'_>) {
     if name.required("") {
-        name.shorter(63);
+        name.max_length(63);
         let lower = name.text().to_lowercase();
         name.format(|_| dns_subdomain(&lower));
     }
@@ -222,7 +229,7 @@ fn secret_reference(reference: &Field<'_>) {
     }
 }
 
-fn same_but_for_beta_labels(old: &Value, new: &Value) -> bool {
+fn equal_except_beta_labels(old: &Value, new: &Value) -> bool {
     let renamed = |old: &Value, new: &Value| {
         super::warnings::BETA_LABELS
             .iter()
@@ -234,13 +241,13 @@ fn same_but_for_beta_labels(old: &Value, new: &Value) -> bool {
                 && old
                     .iter()
                     .zip(new)
-                    .all(|(old, new)| same_but_for_beta_labels(old, new))
+                    .all(|(old, new)| equal_except_beta_labels(old, new))
         }
         (Value::Object(fields), Value::Object(others)) => {
             fields.len() == others.len()
                 && fields
                     .iter()
-                    .all(|(key, old)| same_but_for_beta_labels(old, &new[key]))
+                    .all(|(key, old)| equal_except_beta_labels(old, &new[key]))
         }
         _ => old == new || renamed(old, new),
     }

@@ -11,14 +11,14 @@ use crate::object::{at, flag, list, text};
 
 /// Checks a Pod.
 pub(crate) fn pod(pod: &Field<'_>) {
-    contents(pod);
+    common_rules(pod);
     if let Some(old) = pod.old {
         return pod_update::update(pod, old);
     }
     let spec = pod.at("spec");
-    spec.forbids(&["ephemeralContainers"], "cannot be set on create");
+    spec.forbid_fields(&["ephemeralContainers"], "cannot be set on create");
     if spec.at("schedulingGates").is_set() {
-        spec.forbids(
+        spec.forbid_fields(
             &["nodeName"],
             "cannot be set until all schedulingGates have been cleared",
         );
@@ -27,7 +27,7 @@ pub(crate) fn pod(pod: &Field<'_>) {
 }
 
 /// The rules that hold for both new and changed Pods.
-pub(super) fn contents(pod: &Field<'_>) {
+pub(super) fn common_rules(pod: &Field<'_>) {
     let spec = pod.at("spec");
     annotation::values(&pod.at("metadata.annotations"), &spec);
     pod_spec(&spec, text(pod.value, "metadata.name"));
@@ -52,11 +52,11 @@ pub(super) fn template(template: &Field<'_>) {
     // The reference leaves `metadata` out of these paths.
     template
         .at("labels")
-        .of(at(template.value, "metadata.labels"))
+        .with_value(at(template.value, "metadata.labels"))
         .labels();
     let annotations = template
         .at("annotations")
-        .of(at(template.value, "metadata.annotations"));
+        .with_value(at(template.value, "metadata.annotations"));
     let spec = template.at("spec");
     metadata::annotations(&annotations);
     annotation::values(&annotations, &spec);
@@ -80,7 +80,7 @@ fn pod_spec(spec: &Field<'_>, name: &str) {
         resources::pod(spec);
     }
     host_network(spec, !name.is_empty());
-    words(spec);
+    enum_fields(spec);
     spec.at("nodeSelector").labels();
     security::pod(spec);
     if flag(spec.value, "hostPID") && flag(spec.value, "shareProcessNamespace") {
@@ -117,11 +117,11 @@ fn pod_spec(spec: &Field<'_>, name: &str) {
         preemption.one_of(&["PreemptLowerPriority", "Never"]);
     }
     resources::overhead(&spec.at("overhead"));
-    os::system(spec);
+    os::pod_os(spec);
     env::file_volumes(spec);
 }
 
-fn words(spec: &Field<'_>) {
+fn enum_fields(spec: &Field<'_>) {
     for (field, allowed) in [
         ("restartPolicy", &["Always", "OnFailure", "Never"][..]),
         (
@@ -138,13 +138,13 @@ fn words(spec: &Field<'_>) {
 fn hostname_override(spec: &Field<'_>) {
     for field in ["setHostnameAsFQDN", "hostNetwork"] {
         if flag(spec.value, field) {
-            spec.forbids(
+            spec.forbid_fields(
                 &["hostnameOverride"],
                 &format!("may not be specified when {field} is true"),
             );
         }
     }
-    spec.at("hostnameOverride").shorter(64);
+    spec.at("hostnameOverride").max_length(64);
     spec.at("hostnameOverride").optional(dns_subdomain);
 }
 
@@ -180,7 +180,9 @@ fn dns(spec: &Field<'_>) {
     }
     for search in searches.iter().filter(|search| search.text() != ".") {
         let domain = search.text().strip_suffix('.').unwrap_or(search.text());
-        search.of(&Value::from(domain)).format(search_domain);
+        search
+            .with_value(&Value::from(domain))
+            .format(search_domain);
     }
     for option in config.items("options") {
         if option.at("name").is_empty() {
@@ -204,6 +206,6 @@ fn host_users(spec: &Field<'_>) {
         }
     }
     for container in all(spec) {
-        container.forbids(&["volumeDevices"], "when `hostUsers` is false");
+        container.forbid_fields(&["volumeDevices"], "when `hostUsers` is false");
     }
 }

@@ -22,7 +22,7 @@ pub(crate) fn status(pod: &Field<'_>) {
         generation(&condition);
         condition
             .at("Type")
-            .of(&condition.value["type"])
+            .with_value(&condition.value["type"])
             .format(qualified_name);
     }
     let nominated = status.at("nominatedNodeName");
@@ -44,7 +44,7 @@ pub(crate) fn status(pod: &Field<'_>) {
         .flat_map(|(statuses, _)| status.items(statuses))
     {
         if spec.text_at("os.name") == "windows" {
-            container.forbids(&["user.linux"], "cannot be set for a windows pod");
+            container.forbid_fields(&["user.linux"], "cannot be set for a windows pod");
         }
         let user = container.at("user.linux");
         user.at("uid").between(0, u32::MAX.into());
@@ -59,13 +59,13 @@ pub(crate) fn status(pod: &Field<'_>) {
         for this in status.items(statuses) {
             devices(
                 &this,
-                named(spec.value, group, this.text_at("name")),
+                find_by_name(spec.value, group, this.text_at("name")),
                 status.value,
             );
         }
     }
     for this in status.items("ephemeralContainerStatuses") {
-        this.forbids(
+        this.forbid_fields(
             &["allocatedResourcesStatus"],
             "must not be specified in container status",
         );
@@ -80,7 +80,7 @@ fn generation(owner: &Field<'_>) {
     }
 }
 
-fn named<'a>(owner: &'a Value, path: &str, name: &str) -> Option<&'a Value> {
+fn find_by_name<'a>(owner: &'a Value, path: &str, name: &str) -> Option<&'a Value> {
     list(owner, path)
         .iter()
         .find(|item| text(item, "name") == name)
@@ -94,16 +94,16 @@ fn transitions(status: &Field<'_>, spec: &Value) {
         .flat_map(|container| list(container, "restartPolicyRules"))
         .any(|rule| rule["action"] == "RestartAllContainers");
     for (statuses, group) in GROUPS {
-        for old in status.of(status.before()).items(statuses) {
+        for old in status.with_value(status.old_value()).items(statuses) {
             let (name, code) = (
                 old.text_at("name"),
                 at(old.value, "state.terminated.exitCode"),
             );
             let revived = !code.is_null()
-                && named(status.value, statuses, name)
+                && find_by_name(status.value, statuses, name)
                     .is_some_and(|new| at(new, "state.terminated").is_null());
             let allowed = restarts_all
-                || named(spec, group, name)
+                || find_by_name(spec, group, name)
                     .is_some_and(|container| restarts(spec, container, code));
             if revived && (group == "ephemeralContainers" || !allowed) {
                 old.at("state")
@@ -127,9 +127,9 @@ fn restarts(spec: &Value, container: &Value, exit_code: &Value) -> bool {
 }
 
 fn claims(status: &Field<'_>, spec: &Value) {
-    for (claim, repeated) in status.keyed("resourceClaimStatuses", &["name"]) {
+    for (claim, repeated) in status.items_with_duplicates("resourceClaimStatuses", &["name"]) {
         let name = claim.at("name");
-        if named(spec, "resourceClaims", name.text()).is_none() {
+        if find_by_name(spec, "resourceClaims", name.text()).is_none() {
             name.invalid("must match the name of an entry in `spec.resourceClaims`");
         }
         if repeated {
@@ -149,13 +149,13 @@ fn extended_claim(claim: &Field<'_>, spec: &Value) {
     claim
         .at("requestMappings")
         .required("at least one request mapping is required");
-    for (mapping, repeated) in claim.keyed("requestMappings", &[]) {
+    for (mapping, repeated) in claim.items_with_duplicates("requestMappings", &[]) {
         let fields =
             ["containerName", "resourceName", "requestName"].map(|field| mapping.at(field));
         let [name, resource, request] = &fields;
         match GROUPS[..2]
             .iter()
-            .find_map(|(_, group)| named(spec, group, name.text()))
+            .find_map(|(_, group)| find_by_name(spec, group, name.text()))
         {
             None => name.invalid(NO_CONTAINER),
             Some(found) if at(found, "resources.requests")[resource.text()].is_null() => {
@@ -163,7 +163,10 @@ fn extended_claim(claim: &Field<'_>, spec: &Value) {
             }
             Some(_) => {}
         }
-        claim.at("requestName").of(request.value).format(dns_label);
+        claim
+            .at("requestName")
+            .with_value(request.value)
+            .format(dns_label);
         if repeated {
             fields.iter().for_each(Field::duplicate);
         }
@@ -184,7 +187,7 @@ fn addresses(status: &Field<'_>, single: &str) {
             .invalid(&format!("must be equal to `{single}`"));
     }
     for item in &items {
-        address::ip(&item.of(&item.value["ip"]));
+        address::ip(&item.with_value(&item.value["ip"]));
     }
     let all: Vec<&str> = items.iter().map(|item| item.text_at("ip")).collect();
     address::dual_stack(&status.at(&plural), "[PodIP", &all);
@@ -220,13 +223,13 @@ fn devices(this: &Field<'_>, container: Option<&Value>, pod_status: &Value) {
             }
             _ => {}
         }
-        for (device, repeated) in resource.keyed("resources", &["resourceID"]) {
+        for (device, repeated) in resource.items_with_duplicates("resources", &["resourceID"]) {
             device
                 .at("health")
-                .must_be(&["Healthy", "Unhealthy", "Unknown"]);
+                .required_one_of(&["Healthy", "Unhealthy", "Unknown"]);
             let message = device.at("message");
             if message.is_set() && message.required("must be non-empty if specified") {
-                message.shorter(1024);
+                message.max_length(1024);
             }
             if repeated {
                 device.at("resourceID").duplicate();

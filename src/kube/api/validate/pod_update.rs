@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use super::annotation::{self, MIRROR};
 use super::field::Field;
 use super::internal;
-use super::pod::contents;
+use super::pod::common_rules;
 use crate::object::{at, copy, int, list, remove, set, text};
 
-const FEW: &str = "pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)";
+const UPDATABLE_FIELDS_MESSAGE: &str = "pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)";
 
 /// Checks an update against the stored Pod.
 pub(super) fn update(pod: &Field<'_>, old: &Value) {
@@ -49,7 +49,7 @@ pub(super) fn update(pod: &Field<'_>, old: &Value) {
     let munged = with_changes_undone(&spec, at(old, "spec"));
     let diff = internal::diff("PodSpec", at(old, "spec"), &munged);
     if !diff.is_empty() {
-        spec.forbidden(&format!("{FEW}\n{diff}"));
+        spec.forbidden(&format!("{UPDATABLE_FIELDS_MESSAGE}\n{diff}"));
     }
 }
 
@@ -82,7 +82,7 @@ fn with_changes_undone(spec: &Field<'_>, old: &Value) -> Value {
         undo(grace);
     }
     if !list(old, "schedulingGates").is_empty() {
-        gated(spec, old, &mut undo);
+        gated_pod_update(spec, old, &mut undo);
         if old["affinity"].is_null() && munged["affinity"] == json!({}) {
             remove(&mut munged, "affinity");
         }
@@ -97,7 +97,7 @@ fn with_changes_undone(spec: &Field<'_>, old: &Value) -> Value {
 }
 
 /// A Pod with scheduling gates may tighten its node constraints.
-fn gated(spec: &Field<'_>, old: &Value, undo: &mut impl FnMut(&str)) {
+fn gated_pod_update(spec: &Field<'_>, old: &Value, undo: &mut impl FnMut(&str)) {
     const TERMS: &str = "requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
     let selector = spec.at("nodeSelector");
     let kept = at(old, "nodeSelector")
@@ -145,11 +145,11 @@ pub(crate) fn ephemeral_containers(pod: &Field<'_>) {
     const PATH: &str = "spec.ephemeralContainers";
     if is_static(pod) {
         return pod
-            .called("[]")
+            .with_path("[]")
             .forbidden("static pods do not support ephemeral containers");
     }
-    contents(pod);
-    for old in list(pod.before(), PATH) {
+    common_rules(pod);
+    for old in list(pod.old_value(), PATH) {
         let what = match list(pod.value, PATH)
             .iter()
             .rfind(|new| new["name"] == old["name"])
@@ -172,12 +172,16 @@ pub(crate) fn ephemeral_containers(pod: &Field<'_>) {
 pub(crate) fn resize(pod: &Field<'_>) {
     let spec = pod.at("spec");
     if is_static(pod) {
-        return pod.called("[]").forbidden("static pods cannot be resized");
+        return pod
+            .with_path("[]")
+            .forbidden("static pods cannot be resized");
     }
     if spec.text_at("os.name") == "windows" {
-        return pod.called("[]").forbidden("windows pods cannot be resized");
+        return pod
+            .with_path("[]")
+            .forbidden("windows pods cannot be resized");
     }
-    contents(pod);
+    common_rules(pod);
     let class = pod.at("status.qosClass");
     if class.text() != crate::pod_resources::qos_class(pod.value) {
         spec.invalid_as(
@@ -191,18 +195,18 @@ pub(crate) fn resize(pod: &Field<'_>) {
     if running.is_some_and(|status| status["resources"].is_null()) {
         spec.forbidden("Pod running on node without support for resize");
     }
-    nothing_removed(&spec, spec.before(), "pod-level resource");
-    if fixed_resources(spec.value) != fixed_resources(spec.before()) {
+    nothing_removed(&spec, spec.old_value(), "pod-level resource");
+    if immutable_resources(spec.value) != immutable_resources(spec.old_value()) {
         spec.forbidden("only cpu and memory resources are mutable at pod-level");
     }
     let pairs = |group| {
         spec.items(group)
             .into_iter()
-            .zip(list(spec.before(), group))
+            .zip(list(spec.old_value(), group))
     };
-    let errors = spec.errors();
+    let errors = spec.error_count();
     for group in ["containers", "initContainers"] {
-        if list(spec.value, group).len() != list(spec.before(), group).len() {
+        if list(spec.value, group).len() != list(spec.old_value(), group).len() {
             spec.at(group)
                 .forbidden(&format!("{group} may not be added or removed on resize"));
             continue;
@@ -213,14 +217,15 @@ pub(crate) fn resize(pod: &Field<'_>) {
             ));
         }
     }
-    if spec.errors() > errors {
+    if spec.error_count() > errors {
         return;
     }
     for (new, old) in pairs("initContainers").chain(pairs("containers")) {
         nothing_removed(&new, old, "resource");
     }
-    let differs =
-        |(new, old): &(Field<'_>, &Value)| fixed_resources(new.value) != fixed_resources(old);
+    let differs = |(new, old): &(Field<'_>, &Value)| {
+        immutable_resources(new.value) != immutable_resources(old)
+    };
     if pairs("containers").any(|pair| differs(&pair)) {
         spec.forbidden("only cpu and memory resources are mutable");
     }
@@ -240,7 +245,7 @@ fn nothing_removed(owner: &Field<'_>, old: &Value, what: &str) {
 }
 
 /// What a resize can't change in a container or a Pod's spec.
-fn fixed_resources(owner: &Value) -> Value {
+fn immutable_resources(owner: &Value) -> Value {
     let others = ["requests", "limits"].map(|kind| {
         let mut amounts = owner["resources"][kind]
             .as_object()

@@ -79,7 +79,7 @@ fn http_get(get: &Field<'_>) {
     get.at("scheme").one_of(&["HTTP", "HTTPS"]);
     for header in get.items("httpHeaders") {
         get.at("httpHeaders")
-            .of(header.at("name").value)
+            .with_value(header.at("name").value)
             .format(header_name);
     }
 }

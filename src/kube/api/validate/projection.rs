@@ -19,7 +19,7 @@ pub(super) fn projected(volume: &Field<'_>) {
     for source in volume.items("sources") {
         let given = |kind| Some(source.at(kind)).filter(Field::is_set);
         for files in ["secret", "configMap"].into_iter().filter_map(given) {
-            files.needs(&["name"]);
+            files.require_fields(&["name"]);
             for item in files.items("items") {
                 key_to_path(&item);
                 unique(item.text_at("path"), files.text_at("name"));
@@ -95,7 +95,7 @@ fn certificate(request: &Field<'_>) {
         let key = key.to_lowercase().into();
         request
             .at("userAnnotations")
-            .of(&key)
+            .with_value(&key)
             .required_as(|key| match qualified_name(key) {
                 problems if problems.is_empty() && !key.contains('/') => {
                     vec!["must be a domain-prefixed key (such as \"acme.io/foo\")".to_owned()]
@@ -103,7 +103,7 @@ fn certificate(request: &Field<'_>) {
                 problems => problems,
             });
     }
-    request.at("keyType").must_be(&[
+    request.at("keyType").required_one_of(&[
         "RSA3072",
         "RSA4096",
         "ECDSAP256",
@@ -136,7 +136,7 @@ fn service_account_token(token: &Field<'_>, volume: &Field<'_>) {
         Some(_) => {}
     }
     // The reference names the path of the volume, not of the token.
-    let path = volume.at("path").of(token.at("path").value);
+    let path = volume.at("path").with_value(token.at("path").value);
     if path.required("") {
         path.format(volume_path);
     }

@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use super::field::Field;
 use super::qualified_name;
-use super::resources::{container_name, is_huge, is_native, resource_name};
+use super::resources::{container_name, is_huge_pages, is_native, resource_name};
 use crate::object::at;
 use crate::quantity::Quantity;
 
 /// Object count resources, which must be integers.
-const COUNTED: [&str; 9] = [
+const COUNT_RESOURCES: [&str; 9] = [
     "pods",
     "resourcequotas",
     "services",
@@ -28,7 +28,7 @@ pub(super) fn amount(field: &Field<'_>, name: &str) {
     field.not_negative();
     let whole = field.quantity().is_none_or(|size| size.milli() % 1000 == 0);
     let extended = !is_native(name) && !name.starts_with("requests.");
-    if (COUNTED.contains(&name) || extended) && !whole {
+    if (COUNT_RESOURCES.contains(&name) || extended) && !whole {
         field.invalid("must be an integer");
     }
 }
@@ -39,7 +39,7 @@ pub(crate) fn quota(quota: &Field<'_>) {
     amounts(&spec, "hard");
     let scopes = spec.at("scopes");
     for scope in spec.items("scopes") {
-        applies(&spec, scope.text(), &scopes, &scopes);
+        scope_applies(&spec, scope.text(), &scopes, &scopes);
     }
     conflicts(&spec.items("scopes"), &scopes);
     let selector = spec.at("scopeSelector");
@@ -48,7 +48,10 @@ pub(crate) fn quota(quota: &Field<'_>) {
         scope_rule(&spec, rule);
     }
     let names: Vec<Field<'_>> = rules.iter().map(|rule| rule.at("scopeName")).collect();
-    conflicts(&names, &selector.at("matchExpressions").of(scopes.value));
+    conflicts(
+        &names,
+        &selector.at("matchExpressions").with_value(scopes.value),
+    );
     let sorted = |list: &serde_json::Value| {
         let items = list.as_array().into_iter().flatten();
         items.map(ToString::to_string).collect::<BTreeSet<_>>()
@@ -78,7 +81,7 @@ fn amounts(owner: &Field<'_>, path: &str) {
 }
 
 /// Checks that a scope exists and applies to every resource in the quota.
-fn applies(spec: &Field<'_>, scope: &str, name: &Field<'_>, list: &Field<'_>) {
+fn scope_applies(spec: &Field<'_>, scope: &str, name: &Field<'_>, list: &Field<'_>) {
     const COMPUTE: [&str; 6] = [
         "cpu",
         "memory",
@@ -134,10 +137,10 @@ fn conflicts(scopes: &[Field<'_>], list: &Field<'_>) {
 fn scope_rule(spec: &Field<'_>, rule: &Field<'_>) {
     // The reference names the list, not the rule.
     let list = spec.at("scopeSelector.matchExpressions");
-    let [scope, operator, values] =
-        ["scopeName", "operator", "values"].map(|field| list.at(field).of(at(rule.value, field)));
-    let selector = list.of(at(spec.value, "scopeSelector"));
-    applies(spec, scope.text(), &scope, &selector);
+    let [scope, operator, values] = ["scopeName", "operator", "values"]
+        .map(|field| list.at(field).with_value(at(rule.value, field)));
+    let selector = list.with_value(at(spec.value, "scopeSelector"));
+    scope_applies(spec, scope.text(), &scope, &selector);
     let plain = matches!(
         scope.text(),
         "BestEffort"
@@ -165,12 +168,12 @@ fn scope_rule(spec: &Field<'_>, rule: &Field<'_>) {
 
 /// A LimitRange.
 pub(crate) fn limit_range(range: &Field<'_>) {
-    for (limit, repeated) in &range.keyed("spec.limits", &["type"]) {
+    for (limit, repeated) in &range.items_with_duplicates("spec.limits", &["type"]) {
         let kind = limit.at("type");
-        let before = kind.errors();
+        let before = kind.error_count();
         kind.format(qualified_name);
         let standard = matches!(kind.text(), "Pod" | "Container" | "PersistentVolumeClaim");
-        if kind.errors() == before && !kind.text().contains('/') && !standard {
+        if kind.error_count() == before && !kind.text().contains('/') && !standard {
             kind.invalid("must be a standard limit type or fully qualified");
         }
         if *repeated {
@@ -228,11 +231,13 @@ fn compare(limit: &Field<'_>) {
     for key in keys {
         let [max, min, default, request, ratio] = MAPS.map(|map| {
             let field = limit.at(&format!("{map}[{key}]"));
-            field.of(limit
-                .at(map)
-                .value
-                .get(key)
-                .unwrap_or(&serde_json::Value::Null))
+            field.with_value(
+                limit
+                    .at(map)
+                    .value
+                    .get(key)
+                    .unwrap_or(&serde_json::Value::Null),
+            )
         });
         // Smaller, larger, the field to blame with the value to show, and their names.
         let pairs = [
@@ -274,7 +279,7 @@ fn compare(limit: &Field<'_>) {
         if let Some(times) = ratio.quantity() {
             ratios(&ratio, times, min.quantity(), max.quantity());
         }
-        let overcommitted = is_native(key) && !is_huge(key);
+        let overcommitted = is_native(key) && !is_huge_pages(key);
         if let (Some(a), Some(b), false) = (default.quantity(), request.quantity(), overcommitted)
             && a.partial_cmp(&b) != Some(Ordering::Equal)
         {
@@ -285,7 +290,7 @@ fn compare(limit: &Field<'_>) {
 }
 
 fn ratios(field: &Field<'_>, ratio: Quantity, min: Option<Quantity>, max: Option<Quantity>) {
-    if ratio < Quantity::whole(1) {
+    if ratio < Quantity::from_units(1) {
         field.invalid(&format!("ratio {ratio} is less than 1"));
     }
     if let (Some(min), Some(max)) = (min, max) {

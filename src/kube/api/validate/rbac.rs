@@ -33,9 +33,9 @@ pub(crate) fn role(role: &Field<'_>, namespaced: bool) {
             .required("at least one clusterRoleSelector required if aggregationRule is non-nil");
     }
     for selector in aggregation.items("clusterRoleSelectors") {
-        let before = selector.errors();
+        let before = selector.error_count();
         selector.selector();
-        if selector.errors() > before {
+        if selector.error_count() > before {
             selector.invalid_text("null", "invalid label selector.");
         }
     }
@@ -49,16 +49,16 @@ pub(crate) fn binding(binding: &Field<'_>, namespaced: bool) {
         &["ClusterRole"]
     };
     let role = binding.at("roleRef");
-    role.at("apiGroup").must_be(&[GROUP]);
-    role.at("kind").must_be(kinds);
+    role.at("apiGroup").required_one_of(&[GROUP]);
+    role.at("kind").required_one_of(kinds);
     role.at("name").format(path_segment);
     for subject in binding.items("subjects") {
         self::subject(&subject, namespaced);
     }
     if role.changed() {
-        role.needs(&["name"]);
+        role.require_fields(&["name"]);
     } else {
-        role.declared().needs(&["name"]);
+        role.declared().require_fields(&["name"]);
     }
     role.immutable_typed("RoleRef");
 }
@@ -71,13 +71,13 @@ fn subject(subject: &Field<'_>, namespaced: bool) {
             if !name.is_empty() {
                 name.format(dns_subdomain);
             }
-            group.must_be(&[""]);
+            group.required_one_of(&[""]);
             // In a RoleBinding, the namespace defaults to the binding's.
             if !namespaced {
                 subject.at("namespace").required("");
             }
         }
-        "User" | "Group" => group.must_be(&[GROUP]),
+        "User" | "Group" => group.required_one_of(&[GROUP]),
         _ => subject
             .at("kind")
             .unsupported(&["ServiceAccount", "User", "Group"]),

@@ -7,7 +7,7 @@ use super::internal;
 use super::names::{dns_label, dns_subdomain, qualified_name};
 use super::quota::amount;
 use crate::object::{list, text};
-use crate::pod_resources::of_containers;
+use crate::pod_resources::container_total;
 use crate::quantity::Quantity;
 
 /// Checks the `resources` of a container of the Pod with that spec.
@@ -18,7 +18,7 @@ pub(super) fn container(resources: &Field<'_>, pod: &Value) {
 
 /// Checks a Pod's `resourceClaims`.
 pub(super) fn device_claims(spec: &Field<'_>) {
-    for (claim, repeated) in spec.keyed("resourceClaims", &["name"]) {
+    for (claim, repeated) in spec.items_with_duplicates("resourceClaims", &["name"]) {
         let name = claim.at("name");
         if repeated && !name.is_empty() {
             name.duplicate();
@@ -56,18 +56,20 @@ pub(super) fn pod(spec: &Field<'_>) {
             .forbidden("claims may not be set for Resources at pod-level");
     }
     requirements(resources, |name, amount| {
-        if resource_name(name, amount) && !matches!(name, "cpu" | "memory") && !is_huge(name) {
+        if resource_name(name, amount) && !matches!(name, "cpu" | "memory") && !is_huge_pages(name)
+        {
             let shown = Value::from(name);
             amount
-                .of(&shown)
+                .with_value(&shown)
                 .unsupported(&["cpu", "hugepages-", "memory"]);
         }
     });
     claims(resources, spec.value);
     for kind in ["requests", "limits"] {
-        for (name, sum) in of_containers(spec.value, kind) {
+        for (name, sum) in container_total(spec.value, kind) {
             let own = resources.at(kind).key(&name);
-            if (kind == "requests" || is_huge(&name)) && own.quantity().is_some_and(|own| own < sum)
+            if (kind == "requests" || is_huge_pages(&name))
+                && own.quantity().is_some_and(|own| own < sum)
             {
                 own.invalid(&format!(
                     "must be greater than or equal to aggregate container {kind} of {sum}"
@@ -75,7 +77,7 @@ pub(super) fn pod(spec: &Field<'_>) {
             }
         }
     }
-    for container in resources.of(spec.value).items("containers") {
+    for container in resources.with_value(spec.value).items("containers") {
         for (name, limit) in container.entries("resources.limits") {
             if let Some(most) = resources.at("limits").key(name).quantity()
                 && limit.quantity() > Some(most)
@@ -92,7 +94,7 @@ pub(super) fn pod(spec: &Field<'_>) {
 /// Checks the overhead of a Pod or RuntimeClass, which is reported as if it were limits.
 pub(super) fn overhead(amounts: &Field<'_>) {
     requirements(
-        &amounts.of(&serde_json::json!({"limits": amounts.value})),
+        &amounts.with_value(&serde_json::json!({"limits": amounts.value})),
         container_name,
     );
 }
@@ -108,11 +110,11 @@ fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
         name_rules(name, &request);
         amount(&request, name);
         let limit = resources.at("limits").key(name).quantity();
-        let strict = is_huge(name) || !is_native(name);
+        let strict = is_huge_pages(name) || !is_native(name);
         let Some(wanted) = request.quantity() else {
             continue;
         };
-        let all = resources.at("requests").of(request.value);
+        let all = resources.at("requests").with_value(request.value);
         match limit {
             Some(limit)
                 if strict && wanted.partial_cmp(&limit) != Some(std::cmp::Ordering::Equal) =>
@@ -136,13 +138,13 @@ fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
             .iter()
             .any(|group| resources.entries(group).iter().any(|(name, _)| test(name)))
     };
-    if has(is_huge) && !has(|name| matches!(name, "cpu" | "memory")) {
+    if has(is_huge_pages) && !has(|name| matches!(name, "cpu" | "memory")) {
         resources.forbidden("HugePages require cpu or memory");
     }
 }
 
 /// Whether this is a huge pages resource.
-pub(super) fn is_huge(name: &str) -> bool {
+pub(super) fn is_huge_pages(name: &str) -> bool {
     name.starts_with("hugepages-")
 }
 
@@ -181,7 +183,7 @@ pub(super) fn resource_name(name: &str, amount: &Field<'_>) -> bool {
         amount.invalid_as(&shown, problem);
     }
     let standard = name.contains('/')
-        || is_huge(name)
+        || is_huge_pages(name)
         || name.starts_with("requests.hugepages-")
         || STANDARD.contains(&name);
     if problems.is_empty() && !standard {
@@ -198,7 +200,7 @@ pub(super) fn container_name(name: &str, amount: &Field<'_>) {
     resource_name(name, amount);
     let shown = Value::from(name);
     if !name.contains('/') {
-        if !matches!(name, "cpu" | "memory" | "ephemeral-storage") && !is_huge(name) {
+        if !matches!(name, "cpu" | "memory" | "ephemeral-storage") && !is_huge_pages(name) {
             amount.invalid_as(&shown, "must be a standard resource for containers");
         }
     } else if !is_native(name)
@@ -250,9 +252,11 @@ fn claims(resources: &Field<'_>, pod: &Value) {
             other.0 == name && (other.1 == request || other.1.is_empty() || request.is_empty())
         };
         if !request.is_empty() && seen.contains(&(name, request)) {
-            claim.of(&format!("{name}/{request}").into()).duplicate();
+            claim
+                .with_value(&format!("{name}/{request}").into())
+                .duplicate();
         } else if seen.iter().find(same).is_some() {
-            claim.of(&shown).duplicate();
+            claim.with_value(&shown).duplicate();
         }
         seen.push((name, request));
         if !known.contains(&name) {
@@ -260,7 +264,7 @@ fn claims(resources: &Field<'_>, pod: &Value) {
                 [] => " which is empty".to_string(),
                 known => format!(": {}", known.join(", ")),
             };
-            claim.of(&shown).not_found(&format!(
+            claim.with_value(&shown).not_found(&format!(
                 "must be one of the names in pod.spec.resourceClaims{list}"
             ));
         }

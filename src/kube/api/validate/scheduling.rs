@@ -26,7 +26,7 @@ pub(super) fn tolerations(spec: &Field<'_>) {
         if toleration.at("tolerationSeconds").is_set() && effect.text() != "NoExecute" {
             effect.invalid("effect must be 'NoExecute' when `tolerationSeconds` is set");
         }
-        let shown = operator.of(value.value);
+        let shown = operator.with_value(value.value);
         match operator.text() {
             "" | "Equal" => {
                 let problems = label_value(value.text());
@@ -49,23 +49,23 @@ pub(super) fn tolerations(spec: &Field<'_>) {
 
 /// Checks the affinity of a Pod's spec.
 pub(super) fn affinity(spec: &Field<'_>) {
-    const MUST: &str = "requiredDuringSchedulingIgnoredDuringExecution";
-    const MAY: &str = "preferredDuringSchedulingIgnoredDuringExecution";
+    const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+    const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
     let affinity = spec.at("affinity");
     let nodes = affinity.at("nodeAffinity");
-    if nodes.at(MUST).is_set() {
-        node_selector(&nodes.at(MUST));
+    if nodes.at(REQUIRED).is_set() {
+        node_selector(&nodes.at(REQUIRED));
     }
-    for term in nodes.items(MAY) {
+    for term in nodes.items(PREFERRED) {
         weight(&term);
         node_term(&term.at("preference"), false);
     }
     for kind in ["podAffinity", "podAntiAffinity"] {
         let pods = affinity.at(kind);
-        for term in pods.items(MUST) {
+        for term in pods.items(REQUIRED) {
             pod_term(&term);
         }
-        for term in pods.items(MAY) {
+        for term in pods.items(PREFERRED) {
             weight(&term);
             pod_term(&term.at("podAffinityTerm"));
         }
@@ -140,7 +140,9 @@ fn pod_term(term: &Field<'_>) {
     term.at("namespaceSelector").selector();
     for namespace in term.items("namespaces") {
         // The reference says `namespace` here.
-        term.at("namespace").of(namespace.value).format(dns_label);
+        term.at("namespace")
+            .with_value(namespace.value)
+            .format(dns_label);
     }
     label_keys(term);
     let key = term.at("topologyKey");
@@ -173,7 +175,7 @@ fn label_keys(term: &Field<'_>) {
             && let Some(index) = wanted.iter().rposition(|other| other == key)
         {
             term.key(&index.to_string())
-                .of(at(rule, "key"))
+                .with_value(at(rule, "key"))
                 .invalid("exists in both matchLabelKeys and labelSelector");
         }
     }
@@ -206,7 +208,7 @@ pub(super) fn spread(spec: &Field<'_>) {
             let pair = Value::from(format!("{{{}, {}}}", key.text(), action.text()));
             constraint
                 .at("{topologyKey, whenUnsatisfiable}")
-                .of(&pair)
+                .with_value(&pair)
                 .duplicate();
         }
         let domains = constraint.at("minDomains");
@@ -237,7 +239,7 @@ fn positive(field: &Field<'_>, number: i64) {
 pub(super) fn gates(spec: &Field<'_>) {
     let mut seen = HashSet::new();
     for gate in spec.items("schedulingGates") {
-        let gate = gate.of(at(gate.value, "name"));
+        let gate = gate.with_value(at(gate.value, "name"));
         gate.format(qualified_name);
         if !seen.insert(gate.text()) {
             gate.duplicate();

@@ -10,7 +10,7 @@ use super::os::windows_options;
 use crate::object::{at, flag};
 
 /// The maximum user or group ID.
-const IDS: i64 = i32::MAX as i64;
+const MAX_ID: i64 = i32::MAX as i64;
 
 static ALLOW_PRIVILEGED: AtomicBool = AtomicBool::new(true);
 
@@ -34,8 +34,8 @@ pub(super) fn container(container: &Field<'_>, pod: &Pod<'_>) {
             .at("privileged")
             .forbidden("disallowed by cluster policy");
     }
-    context.at("runAsUser").between(0, IDS);
-    context.at("runAsGroup").between(0, IDS);
+    context.at("runAsUser").between(0, MAX_ID);
+    context.at("runAsGroup").between(0, MAX_ID);
     let mount = context.at("procMount");
     mount.one_of(&["Default", "Unmasked"]);
     if mount.text() == "Unmasked" && at(pod.spec, "hostUsers").as_bool() != Some(false) {
@@ -69,10 +69,10 @@ pub(super) fn container(container: &Field<'_>, pod: &Pod<'_>) {
 pub(super) fn pod(spec: &Field<'_>) {
     let context = spec.at("securityContext");
     for id in ["fsGroup", "runAsUser", "runAsGroup"] {
-        context.at(id).between(0, IDS);
+        context.at(id).between(0, MAX_ID);
     }
     for group in context.items("supplementalGroups") {
-        group.between(0, IDS);
+        group.between(0, MAX_ID);
     }
     sysctls(&context, spec);
     context
@@ -121,7 +121,7 @@ fn app_armor(profile: &Field<'_>) {
             } else if name.is_empty() {
                 local.missing("must be set when AppArmor type is Localhost");
             }
-            local.shorter(4095);
+            local.max_length(4095);
         }
         "RuntimeDefault" | "Unconfined" if local.is_set() => {
             local.invalid("can only be set when AppArmor type is Localhost");
@@ -134,7 +134,7 @@ fn app_armor(profile: &Field<'_>) {
 
 fn sysctls(context: &Field<'_>, spec: &Field<'_>) {
     const PATTERN: &str = "^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$";
-    for (sysctl, repeated) in context.keyed("sysctls", &["name"]) {
+    for (sysctl, repeated) in context.items_with_duplicates("sysctls", &["name"]) {
         let name = sysctl.at("name");
         let text = name.text();
         if text.is_empty() {

@@ -30,7 +30,7 @@ pub(crate) fn service(service: &Field<'_>) {
     }
     if headless && matches!(kind, "LoadBalancer" | "NodePort") {
         spec.at("clusterIPs[0]")
-            .of(&Value::from("None"))
+            .with_value(&Value::from("None"))
             .invalid(&format!("may not be set to 'None' for {kind} services"));
     }
     if kind == "ExternalName" {
@@ -44,7 +44,7 @@ pub(crate) fn service(service: &Field<'_>) {
     }
     for ip in spec.items("externalIPs") {
         if let Some(found) = address::ip(&ip) {
-            address::reachable(&ip, found);
+            address::require_reachable(&ip, found);
         }
     }
     if spec.at("type").required("") {
@@ -69,8 +69,8 @@ fn external_name(spec: &Field<'_>) {
     }
     let name = spec.at("externalName");
     let host = name.text().strip_suffix('.').unwrap_or(name.text());
-    if name.of(&Value::from(host)).required("") {
-        name.of(&Value::from(host)).format(dns_subdomain);
+    if name.with_value(&Value::from(host)).required("") {
+        name.with_value(&Value::from(host)).format(dns_subdomain);
     }
 }
 
@@ -99,7 +99,7 @@ fn ports(spec: &Field<'_>) {
 }
 
 fn affinity(spec: &Field<'_>) {
-    const MOST: i64 = 86400;
+    const MAX_TIMEOUT_SECONDS: i64 = 86400;
     let (affinity, config) = (spec.at("sessionAffinity"), spec.at("sessionAffinityConfig"));
     if affinity.required("") {
         affinity.one_of(&["ClientIP", "None"]);
@@ -109,8 +109,10 @@ fn affinity(spec: &Field<'_>) {
         "None" if config.is_set() => {
             config.forbidden("must not be set when session affinity is None");
         }
-        "ClientIP" if !(1..=MOST).contains(&seconds.value.as_i64().unwrap_or(0)) => {
-            seconds.invalid(&format!("must be greater than 0 and less than {MOST}"));
+        "ClientIP" if !(1..=MAX_TIMEOUT_SECONDS).contains(&seconds.value.as_i64().unwrap_or(0)) => {
+            seconds.invalid(&format!(
+                "must be greater than 0 and less than {MAX_TIMEOUT_SECONDS}"
+            ));
         }
         _ => {}
     }
@@ -136,7 +138,7 @@ pub(super) fn cluster_ips(spec: &Field<'_>) {
     }
     spec.at("ipFamilyPolicy")
         .one_of(&["PreferDualStack", "RequireDualStack", "SingleStack"]);
-    let errors = ips.errors();
+    let errors = ips.error_count();
     let headless = all.first().is_some_and(|first| first.text() == "None");
     if all.len() > 1 && headless {
         ips.invalid("'None' must be the first and only value");
@@ -144,7 +146,7 @@ pub(super) fn cluster_ips(spec: &Field<'_>) {
     for ip in &all[usize::from(headless)..] {
         address::ip(ip);
     }
-    let sound = ips.errors() == errors;
+    let sound = ips.error_count() == errors;
     if all.len() > 2 {
         ips.invalid("may only hold up to 2 values");
     }
@@ -197,7 +199,7 @@ fn repeated_ports(spec: &Field<'_>) {
 }
 
 fn load_balancer(service: &Field<'_>, spec: &Field<'_>) {
-    const ONLY: &str = "may only be used when `type` is 'LoadBalancer'";
+    const ONLY_FOR_LOAD_BALANCER: &str = "may only be used when `type` is 'LoadBalancer'";
     const RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
     let balanced = spec.text_at("type") == "LoadBalancer";
     // The reference writes this path with a capital.
@@ -206,30 +208,31 @@ fn load_balancer(service: &Field<'_>, spec: &Field<'_>) {
     let annotation = service.at("metadata.annotations").key(RANGES);
     if !given.is_empty() {
         if !balanced {
-            ranges.forbidden(ONLY);
+            ranges.forbidden(ONLY_FOR_LOAD_BALANCER);
         }
         for (index, range) in given.iter().enumerate() {
             let range = Value::from(range.as_str().unwrap_or("").trim());
             let path = format!("LoadBalancerSourceRanges[{index}]");
-            address::cidr(&spec.at(&path).of(&range), &[]);
+            address::cidr(&spec.at(&path).with_value(&range), &[]);
         }
     } else if annotation.is_set() {
         if !balanced {
-            annotation.forbidden(ONLY);
+            annotation.forbidden(ONLY_FOR_LOAD_BALANCER);
         }
         let given = annotation.text().trim();
         for range in given.split(',').filter(|_| !given.is_empty()) {
-            address::cidr(&annotation.of(&range.trim().into()), &[]);
+            address::cidr(&annotation.with_value(&range.trim().into()), &[]);
         }
     }
     if spec.at("allocateLoadBalancerNodePorts").is_set() && !balanced {
-        spec.at("allocateLoadBalancerNodePorts").forbidden(ONLY);
+        spec.at("allocateLoadBalancerNodePorts")
+            .forbidden(ONLY_FOR_LOAD_BALANCER);
     }
     let class = spec.at("loadBalancerClass");
     if class.is_set() && balanced {
         class.format(qualified_name);
     } else if class.is_set() {
-        class.forbidden(ONLY);
+        class.forbidden(ONLY_FOR_LOAD_BALANCER);
     }
 }
 
@@ -271,7 +274,7 @@ fn changes(spec: &Field<'_>) {
     let (before, now) = (list(old, "clusterIPs"), list(spec.value, "clusterIPs"));
     let ips = spec.at("clusterIPs");
     if !is_headless(old) || !is_headless(spec.value) {
-        let first = spec.at("clusterIPs[0]").of(ips.value);
+        let first = spec.at("clusterIPs[0]").with_value(ips.value);
         match (before.first(), now.first()) {
             (Some(_), None) => first.invalid_as(ips.value, "primary clusterIP can not be unset"),
             (Some(a), Some(b)) if a != b => first.invalid("may not change once set"),

@@ -48,9 +48,9 @@ pub(crate) fn request(request: &Field<'_>) {
     spec.at("usages").required("");
     let usages = spec.items("usages");
     for usage in &usages {
-        usage.must_be(&USAGES);
+        usage.required_one_of(&USAGES);
     }
-    for (usage, repeated) in spec.keyed("usages", &[]) {
+    for (usage, repeated) in spec.items_with_duplicates("usages", &[]) {
         if repeated {
             usage.duplicate();
         }
@@ -82,14 +82,14 @@ pub(super) fn signer_name(name: &Field<'_>) {
         );
         return;
     };
-    name.of(&domain.into()).shorter(253);
+    name.with_value(&domain.into()).max_length(253);
     labels(name, domain, dns_label);
     if !domain.contains('.') {
         let why = "should be a domain with at least two segments separated by dots";
         name.invalid_as(&domain.into(), why);
     }
     labels(name, path, dns_subdomain);
-    name.shorter(571);
+    name.max_length(571);
 }
 
 /// Reports the first invalid label in one part of the name.
@@ -106,17 +106,18 @@ fn labels(name: &Field<'_>, part: &str, format: fn(&str) -> Vec<String>) {
 pub(crate) fn approval(request: &Field<'_>) {
     let conditions = request.at("status.conditions");
     let mut decision = None;
-    for (condition, repeated) in request.keyed("status.conditions", &["type"]) {
+    for (condition, repeated) in request.items_with_duplicates("status.conditions", &["type"]) {
         let (kind, status) = (condition.at("type"), condition.at("status"));
         kind.required("");
         if status.required("") {
-            status.one_of(if FINAL.contains(&kind.text()) {
+            status.one_of(if FINAL_CONDITIONS.contains(&kind.text()) {
                 &["True"]
             } else {
                 &["False", "True", "Unknown"]
             });
         }
-        if FINAL[..2].contains(&kind.text()) && *decision.get_or_insert(kind.text()) != kind.text()
+        if FINAL_CONDITIONS[..2].contains(&kind.text())
+            && *decision.get_or_insert(kind.text()) != kind.text()
         {
             let [a, b] =
                 ["Approved", "Denied"].map(|kind| format!(r#"conditions[{{"type": "{kind}"}}]"#));
@@ -136,7 +137,10 @@ pub(crate) fn approval(request: &Field<'_>) {
     {
         certificate.invalid_as(&"<certificate data>".into(), &why);
     }
-    for kind in FINAL.iter().filter(|kind| growth(request, kind).is_lt()) {
+    for kind in FINAL_CONDITIONS
+        .iter()
+        .filter(|kind| compare_condition_count(request, kind).is_lt())
+    {
         conditions.forbidden(&format!(
             "updates may not remove a condition of type {kind:?}"
         ));
@@ -146,32 +150,32 @@ pub(crate) fn approval(request: &Field<'_>) {
 /// An update through `status`.
 pub(crate) fn status(request: &Field<'_>) {
     approval(request);
-    for kind in FINAL[..2]
+    for kind in FINAL_CONDITIONS[..2]
         .iter()
-        .filter(|kind| growth(request, kind).is_gt())
+        .filter(|kind| compare_condition_count(request, kind).is_gt())
     {
         request
             .at("status.conditions")
             .forbidden(&format!("updates may not add a condition of type {kind:?}"));
     }
     let certificate = request.at("status.certificate");
-    if certificate.changed() && !certificate.before().is_null() {
+    if certificate.changed() && !certificate.old_value().is_null() {
         certificate.forbidden("updates may not modify existing certificate content");
     }
 }
 
 /// The conditions that can't be taken back.
-const FINAL: [&str; 3] = ["Approved", "Denied", "Failed"];
+const FINAL_CONDITIONS: [&str; 3] = ["Approved", "Denied", "Failed"];
 
 /// Whether there are more or fewer conditions of a type than before.
-fn growth(request: &Field<'_>, kind: &str) -> std::cmp::Ordering {
+fn compare_condition_count(request: &Field<'_>, kind: &str) -> std::cmp::Ordering {
     let count = |object| {
         list(object, "status.conditions")
             .iter()
             .filter(|condition| condition["type"] == kind)
             .count()
     };
-    count(request.value).cmp(&count(request.before()))
+    count(request.value).cmp(&count(request.old_value()))
 }
 
 /// The PEM blocks in a base64 field.
@@ -221,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_have_the_words_of_the_reference() {
+    fn request_errors_match_upstream() {
         assert_eq!(said(|_| {}), [""; 0]);
         assert_eq!(
             said(|spec| spec["request"] = json!("eA==")),

@@ -30,7 +30,7 @@ fn replicas(status: &Field<'_>, fields: &str, ready: &str) {
 
 fn collisions(status: &Field<'_>) {
     let count = status.at("collisionCount");
-    if count.value.as_i64() < count.before().as_i64() {
+    if count.value.as_i64() < count.old_value().as_i64() {
         count.invalid_as(
             &status.int_at("collisionCount").into(),
             "cannot be decremented",
@@ -101,10 +101,10 @@ pub(crate) fn budget(object: &Field<'_>) {
 
 /// Conditions of the standard type, `metav1.Condition`.
 fn conditions(object: &Field<'_>) {
-    for (condition, repeated) in object.keyed("status.conditions", &["type"]) {
+    for (condition, repeated) in object.items_with_duplicates("status.conditions", &["type"]) {
         let [kind, status, reason] = ["type", "status", "reason"].map(|field| condition.at(field));
         if repeated {
-            condition.of(kind.value).duplicate();
+            condition.with_value(kind.value).duplicate();
         }
         if kind.required("is required") {
             kind.format(qualified_name);
@@ -119,18 +119,18 @@ fn conditions(object: &Field<'_>) {
         }
         condition.at("lastTransitionTime").required("");
         reason.required_as(crate::names::condition_reason);
-        reason.shorter(1024);
-        condition.at("message").shorter(32 * 1024);
+        reason.max_length(1024);
+        condition.at("message").max_length(32 * 1024);
     }
 }
 
 /// A FlowSchema or PriorityLevelConfiguration.
 pub(crate) fn flow(object: &Field<'_>) {
-    for (condition, repeated) in object.keyed("status.conditions", &["type"]) {
+    for (condition, repeated) in object.items_with_duplicates("status.conditions", &["type"]) {
         if repeated {
             condition
                 .at("type")
-                .of(&condition.text_at("type").into())
+                .with_value(&condition.text_at("type").into())
                 .duplicate();
         }
         condition.at("type").required("");
@@ -138,12 +138,12 @@ pub(crate) fn flow(object: &Field<'_>) {
 }
 
 pub(crate) fn namespace(object: &Field<'_>) {
-    let (right, state) = if crate::object::deleting(object.value) {
+    let (right, state) = if crate::object::is_deleting(object.value) {
         ("Terminating", "not empty")
     } else {
         ("Active", "empty")
     };
-    let phase = object.at("status.phase").called("status.Phase");
+    let phase = object.at("status.phase").with_path("status.Phase");
     if phase.text() != right {
         phase.invalid(&format!(
             "may only be '{right}' if `deletionTimestamp` is {state}"
@@ -157,7 +157,7 @@ pub(crate) fn service(object: &Field<'_>) {
     if object.text_at("spec.type") == "LoadBalancer" {
         ingress(object);
     } else {
-        object.forbids(
+        object.forbid_fields(
             &[INGRESS],
             "may only be used when `spec.type` is 'LoadBalancer'",
         );
@@ -170,11 +170,11 @@ pub(crate) fn ingress(object: &Field<'_>) {
             address::ip(&point.at("ip"));
             point.at("ipMode").one_of(&["Proxy", "VIP"]);
         } else {
-            point.forbids(&["ipMode"], "may not be specified when `ip` is not set");
+            point.forbid_fields(&["ipMode"], "may not be specified when `ip` is not set");
         }
         let host = point.at("hostname");
         host.optional(dns_subdomain);
-        if address::sloppy(host.text()).is_some() {
+        if address::parse_sloppy(host.text()).is_some() {
             host.invalid("must be a DNS name, not an IP address");
         }
     }
@@ -194,15 +194,15 @@ pub(crate) fn claim(object: &Field<'_>) {
     }
     for map in ["allocatedResourceStatuses", "allocatedResources"] {
         for (name, entry) in status.entries(map) {
-            let (shown, errors) = (name.into(), status.errors());
-            let key = status.at(map).of(&shown);
+            let (shown, errors) = (name.into(), status.error_count());
+            let key = status.at(map).with_value(&shown);
             key.format(qualified_name);
-            if key.errors() == errors && is_native(name) {
-                key.must_be(&["storage"]);
+            if key.error_count() == errors && is_native(name) {
+                key.required_one_of(&["storage"]);
             }
             if map == "allocatedResourceStatuses" && !STATES.contains(&entry.text()) {
                 key.unsupported(&STATES);
-            } else if key.errors() == errors {
+            } else if key.error_count() == errors {
                 basic_quantity(&entry);
             }
         }
@@ -215,7 +215,7 @@ pub(crate) fn attachment(object: &Field<'_>) {
         object.at("status.attachError"),
         object.at("status.detachError"),
     ] {
-        error.at("message").shorter(1024);
+        error.at("message").max_length(1024);
         error.at("errorCode").between(0, i32::MAX.into());
     }
 }

@@ -10,7 +10,7 @@ use crate::object::{at, list, remove, text};
 
 /// A StorageClass.
 pub(crate) fn class(class: &Field<'_>) {
-    const KEPT: [&str; 4] = [
+    const IMMUTABLE_FIELDS: [&str; 4] = [
         "provisioner",
         "parameters",
         "reclaimPolicy",
@@ -19,7 +19,7 @@ pub(crate) fn class(class: &Field<'_>) {
     let provisioner = class.at("provisioner");
     if provisioner.declared().required("") {
         let lower = provisioner.text().to_lowercase();
-        provisioner.of(&lower.into()).format(qualified_name);
+        provisioner.with_value(&lower.into()).format(qualified_name);
     }
     parameters(class);
     if !class.at("reclaimPolicy").is_empty() {
@@ -28,22 +28,22 @@ pub(crate) fn class(class: &Field<'_>) {
     class
         .at("volumeBindingMode")
         .one_of(&["Immediate", "WaitForFirstConsumer"]);
-    for (term, repeated) in &class.keyed("allowedTopologies", &[]) {
+    for (term, repeated) in &class.items_with_duplicates("allowedTopologies", &[]) {
         topology(term);
         let rules = term.at("matchLabelExpressions");
         if rules.is_empty() || *repeated {
             rules.duplicate_text("\"\"", "");
         }
     }
-    for field in KEPT {
+    for field in IMMUTABLE_FIELDS {
         class.at(field).declared().immutable();
     }
 }
 
 fn topology(term: &Field<'_>) {
-    for (rule, repeated) in term.keyed("matchLabelExpressions", &["key"]) {
-        rule.needs(&["values"]);
-        for (value, repeated) in rule.keyed("values", &[]) {
+    for (rule, repeated) in term.items_with_duplicates("matchLabelExpressions", &["key"]) {
+        rule.require_fields(&["values"]);
+        for (value, repeated) in rule.items_with_duplicates("values", &[]) {
             if repeated {
                 value.duplicate();
             }
@@ -90,7 +90,7 @@ pub(crate) fn attributes_class(class: &Field<'_>) {
     }
     class
         .at("driverName")
-        .of(&class.text_at("driverName").to_lowercase().into())
+        .with_value(&class.text_at("driverName").to_lowercase().into())
         .required_as(qualified_name);
     parameters(class);
     class
@@ -103,7 +103,7 @@ pub(crate) fn driver(driver: &Field<'_>) {
     let spec = driver.at("spec");
     spec.at("fsGroupPolicy")
         .one_of(&["File", "None", "ReadWriteOnceWithFSType"]);
-    for (request, repeated) in spec.keyed("tokenRequests", &["audience"]) {
+    for (request, repeated) in spec.items_with_duplicates("tokenRequests", &["audience"]) {
         let audience = request.at("audience");
         if repeated {
             audience.duplicate();
@@ -120,8 +120,8 @@ pub(crate) fn driver(driver: &Field<'_>) {
     }
     for mode in spec.items("volumeLifecycleModes") {
         // The reference names the list, not the item.
-        let list = spec.at("volumeLifecycleModes").of(mode.value);
-        list.must_be(&["Persistent", "Ephemeral"]);
+        let list = spec.at("volumeLifecycleModes").with_value(mode.value);
+        list.required_one_of(&["Persistent", "Ephemeral"]);
     }
     let period = spec.at("nodeAllocatableUpdatePeriodSeconds");
     if period.value.as_i64().is_some_and(|seconds| seconds < 10) {
@@ -133,14 +133,14 @@ pub(crate) fn driver(driver: &Field<'_>) {
             .invalid("serviceAccountTokenInSecrets is set but no tokenRequests are specified");
     }
     let attach = spec.at("attachRequired");
-    attach.called("spec.attachedRequired").immutable();
+    attach.with_path("spec.attachedRequired").immutable();
     spec.at("volumeLifecycleModes").immutable();
 }
 
 /// A CSINode.
 pub(crate) fn node(node: &Field<'_>) {
     let drivers = node.items("spec.drivers");
-    for (driver, repeated) in node.keyed("spec.drivers", &["name"]) {
+    for (driver, repeated) in node.items_with_duplicates("spec.drivers", &["name"]) {
         let (name, id) = (driver.at("name"), driver.at("nodeID"));
         driver_name(&name);
         if id.required("") && id.text().len() > 256 {
@@ -150,13 +150,13 @@ pub(crate) fn node(node: &Field<'_>) {
         if repeated {
             name.duplicate();
         }
-        for (key, repeated) in driver.keyed("topologyKeys", &[]) {
+        for (key, repeated) in driver.items_with_duplicates("topologyKeys", &[]) {
             // The reference names the driver, not the key.
-            driver.of(key.value).required("");
+            driver.with_value(key.value).required("");
             if repeated {
-                driver.of(key.value).duplicate();
+                driver.with_value(key.value).duplicate();
             }
-            driver.of(key.value).format(qualified_name);
+            driver.with_value(key.value).format(qualified_name);
         }
     }
     let old = node.old.map(|old| list(old, "spec.drivers"));

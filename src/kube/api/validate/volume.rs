@@ -9,7 +9,7 @@ use super::container::pull_policy;
 use super::env::{field_ref, resource_ref};
 use super::field::Field;
 use super::names::{descending_path, dns_label, dns_subdomain, volume_path};
-use super::volume_source::{exactly_one, iscsi_interface, shared};
+use super::volume_source::{common_source, exactly_one, iscsi_interface};
 
 /// The kinds of volumes, in the order in which Kubernetes looks for them.
 const KINDS: &str = "emptyDir hostPath gitRepo gcePersistentDisk awsElasticBlockStore secret nfs \
@@ -28,7 +28,7 @@ pub(super) fn volumes<'a>(spec: &Field<'a>, pod: &str) -> HashMap<&'a str, &'a V
         .map(|volume| format!("{pod}-{}", volume.text_at("name")))
         .collect();
     for volume in spec.items("volumes") {
-        let before = volume.errors();
+        let before = volume.error_count();
         exactly_one(&volume, KINDS, &source);
         let name = volume.at("name");
         iscsi_interface(&volume.at("iscsi"), name.text(), &name);
@@ -42,7 +42,7 @@ pub(super) fn volumes<'a>(spec: &Field<'a>, pod: &str) -> HashMap<&'a str, &'a V
         if sound.contains_key(name.text()) {
             name.duplicate();
         }
-        if volume.errors() == before {
+        if volume.error_count() == before {
             sound.insert(name.text(), volume.value);
         }
         let claim = volume.at("persistentVolumeClaim.claimName");
@@ -66,14 +66,14 @@ fn source(kind: &str, source: &Field<'_>) {
         "emptyDir" => empty_dir(source),
         "ephemeral" => ephemeral(source),
         "gitRepo" => {
-            source.needs(&["repository"]);
+            source.require_fields(&["repository"]);
             source.at("directory").format(descending_path);
         }
         "image" => image(source),
-        "persistentVolumeClaim" => source.needs(&["claimName"]),
+        "persistentVolumeClaim" => source.require_fields(&["claimName"]),
         "projected" => super::projection::projected(source),
         "secret" => files(source, "secretName"),
-        _ => shared(kind, source, false),
+        _ => common_source(kind, source, false),
     }
 }
 
@@ -117,7 +117,7 @@ pub(super) fn downward(file: &Field<'_>, parent: &Field<'_>) {
         "metadata.namespace",
         "metadata.uid",
     ];
-    let file = parent.of(file.value);
+    let file = parent.with_value(file.value);
     file.at("path").required("");
     file.at("path").format(volume_path);
     let (field, resource) = (file.at("fieldRef"), file.at("resourceFieldRef"));
@@ -141,7 +141,7 @@ fn csi(volume: &Field<'_>) {
     super::persistent_volume::driver_name(&volume.at("driver"));
     let secret = volume.at("nodePublishSecretRef");
     if secret.is_set() && secret.at("name").required("") {
-        let name = volume.at("name").of(secret.at("name").value);
+        let name = volume.at("name").with_value(secret.at("name").value);
         name.format(dns_subdomain);
     }
 }
@@ -155,7 +155,7 @@ fn ephemeral(volume: &Field<'_>) {
     let meta = template.at("metadata");
     super::metadata::annotations(&meta.at("annotations"));
     meta.at("labels").labels();
-    for tag in crate::tags::of("meta.v1.ObjectMeta") {
+    for tag in crate::tags::for_definition("meta.v1.ObjectMeta") {
         if !matches!(tag.name, "labels" | "annotations") && meta.at(tag.name).is_set() {
             meta.at(&tag.name.replace("uid", "uID"))
                 .forbidden("cannot be set");

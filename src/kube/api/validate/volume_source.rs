@@ -9,9 +9,10 @@ pub(super) fn exactly_one(owner: &Field<'_>, kinds: &str, rules: &dyn Fn(&str, &
     // Kubernetes misspells some of the paths.
     match present.next() {
         None => owner.missing("must specify a volume type"),
-        Some(kind @ "gcePersistentDisk") => {
-            rules(kind, &owner.at("persistentDisk").of(&owner.value[kind]))
-        }
+        Some(kind @ "gcePersistentDisk") => rules(
+            kind,
+            &owner.at("persistentDisk").with_value(&owner.value[kind]),
+        ),
         Some(kind) => rules(kind, &owner.at(kind)),
     }
     for kind in present {
@@ -27,10 +28,10 @@ pub(super) fn exactly_one(owner: &Field<'_>, kinds: &str, rules: &dyn Fn(&str, &
 }
 
 /// Checks a source of that `kind`; `persistent` if it is in a PersistentVolume.
-pub(super) fn shared(kind: &str, source: &Field<'_>, persistent: bool) {
+pub(super) fn common_source(kind: &str, source: &Field<'_>, persistent: bool) {
     let secret = |fields: &[&str]| {
         if source.at("secretRef").is_set() {
-            source.at("secretRef").needs(fields);
+            source.at("secretRef").require_fields(fields);
         }
     };
     let reference: &[&str] = if persistent {
@@ -42,14 +43,14 @@ pub(super) fn shared(kind: &str, source: &Field<'_>, persistent: bool) {
         "awsElasticBlockStore" => disk(source, "volumeID"),
         "azureDisk" => azure_disk(source),
         "azureFile" => {
-            source.needs(&["secretName", "shareName"]);
+            source.require_fields(&["secretName", "shareName"]);
             if source.at("secretNamespace").is_set() {
-                source.needs(&["secretNamespace"]);
+                source.require_fields(&["secretNamespace"]);
             }
         }
-        "cephfs" => source.needs(&["monitors"]),
+        "cephfs" => source.require_fields(&["monitors"]),
         "cinder" => {
-            source.needs(&["volumeID"]);
+            source.require_fields(&["volumeID"]);
             secret(reference);
         }
         "fc" => fibre_channel(source),
@@ -60,28 +61,28 @@ pub(super) fn shared(kind: &str, source: &Field<'_>, persistent: bool) {
         "hostPath" => host_path(source),
         "iscsi" => iscsi(source, persistent),
         "nfs" => {
-            source.needs(&["server", "path"]);
+            source.require_fields(&["server", "path"]);
             if !source.text_at("path").starts_with('/') {
                 source.at("path").invalid("must be an absolute path");
             }
         }
-        "photonPersistentDisk" => source.needs(&["pdID"]),
-        "portworxVolume" => source.needs(&["volumeID"]),
+        "photonPersistentDisk" => source.require_fields(&["pdID"]),
+        "portworxVolume" => source.require_fields(&["volumeID"]),
         "quobyte" => quobyte(source),
-        "rbd" => source.needs(&["monitors", "image"]),
-        "scaleIO" => source.needs(&["gateway", "system", "volumeName"]),
+        "rbd" => source.require_fields(&["monitors", "image"]),
+        "scaleIO" => source.require_fields(&["gateway", "system", "volumeName"]),
         "storageos" => {
             source.at("volumeName").required_as(dns_label);
             source.at("volumeNamespace").optional(dns_label);
             secret(reference);
         }
-        "vsphereVolume" => source.needs(&["volumePath"]),
+        "vsphereVolume" => source.require_fields(&["volumePath"]),
         _ => {}
     }
 }
 
 fn disk(disk: &Field<'_>, id: &str) {
-    disk.needs(&[id]);
+    disk.require_fields(&[id]);
     disk.at("partition").between(1, 255);
 }
 
@@ -89,7 +90,7 @@ fn azure_disk(disk: &Field<'_>) {
     const MANAGED: &str = "/subscriptions/{sub-id}/resourcegroups/{group-name}/providers/microsoft.compute/disks/{disk-id}";
     const BLOB: &str =
         "https://{account-name}.blob.core.windows.net/{container-name}/{disk-name}.vhd";
-    disk.needs(&["diskName", "diskURI"]);
+    disk.require_fields(&["diskName", "diskURI"]);
     disk.at("cachingMode")
         .one_of(&["None", "ReadOnly", "ReadWrite"]);
     disk.at("kind").one_of(&["Dedicated", "Managed", "Shared"]);
@@ -104,7 +105,7 @@ fn azure_disk(disk: &Field<'_>) {
 }
 
 fn flex(source: &Field<'_>) {
-    source.needs(&["driver"]);
+    source.require_fields(&["driver"]);
     for (key, option) in source.entries("options") {
         let domain = format!(".{}", key.split('/').next().unwrap_or(key).to_lowercase());
         if domain.ends_with(".kubernetes.io") || domain.ends_with(".k8s.io") {
@@ -131,7 +132,7 @@ fn flocker(source: &Field<'_>) {
 }
 
 fn gluster(source: &Field<'_>) {
-    source.needs(&["endpoints", "path"]);
+    source.require_fields(&["endpoints", "path"]);
     let namespace = source.at("endpointsNamespace");
     if namespace.value == "" {
         namespace.invalid("if the endpointnamespace is set, it must be a valid namespace name");
@@ -153,11 +154,11 @@ fn quobyte(source: &Field<'_>) {
     } else if !registry.text().split(',').all(has_port) {
         registry.invalid(FORM);
     }
-    source.needs(&["volume"]);
+    source.require_fields(&["volume"]);
 }
 
 fn iscsi(source: &Field<'_>, persistent: bool) {
-    source.needs(&["targetPortal"]);
+    source.require_fields(&["targetPortal"]);
     if source.at("iqn").required("") {
         iscsi_name(&source.at("iqn"), persistent);
     }
@@ -169,20 +170,20 @@ fn iscsi(source: &Field<'_>, persistent: bool) {
         secret.missing("");
     }
     if secret.is_set() && persistent {
-        secret.needs(&["name"]);
+        secret.require_fields(&["name"]);
     }
     if let Some(name) = source.value.get("initiatorName") {
-        iscsi_name(&source.at("initiatorname").of(name), persistent);
+        iscsi_name(&source.at("initiatorname").with_value(name), persistent);
     }
 }
 
 /// Reports at `blamed` if an iSCSI `source` can't form an interface name with its volume's name.
 pub(super) fn iscsi_interface(source: &Field<'_>, volume: &str, blamed: &Field<'_>) {
-    const WHY: &str = "Total length of <volume name>:<iscsi.targetPortal> must be under 64 characters if iscsi.initiatorName is specified.";
+    const MESSAGE: &str = "Total length of <volume name>:<iscsi.targetPortal> must be under 64 characters if iscsi.initiatorName is specified.";
     if source.at("initiatorName").is_set()
         && volume.len() + source.text_at("targetPortal").len() >= 64
     {
-        blamed.invalid(WHY);
+        blamed.invalid(MESSAGE);
     }
 }
 

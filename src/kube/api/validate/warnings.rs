@@ -1,7 +1,7 @@
 //! Warnings about valid objects, which kubectl prints. (`WarningsOnCreate` and `WarningsOnUpdate`
 //! in `pkg/registry`, 1.37.)
 
-use super::address::canonical;
+use super::address::warn_unless_canonical;
 use super::field::Field;
 use super::signing::pem_blocks;
 use super::{dns_label, label_value};
@@ -151,7 +151,7 @@ pub(crate) fn daemon_set(object: &Field<'_>) {
 pub(crate) fn stateful_set(object: &Field<'_>) {
     template(object, "spec.template");
     for claim in object.items("spec.volumeClaimTemplates") {
-        claim_spec(&claim.of(&claim.value["spec"]));
+        claim_spec(&claim.with_value(&claim.value["spec"]));
     }
     if object.int_at("spec.revisionHistoryLimit") < 0 {
         object
@@ -212,15 +212,17 @@ pub(crate) fn service(object: &Field<'_>) {
         headless && spec.text_at("sessionAffinity") != "None",
         "spec.SessionAffinity is ignored for headless services",
     );
-    spec.items("externalIPs").iter().for_each(canonical);
+    spec.items("externalIPs")
+        .iter()
+        .for_each(warn_unless_canonical);
     when(
         !headless && !alias && has("externalIPs"),
         "spec.externalIPs is deprecated and may no longer be implemented in some clusters",
     );
-    canonical(&spec.at("loadBalancerIP"));
+    warn_unless_canonical(&spec.at("loadBalancerIP"));
     spec.items("loadBalancerSourceRanges")
         .iter()
-        .for_each(canonical);
+        .for_each(warn_unless_canonical);
     when(
         alias && has("externalIPs"),
         r#"spec.externalIPs is ignored when spec.type is "ExternalName""#,
@@ -238,7 +240,7 @@ pub(crate) fn service(object: &Field<'_>) {
 pub(crate) fn endpoints(object: &Field<'_>) {
     for subset in object.items("subsets") {
         for address in [subset.items("addresses"), subset.items("notReadyAddresses")].concat() {
-            canonical(&address.at("ip"));
+            warn_unless_canonical(&address.at("ip"));
         }
     }
 }
@@ -250,7 +252,10 @@ pub(crate) fn endpoint_slice(object: &Field<'_>) {
             .warn("FQDN endpoints are deprecated");
     }
     for endpoint in object.items("endpoints") {
-        endpoint.items("addresses").iter().for_each(canonical);
+        endpoint
+            .items("addresses")
+            .iter()
+            .for_each(warn_unless_canonical);
     }
 }
 
@@ -273,8 +278,10 @@ pub(crate) fn network_policy(object: &Field<'_>) {
             .iter()
             .flat_map(|rule| rule.items(peers))
         {
-            canonical(&peer.at("ipBlock.cidr"));
-            peer.items("ipBlock.except").iter().for_each(canonical);
+            warn_unless_canonical(&peer.at("ipBlock.cidr"));
+            peer.items("ipBlock.except")
+                .iter()
+                .for_each(warn_unless_canonical);
         }
     }
 }
@@ -285,7 +292,10 @@ pub(crate) fn node(object: &Field<'_>) {
             .at("spec.externalID")
             .warn("this field is deprecated, and is unused by Kubernetes");
     }
-    object.items("spec.podCIDRs").iter().for_each(canonical);
+    object
+        .items("spec.podCIDRs")
+        .iter()
+        .for_each(warn_unless_canonical);
 }
 
 fn class_annotation(object: &Field<'_>) {
@@ -341,7 +351,7 @@ pub(crate) fn driver(object: &Field<'_>) {
     const ADVICE: &str = "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to prevent possible logging of tokens in volume attributes";
     let requests = object.at("spec.tokenRequests");
     if requests.is_set()
-        && requests.value != requests.before()
+        && requests.value != requests.old_value()
         && !object.at("spec.serviceAccountTokenInSecrets").is_set()
     {
         object.warn_plain(ADVICE);
@@ -386,7 +396,7 @@ pub(crate) fn service_account(object: &Field<'_>) {
     let entry = object
         .at("metadata.annotations")
         .key("kubernetes.io/enforce-mountable-secrets");
-    if entry.is_set() && entry.before().is_null() {
+    if entry.is_set() && entry.old_value().is_null() {
         entry.warn(
             "deprecated in v1.32+; prefer separate namespaces to isolate access to mounted secrets",
         );

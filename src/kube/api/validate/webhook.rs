@@ -6,7 +6,7 @@ use super::{dns_1035_label, dns_subdomain, qualified_name};
 
 /// A ValidatingWebhookConfiguration or a MutatingWebhookConfiguration.
 pub(crate) fn configuration(configuration: &Field<'_>) {
-    for (hook, repeated) in &configuration.keyed("webhooks", &["name"]) {
+    for (hook, repeated) in &configuration.items_with_duplicates("webhooks", &["name"]) {
         webhook(hook);
         review_versions(hook);
         let name = hook.at("name");
@@ -23,10 +23,10 @@ pub(crate) fn configuration(configuration: &Field<'_>) {
 
 fn webhook(hook: &Field<'_>) {
     let name = hook.at("name");
-    let before = name.errors();
+    let before = name.error_count();
     if name.required("") {
         name.format(dns_subdomain);
-        if name.errors() == before && name.text().split('.').count() < 3 {
+        if name.error_count() == before && name.text().split('.').count() < 3 {
             name.invalid("should be a domain with at least three segments separated by dots");
         }
     }
@@ -58,7 +58,7 @@ fn webhook(hook: &Field<'_>) {
     }
 
     hook.at("matchConditions").at_most_items(64);
-    for (condition, repeated) in hook.keyed("matchConditions", &["name"]) {
+    for (condition, repeated) in hook.items_with_duplicates("matchConditions", &["name"]) {
         let name = condition.at("name");
         if condition.text_at("expression").trim().is_empty() {
             condition.at("expression").missing("");
@@ -73,7 +73,7 @@ fn webhook(hook: &Field<'_>) {
 }
 
 /// `*` must be the only item.
-fn alone(list: &Field<'_>, what: &str) {
+fn wildcard_alone(list: &Field<'_>, what: &str) {
     let items = list.value.as_array().map_or(&[][..], Vec::as_slice);
     if items.len() > 1 && items.iter().any(|item| item == "*") {
         list.invalid(&format!("if '*' is present, must not specify other {what}"));
@@ -88,7 +88,7 @@ fn rule(rule: &Field<'_>) {
         ("apiVersions", "API versions"),
     ] {
         rule.at(field).required("");
-        alone(&rule.at(field), what);
+        wildcard_alone(&rule.at(field), what);
         for item in rule.items(field) {
             match field {
                 "operations" => item.one_of(&OPERATIONS),
@@ -150,7 +150,7 @@ fn review_versions(hook: &Field<'_>) {
     if !list.required("must specify one of v1, v1beta1") {
         return;
     }
-    for (version, repeated) in hook.keyed("admissionReviewVersions", &[]) {
+    for (version, repeated) in hook.items_with_duplicates("admissionReviewVersions", &[]) {
         if repeated {
             version.invalid("duplicate version");
         } else {

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::field::Field;
-use super::format::{NO_PERCENT, percent};
+use super::format::{INVALID_PERCENT, percent};
 use super::names::dns_label;
 use super::{claim, internal, pod};
 use crate::object::{at, list, remove, set, text};
@@ -14,7 +14,7 @@ use crate::selector::LabelSelector;
 pub(crate) fn deployment(deployment: &Field<'_>) {
     let spec = deployment.at("spec");
     spec.at("replicas").at_least(0);
-    selected(&spec, "deployment", "ReplicaSet");
+    selector_and_template(&spec, "deployment", "ReplicaSet");
     strategy(&spec);
     spec.at("minReadySeconds").at_least(0);
     spec.at("revisionHistoryLimit").at_least(0);
@@ -24,7 +24,7 @@ pub(crate) fn deployment(deployment: &Field<'_>) {
     {
         deadline.invalid("must be greater than minReadySeconds");
     }
-    fixed_selector(&spec.at("selector"));
+    immutable_selector(&spec.at("selector"));
 }
 
 /// A ReplicaSet.
@@ -32,8 +32,8 @@ pub(crate) fn replica_set(set: &Field<'_>) {
     let spec = set.at("spec");
     spec.at("replicas").at_least(0);
     spec.at("minReadySeconds").at_least(0);
-    selected(&spec, "deployment", "ReplicaSet");
-    fixed_selector(&spec.at("selector"));
+    selector_and_template(&spec, "deployment", "ReplicaSet");
+    immutable_selector(&spec.at("selector"));
 }
 
 /// A ReplicationController.
@@ -49,10 +49,10 @@ pub(crate) fn replication_controller(controller: &Field<'_>) {
     }
     let labels = template.at("metadata.labels");
     if !selector.is_empty() && !LabelSelector::from_map(selector.value).matches(labels.value) {
-        no_match(&labels);
+        selector_mismatch(&labels);
     }
     pod::template(&template);
-    for_ever(&template, "ReplicationController");
+    restart_always(&template, "ReplicationController");
 }
 
 /// A PodTemplate.
@@ -63,19 +63,19 @@ pub(crate) fn pod_template(object: &Field<'_>) {
 /// A DaemonSet.
 pub(crate) fn daemon_set(set: &Field<'_>) {
     let spec = set.at("spec");
-    fixed_selector(&spec.at("selector"));
+    immutable_selector(&spec.at("selector"));
     let (selector, labels) = (spec.at("selector"), spec.at("template.metadata.labels"));
-    let before = selector.errors();
+    let before = selector.error_count();
     selector.selector();
-    let sound = selector.errors() == before;
+    let sound = selector.error_count() == before;
     if sound && !LabelSelector::from_object(selector.value).matches(labels.value) {
-        no_match(&labels);
+        selector_mismatch(&labels);
     }
     if selector.is_set() && is_everything(&selector) {
         refuse_selector(&selector, "empty selector is invalid for daemonset");
     }
     pod::template(&spec.at("template"));
-    for_ever(&spec.at("template"), "DaemonSet");
+    restart_always(&spec.at("template"), "DaemonSet");
     spec.at("minReadySeconds").at_least(0);
     let strategy = spec.at("updateStrategy");
     match strategy.text_at("type") {
@@ -91,10 +91,10 @@ pub(crate) fn daemon_set(set: &Field<'_>) {
 
 fn daemon_update(update: &Field<'_>) {
     let (unavailable, surge) = (update.at("maxUnavailable"), update.at("maxSurge"));
-    counts(&unavailable);
-    counts(&surge);
-    share(&unavailable);
-    share(&surge);
+    int_or_percent(&unavailable);
+    int_or_percent(&surge);
+    at_most_100_percent(&unavailable);
+    at_most_100_percent(&surge);
     match (is_zero(&unavailable), is_zero(&surge)) {
         (false, false) => surge.invalid("may not be set when maxUnavailable is non-zero"),
         (true, true) => unavailable.missing("cannot be 0 when maxSurge is 0"),
@@ -129,9 +129,9 @@ pub(crate) fn stateful_set(set: &Field<'_>) {
     }
     // Validate the template as the controller will use it, with claims as volumes and generated
     // names.
-    let whole = with_claims(spec.value);
-    selected(&spec.of(&whole), "statefulset", "StatefulSet");
-    fixed_selector(&spec.at("selector"));
+    let whole = with_claim_volumes(spec.value);
+    selector_and_template(&spec.with_value(&whole), "statefulset", "StatefulSet");
+    immutable_selector(&spec.at("selector"));
     spec.at("volumeClaimTemplates")
         .immutable_typed("[PersistentVolumeClaim");
     service.immutable_typed("s");
@@ -146,11 +146,11 @@ fn stateful_update(strategy: &Field<'_>) {
             rolling.at("partition").at_least(0);
             let unavailable = rolling.at("maxUnavailable");
             if unavailable.is_set() {
-                counts(&unavailable);
+                int_or_percent(&unavailable);
                 if is_zero(&unavailable) {
                     unavailable.invalid("cannot be 0");
                 }
-                share(&unavailable);
+                at_most_100_percent(&unavailable);
             }
         }
         "OnDelete" if rolling.is_set() => {
@@ -167,7 +167,7 @@ fn stateful_update(strategy: &Field<'_>) {
     }
 }
 
-fn with_claims(spec: &Value) -> Value {
+fn with_claim_volumes(spec: &Value) -> Value {
     let mut whole = spec.clone();
     let claims = list(spec, "volumeClaimTemplates");
     let name = |volume: &Value| text(volume, "name").to_string();
@@ -191,11 +191,11 @@ fn with_claims(spec: &Value) -> Value {
 
 /// Requires a non-empty selector and a matching template. `kind` and `runner` are the owner's names
 /// in selector and Pod errors, respectively.
-fn selected(spec: &Field<'_>, kind: &str, runner: &str) {
+fn selector_and_template(spec: &Field<'_>, kind: &str, runner: &str) {
     let (selector, template) = (spec.at("selector"), spec.at("template"));
-    let before = selector.errors();
+    let before = selector.error_count();
     selector.selector();
-    let sound = selector.errors() == before;
+    let sound = selector.error_count() == before;
     if !selector.is_set() {
         selector.missing("");
     } else if is_everything(&selector) {
@@ -212,10 +212,10 @@ fn selected(spec: &Field<'_>, kind: &str, runner: &str) {
     let labels = template.at("metadata.labels");
     let selects_all = selector.is_set() && is_everything(&selector);
     if !selects_all && !LabelSelector::from_object(selector.value).matches(labels.value) {
-        no_match(&labels);
+        selector_mismatch(&labels);
     }
     pod::template(&template);
-    for_ever(&template, runner);
+    restart_always(&template, runner);
 }
 
 fn refuse_selector(selector: &Field<'_>, why: &str) {
@@ -223,7 +223,7 @@ fn refuse_selector(selector: &Field<'_>, why: &str) {
 }
 
 /// The selector is immutable.
-pub(super) fn fixed_selector(selector: &Field<'_>) {
+pub(super) fn immutable_selector(selector: &Field<'_>) {
     if selector.changed() {
         refuse_selector(selector, "field is immutable");
     }
@@ -233,12 +233,12 @@ fn is_everything(selector: &Field<'_>) -> bool {
     selector.at("matchLabels").is_empty() && selector.at("matchExpressions").is_empty()
 }
 
-fn no_match(labels: &Field<'_>) {
+fn selector_mismatch(labels: &Field<'_>) {
     labels.invalid_as(labels.value, "`selector` does not match template `labels`");
 }
 
 /// Long-running workloads require `restartPolicy: Always`.
-fn for_ever(template: &Field<'_>, runner: &str) {
+fn restart_always(template: &Field<'_>, runner: &str) {
     let policy = template.at("spec.restartPolicy");
     if policy.text() != "Always" {
         policy.unsupported(&["Always"]);
@@ -261,12 +261,12 @@ fn strategy(spec: &Field<'_>) {
         "Recreate" => {}
         "RollingUpdate" => {
             let (unavailable, surge) = (rolling.at("maxUnavailable"), rolling.at("maxSurge"));
-            counts(&unavailable);
-            counts(&surge);
+            int_or_percent(&unavailable);
+            int_or_percent(&surge);
             if is_zero(&unavailable) && is_zero(&surge) {
                 unavailable.invalid("may not be 0 when `maxSurge` is 0");
             }
-            share(&unavailable);
+            at_most_100_percent(&unavailable);
         }
         _ => strategy.unsupported_text(
             &internal::json("DeploymentStrategy", strategy.value),
@@ -276,14 +276,14 @@ fn strategy(spec: &Field<'_>) {
 }
 
 /// A number or percentage of Pods.
-fn counts(field: &Field<'_>) {
+fn int_or_percent(field: &Field<'_>) {
     field.at_least(0);
     if field.value.is_string() && percent(field.text()).is_none() {
-        field.invalid(NO_PERCENT);
+        field.invalid(INVALID_PERCENT);
     }
 }
 
-fn share(field: &Field<'_>) {
+fn at_most_100_percent(field: &Field<'_>) {
     if percent(field.text()).is_some_and(|share| share > 100) {
         field.invalid("must not be greater than 100%");
     }

@@ -15,7 +15,7 @@ pub async fn require(request: &Request<'_>, verb: &str) -> Verdict {
         signer,
         &format!("{}/*", signer.split('/').next().unwrap_or("")),
     ] {
-        let wanted = Attributes::of(verb, &request.resource.group, "signers", "", name);
+        let wanted = Attributes::for_object(verb, &request.resource.group, "signers", "", name);
         if request
             .app
             .authorizer

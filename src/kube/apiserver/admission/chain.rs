@@ -24,7 +24,7 @@ pub struct Plugin {
     validate: Option<Validate>,
 }
 
-const fn on(
+const fn enabled(
     name: &'static str,
     operations: &'static [Operation],
     resources: &'static str,
@@ -39,14 +39,14 @@ const fn on(
     }
 }
 
-const fn off(
+const fn disabled(
     name: &'static str,
     operations: &'static [Operation],
     resources: &'static str,
 ) -> Plugin {
     Plugin {
         by_default: false,
-        ..on(name, operations, resources)
+        ..enabled(name, operations, resources)
     }
 }
 
@@ -85,93 +85,98 @@ pub const UNSUPPORTED: [&str; 4] = [
 ];
 
 pub static PLUGINS: &[Plugin] = &[
-    off("AlwaysAdmit", &[], ""),
-    off("NamespaceAutoProvision", &[Create], "*").mutates(|r, _| Box::pin(namespace::provision(r))),
-    on("NamespaceLifecycle", &[Create, Delete], "*")
+    disabled("AlwaysAdmit", &[], ""),
+    disabled("NamespaceAutoProvision", &[Create], "*")
+        .mutates(|r, _| Box::pin(namespace::provision(r))),
+    enabled("NamespaceLifecycle", &[Create, Delete], "*")
         .mutates(|r, _| Box::pin(namespace::lifecycle(r))),
-    off("NamespaceExists", &[Create, Update, Delete], "*")
+    disabled("NamespaceExists", &[Create, Update, Delete], "*")
         .validates(|r, _| Box::pin(namespace::exists(r))),
-    on(
+    enabled(
         "LimitRanger",
         WRITE,
         "pods pods/resize persistentvolumeclaims",
     )
     .mutates(|r, o| Box::pin(limit_ranger::mutate(r, o)))
     .validates(|r, o| Box::pin(limit_ranger::validate(r, o))),
-    on("ServiceAccount", &[Create], "pods").mutates(|r, o| Box::pin(service_account::mutate(r, o))),
-    off("NodeRestriction", &[Create, Update, Delete], "*")
+    enabled("ServiceAccount", &[Create], "pods")
+        .mutates(|r, o| Box::pin(service_account::mutate(r, o))),
+    disabled("NodeRestriction", &[Create, Update, Delete], "*")
         .mutates(|r, o| Box::pin(node_restriction::check(r, o))),
-    on("TaintNodesByCondition", &[Create], "nodes").mutates(|_, o| Box::pin(node_taint::mutate(o))),
-    off("AlwaysPullImages", WRITE, "pods")
+    enabled("TaintNodesByCondition", &[Create], "nodes")
+        .mutates(|_, o| Box::pin(node_taint::mutate(o))),
+    disabled("AlwaysPullImages", WRITE, "pods")
         .mutates(|r, o| Box::pin(always_pull_images::mutate(r, o)))
         .validates(|r, o| Box::pin(always_pull_images::validate(r, o))),
-    off("ImagePolicyWebhook", WRITE, "pods pods/ephemeralcontainers")
+    disabled("ImagePolicyWebhook", WRITE, "pods pods/ephemeralcontainers")
         .validates(|r, o| Box::pin(image_policy::validate(r, o))),
-    on("PodSecurity", WRITE, pod_security::RESOURCES)
+    enabled("PodSecurity", WRITE, pod_security::RESOURCES)
         .validates(|r, o| Box::pin(pod_security::validate(r, o))),
-    off("PodNodeSelector", &[Create], "pods").mutates(|r, o| Box::pin(node_selector::mutate(r, o))),
-    on("Priority", WRITE, "pods priorityclasses")
+    disabled("PodNodeSelector", &[Create], "pods")
+        .mutates(|r, o| Box::pin(node_selector::mutate(r, o))),
+    enabled("Priority", WRITE, "pods priorityclasses")
         .mutates(|r, o| Box::pin(priority::mutate(r, o)))
         .validates(|r, o| Box::pin(priority::validate(r, o))),
-    on("DefaultTolerationSeconds", WRITE, "pods")
+    enabled("DefaultTolerationSeconds", WRITE, "pods")
         .mutates(|r, o| Box::pin(tolerations::defaults(r, o))),
-    off("ExtendedResourceToleration", WRITE, "pods")
-        .mutates(|_, o| Box::pin(tolerations::extended(o))),
-    on("DefaultStorageClass", &[Create], "persistentvolumeclaims")
+    disabled("ExtendedResourceToleration", WRITE, "pods")
+        .mutates(|_, o| Box::pin(tolerations::extended_resources(o))),
+    enabled("DefaultStorageClass", &[Create], "persistentvolumeclaims")
         .mutates(|r, o| Box::pin(default_class::storage(r, o))),
-    on(
+    enabled(
         "StorageObjectInUseProtection",
         &[Create],
         "persistentvolumes persistentvolumeclaims",
     )
     .mutates(|r, o| Box::pin(storage_protection::mutate(r, o))),
-    on(
+    enabled(
         "PersistentVolumeClaimResize",
         &[Update],
         "persistentvolumeclaims",
     )
     .validates(|r, o| Box::pin(claim_resize::validate(r, o))),
-    on("RuntimeClass", &[Create], "pods")
+    enabled("RuntimeClass", &[Create], "pods")
         .mutates(|r, o| Box::pin(runtime_class::mutate(r, o)))
         .validates(|r, o| Box::pin(runtime_class::validate(r, o))),
-    on(
+    enabled(
         "CertificateApproval",
         &[Update],
         "certificatesigningrequests/approval",
     )
     .validates(|r, _| Box::pin(certificates::require(r, "approve"))),
-    on(
+    enabled(
         "CertificateSigning",
         &[Update],
         "certificatesigningrequests/status",
     )
     .validates(|r, o| Box::pin(certificates::signing(r, o))),
-    on(
+    enabled(
         "CertificateSubjectRestriction",
         &[Create],
         "certificatesigningrequests",
     )
     .validates(|r, o| Box::pin(certificates::subject(r, o))),
-    on("DefaultIngressClass", &[Create], "ingresses")
+    enabled("DefaultIngressClass", &[Create], "ingresses")
         .mutates(|r, o| Box::pin(default_class::ingress(r, o))),
-    off("DenyServiceExternalIPs", WRITE, "services")
+    disabled("DenyServiceExternalIPs", WRITE, "services")
         .validates(|r, o| Box::pin(external_ips::validate(r, o))),
-    on("PodTopologyLabels", &[Create], "pods pods/binding")
+    enabled("PodTopologyLabels", &[Create], "pods pods/binding")
         .mutates(|r, o| Box::pin(topology_labels::mutate(r, o))),
-    on("PodResizeValidator", &[Update], "pods/resize")
+    enabled("PodResizeValidator", &[Update], "pods/resize")
         .validates(|r, o| Box::pin(pod_resize::validate(r, o))),
-    on("MutatingAdmissionWebhook", ANY, "*").mutates(|r, o| Box::pin(webhooks::mutate(r, o))),
-    on("ValidatingAdmissionWebhook", ANY, "*").validates(|r, o| Box::pin(webhooks::validate(r, o))),
-    on("ResourceQuota", WRITE, "*").validates(|r, o| Box::pin(quota::charge(r, o))),
-    off("AlwaysDeny", ANY, "*").mutates(|r, _| {
+    enabled("MutatingAdmissionWebhook", ANY, "*").mutates(|r, o| Box::pin(webhooks::mutate(r, o))),
+    enabled("ValidatingAdmissionWebhook", ANY, "*")
+        .validates(|r, o| Box::pin(webhooks::validate(r, o))),
+    enabled("ResourceQuota", WRITE, "*").validates(|r, o| Box::pin(quota::charge(r, o))),
+    disabled("AlwaysDeny", ANY, "*").mutates(|r, _| {
         Box::pin(async { Err(r.forbidden("admission control is denying all modifications")) })
     }),
     // These act on kinds and node features that don't exist here.
-    on("ClusterTrustBundleAttest", &[], ""),
-    on("MutatingAdmissionPolicy", &[], ""),
-    on("NodeDeclaredFeatureValidator", &[], ""),
-    on("PodGroupProtection", &[], ""),
-    on("ValidatingAdmissionPolicy", &[], ""),
+    enabled("ClusterTrustBundleAttest", &[], ""),
+    enabled("MutatingAdmissionPolicy", &[], ""),
+    enabled("NodeDeclaredFeatureValidator", &[], ""),
+    enabled("PodGroupProtection", &[], ""),
+    enabled("ValidatingAdmissionPolicy", &[], ""),
 ];
 
 pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {

@@ -105,7 +105,7 @@ fn read(path: &str, enabled: &[&str]) -> Result<Value, String> {
     if file["imagePolicy"].is_object() || file["podNodeSelectorPluginConfig"].is_object() {
         return Ok(json!({"ImagePolicyWebhook": file, "PodNodeSelector": file}));
     }
-    config_file::expect(
+    config_file::check_type(
         &file,
         "AdmissionConfiguration",
         &["apiserver.config.k8s.io/v1", "apiserver.k8s.io/v1alpha1"],

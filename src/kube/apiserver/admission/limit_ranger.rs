@@ -15,14 +15,14 @@ use crate::config_file::aggregate;
 /// An existing Pod's resources change only through `resize`.
 fn applies(request: &Request<'_>) -> bool {
     let fixed = request.resource.is(&PODS) && request.subresource.is_empty();
-    request.creates() || !fixed && !object::deleting(request.old)
+    request.is_create() || !fixed && !object::is_deleting(request.old)
 }
 
 /// Fills in a Pod's defaults.
 pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if applies(request) && request.resource.is(&PODS) {
         for range in request.list(&LIMIT_RANGES).await? {
-            fill(pod, list(&range, "spec.limits"));
+            apply_defaults(pod, list(&range, "spec.limits"));
         }
     }
     Ok(())
@@ -71,7 +71,7 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Applies a LimitRange's defaults to the containers, and records them in an annotation.
-fn fill(pod: &mut Value, limits: &[Value]) {
+fn apply_defaults(pod: &mut Value, limits: &[Value]) {
     let defaults = |field: &str| -> BTreeMap<String, Value> {
         limits
             .iter()
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_are_filled_in_and_noted() {
+    fn defaults_are_applied_and_recorded_in_an_annotation() {
         let mut pod = json!({"metadata": {"name": "p"}, "spec": {
             "containers": [{"name": "a"}, {"name": "b", "resources": {"limits": {"cpu": "2"}}}],
             "initContainers": [{"name": "i"}]}});
@@ -193,7 +193,7 @@ mod tests {
             json!({"type": "Container", "default": {"cpu": "1"}, "defaultRequest": {"cpu": "1", "memory": "1Gi"}}),
             json!({"type": "Pod", "default": {"cpu": "7"}}),
         ];
-        fill(&mut pod, &limits);
+        apply_defaults(&mut pod, &limits);
         let resources = |path: &str| at(&pod, path)[0]["resources"].clone();
         let both = json!({"limits": {"cpu": "1"}, "requests": {"cpu": "1", "memory": "1Gi"}});
         assert_eq!(resources("spec.containers"), both);
@@ -203,12 +203,12 @@ mod tests {
             "LimitRanger plugin set: cpu, memory request for container a; cpu limit for container a; cpu, memory request for container b; cpu, memory request for init container i; cpu limit for init container i"
         );
         let before = pod.clone();
-        fill(&mut pod, &limits);
+        apply_defaults(&mut pod, &limits);
         assert_eq!(pod, before);
     }
 
     #[test]
-    fn what_is_beyond_a_limit_is_told() {
+    fn exceeded_limits_are_reported() {
         let amounts = |value: Value| amounts(&json!({"x": value}), "x");
         for (limit, requests, limits, expected) in [
             (
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn init_containers_count_as_they_run() {
+    fn init_containers_count_by_their_peak_usage() {
         let container = |cpu: &str, policy: &str| json!({"restartPolicy": policy, "resources": {"requests": {"cpu": cpu}}});
         let pod = json!({"spec": {"containers": [container("1", ""), container("1", "")],
             "initContainers": [container("1", "Always"), container("4", "")]}});

@@ -10,7 +10,7 @@ use crate::status::Failure;
 /// Protects the system namespaces, and keeps new objects out of missing and terminating ones.
 pub async fn lifecycle(request: &Request<'_>) -> Verdict {
     let name = request.namespace;
-    if !request.creates()
+    if !request.is_create()
         && request.resource.is(&NAMESPACES)
         && matches!(
             request.name.as_str(),
@@ -19,14 +19,14 @@ pub async fn lifecycle(request: &Request<'_>) -> Verdict {
     {
         return Err(request.forbidden("this namespace may not be deleted"));
     }
-    if !request.creates() || !request.resource.namespaced {
+    if !request.is_create() || !request.resource.namespaced {
         return Ok(());
     }
     let namespace = request
         .find(&NAMESPACES, name)
         .await?
         .ok_or_else(|| Failure::not_found(&NAMESPACES, name))?;
-    if !object::deleting(&namespace) {
+    if !object::is_deleting(&namespace) {
         return Ok(());
     }
     let mut failure = request.forbidden(format!(
@@ -48,7 +48,7 @@ pub async fn provision(request: &Request<'_>) -> Verdict {
     if request.dry_run || !is_missing(request).await? {
         return Ok(());
     }
-    let namespace = crate::bootstrap::complete(
+    let namespace = crate::bootstrap::with_server_fields(
         &NAMESPACES,
         json!({"metadata": {"name": request.namespace}}),
     );

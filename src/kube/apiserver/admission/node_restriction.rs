@@ -39,7 +39,7 @@ pub async fn check(request: &Request<'_>, new: &Value) -> Verdict {
         _ if node.is_empty() => {
             format!("could not determine node from user {:?}", request.user.name)
         }
-        ("pods", "") if request.creates() => return mirror_pod(request, node, new).await,
+        ("pods", "") if request.is_create() => return mirror_pod(request, node, new).await,
         ("pods", _) => return pod(request, node, new).await,
         ("nodes", _) if foreign => format!(
             "node {node:?} is not allowed to modify node {:?}",
@@ -47,7 +47,9 @@ pub async fn check(request: &Request<'_>, new: &Value) -> Verdict {
         ),
         ("nodes", _) if !new.is_null() => return own_node(request, node, new),
         ("persistentvolumeclaims", "") => "may only update PVC status".into(),
-        ("persistentvolumeclaims", _) if fixed_part(request.old) != fixed_part(new) => {
+        ("persistentvolumeclaims", _)
+            if without_resize_fields(request.old) != without_resize_fields(new) =>
+        {
             format!(
                 "node {node:?} is not allowed to update fields other than status.quantity and status.conditions"
             )
@@ -63,7 +65,7 @@ pub async fn check(request: &Request<'_>, new: &Value) -> Verdict {
             "can only access CSINode with the same name as the requesting node".into()
         }
         ("certificatesigningrequests", _)
-            if request.creates() && is_for_other_node(request, new) =>
+            if request.is_create() && is_for_other_node(request, new) =>
         {
             format!("can only create a node CSR with CN=system:node:{node}")
         }
@@ -87,7 +89,7 @@ fn is_for_other_node(request: &Request<'_>, csr: &Value) -> bool {
 }
 
 /// A claim without the fields that a kubelet updates when it resizes the volume.
-fn fixed_part(claim: &Value) -> Value {
+fn without_resize_fields(claim: &Value) -> Value {
     let mut claim = claim.clone();
     for path in [
         "metadata.resourceVersion",
@@ -195,14 +197,14 @@ fn own_node(request: &Request<'_>, node: &str, new: &Value) -> Verdict {
         .into_iter()
         .filter(|key| is_reserved(key))
         .collect();
-    let changed = |path: &str| !request.creates() && list(request.old, path) != list(new, path);
+    let changed = |path: &str| !request.is_create() && list(request.old, path) != list(new, path);
     Err(request.forbidden(match labels.join(", ").as_str() {
         _ if changed("spec.taints") => format!("node {node:?} is not allowed to modify taints"),
         _ if changed("metadata.ownerReferences") => {
             format!("node {node:?} is not allowed to modify ownerReferences")
         }
         "" => return Ok(()),
-        labels if request.creates() => {
+        labels if request.is_create() => {
             format!("node {node:?} is not allowed to set the following labels: {labels}")
         }
         labels => format!("is not allowed to modify labels: {labels}"),

@@ -3,7 +3,7 @@
 use kube_api::object::list;
 use serde_json::{Value, json};
 
-use super::{Verdict, add};
+use super::{Verdict, append_unique};
 
 pub async fn mutate(node: &mut Value) -> Verdict {
     let (key, effect) = ("node.kubernetes.io/not-ready", "NoSchedule");
@@ -11,7 +11,7 @@ pub async fn mutate(node: &mut Value) -> Verdict {
         .iter()
         .any(|taint| taint["key"] == key && taint["effect"] == effect)
     {
-        add(node, "spec.taints", json!({"key": key, "effect": effect}));
+        append_unique(node, "spec.taints", json!({"key": key, "effect": effect}));
     }
     Ok(())
 }

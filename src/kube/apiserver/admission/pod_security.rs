@@ -129,7 +129,7 @@ pub fn check_config(config: &Value) -> Result<(), String> {
         "pod-security.admission.config.k8s.io/v1alpha1",
     ];
     if !config.is_null() {
-        config_file::expect(config, "PodSecurityConfiguration", &versions)
+        config_file::check_type(config, "PodSecurityConfiguration", &versions)
             .map_err(|e| format!("couldn't init admission plugin \"PodSecurity\": {e}"))?;
     }
     // Unlike a label's error, this one doesn't repeat the value.
@@ -144,7 +144,7 @@ pub fn check_config(config: &Value) -> Result<(), String> {
 pub async fn validate(request: &Request<'_>, new: &Value) -> Verdict {
     let config = &request.app.admission.configs["PodSecurity"];
     let pod = match request.resource.plural.as_str() {
-        "namespaces" => return relabel(request, config, new).await,
+        "namespaces" => return validate_namespace(request, config, new).await,
         "pods" => new,
         "podtemplates" => &new["template"],
         "cronjobs" => at(new, "spec.jobTemplate.spec.template"),
@@ -203,7 +203,7 @@ pub async fn validate(request: &Request<'_>, new: &Value) -> Verdict {
 }
 
 /// Validates a namespace's labels, and warns about the Pods that a stricter level would refuse.
-async fn relabel(request: &Request<'_>, config: &Value, namespace: &Value) -> Verdict {
+async fn validate_namespace(request: &Request<'_>, config: &Value, namespace: &Value) -> Verdict {
     let name = request.name.as_str();
     let (standards @ [enforce, ..], errors) = policy(config, namespace);
     let ([before, ..], old_errors) = policy(config, request.old);
@@ -218,14 +218,16 @@ async fn relabel(request: &Request<'_>, config: &Value, namespace: &Value) -> Ve
             .zip(standards)
             .filter(|(mode, own)| own.level != Level::Privileged && has_label(namespace, mode));
         let chosen: Vec<String> = chosen.map(|(mode, own)| format!("{mode}={own}")).collect();
-        if (stricter || request.creates()) && !chosen.is_empty() && standards != defaults(config).0
+        if (stricter || request.is_create())
+            && !chosen.is_empty()
+            && standards != defaults(config).0
         {
             request.notes.warn(format!("namespace {name:?} is exempt from Pod Security, and the policy ({}) will be ignored", chosen.join(", ")));
         }
-    } else if stricter && !request.creates() {
+    } else if stricter && !request.is_create() {
         let pods = request
             .app
-            .fresh(&PODS)
+            .synced_cache(&PODS)
             .await?
             .list(&PODS.key_prefix(name))
             .items;

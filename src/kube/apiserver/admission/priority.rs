@@ -13,7 +13,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if !request.resource.is(&PODS) {
         return Ok(());
     }
-    if !request.creates() {
+    if !request.is_create() {
         for path in ["spec.priority", "spec.preemptionPolicy"] {
             if !at(request.old, path).is_null() {
                 set_default(pod, path, at(request.old, path).clone());
@@ -62,7 +62,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
 pub async fn validate(request: &Request<'_>, class: &Value) -> Verdict {
     if flag(class, "globalDefault")
         && let Some(other) = default_class(request).await?
-        && (request.creates() || object::name(&other) != request.name)
+        && (request.is_create() || object::name(&other) != request.name)
     {
         return Err(request.forbidden(format!(
             "PriorityClass {} is already marked as default. Only one default can exist",

@@ -11,17 +11,19 @@ use kube_api::resources::{PODS, RESOURCE_QUOTAS};
 use serde_json::Value;
 
 use super::{Request, Verdict};
-use crate::app::stored;
-use crate::etcd::Written;
+use crate::app::encode_for_storage;
+use crate::etcd::WriteResult;
 use crate::status::Failure;
 
 pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
     let kind = request.resource;
     let has_deadline = |pod| object::int(pod, "spec.activeDeadlineSeconds").is_some();
     let counted = match request.subresource {
-        "" if kind.is(&PODS) => request.creates() || has_deadline(request.old) != has_deadline(new),
+        "" if kind.is(&PODS) => {
+            request.is_create() || has_deadline(request.old) != has_deadline(new)
+        }
         "" => {
-            request.creates()
+            request.is_create()
                 || matches!(kind.plural.as_str(), "services" | "persistentvolumeclaims")
         }
         other => other == "resize",
@@ -31,8 +33,8 @@ pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
     }
     let mut quotas = request.list(&RESOURCE_QUOTAS).await?;
     quotas.retain(|own| {
-        !quota::names(own, "spec.hard", kind).is_empty()
-            || !quota::names(own, "status.hard", kind).is_empty()
+        !quota::counted_names(own, "spec.hard", kind).is_empty()
+            || !quota::counted_names(own, "status.hard", kind).is_empty()
     });
     if quotas.is_empty() {
         return Ok(());
@@ -61,9 +63,9 @@ pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
                 request
                     .app
                     .etcd
-                    .put(&key, stored(&current), revision, 0)
+                    .put(&key, encode_for_storage(&current), revision, 0)
                     .await?,
-                Written::Lost
+                WriteResult::Conflict
             ) {
                 quotas.push(own);
             }
@@ -75,7 +77,7 @@ pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
 /// The quota with its new usage; `None` if the write doesn't affect it.
 fn charged(request: &Request<'_>, new: &Value, mut own: Value) -> Result<Option<Value>, Failure> {
     let (kind, name) = (request.resource, object::name(&own));
-    let names = quota::names(&own, "status.hard", kind);
+    let names = quota::counted_names(&own, "status.hard", kind);
     if !quota::in_scope(&own, kind, new) {
         return Ok(None);
     }
@@ -92,7 +94,7 @@ fn charged(request: &Request<'_>, new: &Value, mut own: Value) -> Result<Option<
         )));
     }
     let mut requested = quota::usage(kind, new, component::now());
-    if !request.creates() && quota::in_scope(&own, kind, request.old) {
+    if !request.is_create() && quota::in_scope(&own, kind, request.old) {
         for (name, before) in quota::usage(kind, request.old, component::now()) {
             requested
                 .entry(name)

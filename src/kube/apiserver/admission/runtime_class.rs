@@ -6,7 +6,7 @@ use kube_api::object::{at, list, map, set};
 use kube_api::resources::RUNTIME_CLASSES;
 use serde_json::Value;
 
-use super::{Request, Verdict, add};
+use super::{Request, Verdict, append_unique};
 use crate::status::Failure;
 
 const MISMATCH: &str = "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead";
@@ -42,7 +42,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
         *slot = value.clone();
     }
     for toleration in list(&class, "scheduling.tolerations") {
-        add(pod, "spec.tolerations", toleration.clone());
+        append_unique(pod, "spec.tolerations", toleration.clone());
     }
     Ok(())
 }

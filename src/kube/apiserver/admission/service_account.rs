@@ -7,7 +7,7 @@ use kube_api::object::{at, list, set, text};
 use kube_api::resources::SERVICE_ACCOUNTS;
 use serde_json::{Value, json};
 
-use super::{Request, Verdict, add, spec_items};
+use super::{Request, Verdict, append_unique, spec_items};
 use crate::references;
 use crate::status::Failure;
 
@@ -30,7 +30,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     let account = account(request, &name).await?;
     if list(pod, "spec.imagePullSecrets").is_empty() {
         for secret in list(&account, "imagePullSecrets") {
-            add(pod, "spec.imagePullSecrets", secret.clone());
+            append_unique(pod, "spec.imagePullSecrets", secret.clone());
         }
     }
     if at(pod, "spec.automountServiceAccountToken")
@@ -93,7 +93,7 @@ fn mount_token(pod: &mut Value) {
                 .iter()
                 .all(|mount| mount["mountPath"] != TOKEN_PATH)
             {
-                add(
+                append_unique(
                     container,
                     "volumeMounts",
                     json!({"name": name, "readOnly": true, "mountPath": TOKEN_PATH}),
@@ -108,6 +108,6 @@ fn mount_token(pod: &mut Value) {
             {"configMap": {"name": "kube-root-ca.crt", "items": [{"key": "ca.crt", "path": "ca.crt"}]}},
             {"downwardAPI": {"items": [{"path": "namespace",
                 "fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.namespace"}}]}}]}});
-        add(pod, "spec.volumes", volume);
+        append_unique(pod, "spec.volumes", volume);
     }
 }

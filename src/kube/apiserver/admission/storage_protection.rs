@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Request, Verdict, add};
+use super::{Request, Verdict, append_unique};
 
 pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let kind = if request.resource.namespaced {
@@ -11,7 +11,7 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     } else {
         "pv"
     };
-    add(
+    append_unique(
         object,
         "metadata.finalizers",
         json!(format!("kubernetes.io/{kind}-protection")),

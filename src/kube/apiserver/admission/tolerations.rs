@@ -3,7 +3,7 @@
 use kube_api::object::{list, text};
 use serde_json::{Value, json};
 
-use super::{Request, Verdict, add};
+use super::{Request, Verdict, append_unique};
 
 /// Lets a Pod stay for a while on a node that is not ready or unreachable.
 pub async fn defaults(request: &Request<'_>, pod: &mut Value) -> Verdict {
@@ -21,19 +21,19 @@ pub async fn defaults(request: &Request<'_>, pod: &mut Value) -> Verdict {
         if !list(pod, "spec.tolerations").iter().any(covers) {
             let toleration = json!({"key": key, "operator": "Exists", "effect": "NoExecute",
                 "tolerationSeconds": seconds});
-            add(pod, "spec.tolerations", toleration);
+            append_unique(pod, "spec.tolerations", toleration);
         }
     }
     Ok(())
 }
 
 /// Tolerates the taints that are named after the extended resources that a Pod requests.
-pub async fn extended(pod: &mut Value) -> Verdict {
+pub async fn extended_resources(pod: &mut Value) -> Verdict {
     for name in kube_api::pod_resources::requests(pod)
         .keys()
         .filter(|name| kube_api::quota::is_extended(name))
     {
-        add(
+        append_unique(
             pod,
             "spec.tolerations",
             json!({"key": name, "operator": "Exists", "effect": "NoSchedule"}),

@@ -16,7 +16,7 @@ use crate::status::Failure;
 use crate::webhook::Webhook;
 
 pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
-    let hooks = configured(request, &resources::MUTATING_WEBHOOK_CONFIGURATIONS).await?;
+    let hooks = matching_webhooks(request, &resources::MUTATING_WEBHOOK_CONFIGURATIONS).await?;
     let mut reinvocable = Vec::new();
     for hook in &hooks {
         if let Some(response) = call(request, hook, object).await? {
@@ -37,14 +37,14 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
 }
 
 pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
-    for hook in configured(request, &resources::VALIDATING_WEBHOOK_CONFIGURATIONS).await? {
+    for hook in matching_webhooks(request, &resources::VALIDATING_WEBHOOK_CONFIGURATIONS).await? {
         call(request, &hook, object).await?;
     }
     Ok(())
 }
 
 /// The webhooks with a rule for this request.
-async fn configured(request: &Request<'_>, kind: &Resource) -> Result<Vec<Value>, Failure> {
+async fn matching_webhooks(request: &Request<'_>, kind: &Resource) -> Result<Vec<Value>, Failure> {
     // A broken webhook must not prevent its own removal.
     if request.resource.group == kind.group {
         return Ok(Vec::new());
@@ -176,7 +176,7 @@ async fn exchange(request: &Request<'_>, hook: &Value, object: &Value) -> Result
         .unwrap_or("v1");
     let uid = component::uuid();
     let review = json!({"apiVersion": format!("admission.k8s.io/{version}"), "kind": "AdmissionReview",
-        "request": describe(request, &uid, object)});
+        "request": review_request(request, &uid, object)});
     let answer = connect(request, hook)
         .await?
         .post(&review)
@@ -251,7 +251,7 @@ async fn connect(request: &Request<'_>, hook: &Value) -> Result<Webhook, String>
 }
 
 /// The object as clients see it. The bodies of subresources such as `eviction` need no conversion.
-fn served(kind: &Resource, object: &Value) -> Value {
+fn served_object(kind: &Resource, object: &Value) -> Value {
     if object["kind"] == kind.kind {
         kind.to_served(object)
     } else {
@@ -260,9 +260,9 @@ fn served(kind: &Resource, object: &Value) -> Value {
 }
 
 /// The `request` of an AdmissionReview.
-fn describe(request: &Request<'_>, uid: &str, new: &Value) -> Value {
+fn review_request(request: &Request<'_>, uid: &str, new: &Value) -> Value {
     let kind = request.resource;
-    let (new, old) = (served(kind, new), served(kind, request.old));
+    let (new, old) = (served_object(kind, new), served_object(kind, request.old));
     let subject = if new.is_null() { &old } else { &new };
     let name = if request.subresource.is_empty() {
         object::name(subject)
@@ -315,7 +315,7 @@ fn patch(request: &Request<'_>, hook: &Value, response: &Value, object: &mut Val
     }
     let operations = serde_json::from_slice(&bytes).map_err(Failure::internal)?;
     let kind = request.resource;
-    let mut patched = kube_api::patch::json_patch(&served(kind, object), &operations)
+    let mut patched = kube_api::patch::json_patch(&served_object(kind, object), &operations)
         .map_err(Failure::internal)?;
     if !patched.is_object() || patched["kind"] != object["kind"] {
         return Err(Failure::internal(format!(

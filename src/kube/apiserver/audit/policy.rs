@@ -42,7 +42,7 @@ impl Policy {
                 "unknown group version field audit.k8s.io/__internal, Kind=Policy in policy".into(),
             );
         }
-        config_file::expect(&policy, "Policy", &["audit.k8s.io/v1"]).map_err(undecodable)?;
+        config_file::check_type(&policy, "Policy", &["audit.k8s.io/v1"]).map_err(undecodable)?;
         check_type(&policy, "v1.Policy", "", "").map_err(undecodable)?;
         let mut errors = validate_stages(&policy, "");
         for (index, rule) in list(&policy, "rules").iter().enumerate() {

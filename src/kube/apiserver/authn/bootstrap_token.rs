@@ -33,7 +33,7 @@ pub async fn authenticate(caches: &Caches, token: &str) -> Option<User> {
         .map(str::to_owned)
         .collect();
     let valid = secret["type"] == "bootstrap.kubernetes.io/token"
-        && !object::deleting(&secret)
+        && !object::is_deleting(&secret)
         && field("token-id") == id
         // Comparing digests doesn't leak the secret through timing.
         && Sha256::digest(field("token-secret")) == Sha256::digest(password)

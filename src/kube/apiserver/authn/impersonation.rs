@@ -15,7 +15,7 @@ use crate::user::{User, service_account_groups};
 
 const GROUP: &str = "authentication.k8s.io";
 
-const MAX_REMEMBERED: usize = 10_000;
+const MAX_CACHED_MODES: usize = 10_000;
 
 /// A mode of constrained impersonation; `None` stands for the plain verb.
 type Constraint = Option<&'static str>;
@@ -23,7 +23,7 @@ type Constraint = Option<&'static str>;
 pub type LastModes = Mutex<HashMap<String, Constraint>>;
 
 /// An identity that a request has taken on.
-pub struct Assumed {
+pub struct Impersonated {
     pub user: User,
     pub constraint: Constraint,
 }
@@ -35,7 +35,7 @@ pub async fn impersonate(
     user: &User,
     request: &Attributes,
     headers: &HeaderMap,
-) -> Result<Option<Assumed>, Failure> {
+) -> Result<Option<Impersonated>, Failure> {
     let first = |name: &str| values(headers, name).into_iter().next().unwrap_or_default();
     let mut target = User {
         name: first("impersonate-user"),
@@ -47,7 +47,7 @@ pub async fn impersonate(
         return Ok(None);
     }
     if target.name.is_empty() {
-        return Err(nameless(&target));
+        return Err(missing_user_error(&target));
     }
     let mut modes: Vec<Constraint> = constrained_modes(user, &target)
         .into_iter()
@@ -58,12 +58,18 @@ pub async fn impersonate(
     modes.sort_by_key(|mode| Some(*mode) != last);
     let mut first_failure = None;
     for constraint in modes {
-        if let Err(failure) = require(authorizer, user, needs(constraint, &target, request)).await {
+        if let Err(failure) = require(
+            authorizer,
+            user,
+            required_permissions(constraint, &target, request),
+        )
+        .await
+        {
             first_failure.get_or_insert(failure);
             continue;
         }
         let mut last_modes = last_modes.lock();
-        if last_modes.len() >= MAX_REMEMBERED {
+        if last_modes.len() >= MAX_CACHED_MODES {
             last_modes.clear();
         }
         last_modes.insert(user.name.clone(), constraint);
@@ -76,13 +82,17 @@ pub async fn impersonate(
             target.groups = service_account_groups(namespace);
         }
         let user = target.with_implied_group();
-        return Ok(Some(Assumed { user, constraint }));
+        return Ok(Some(Impersonated { user, constraint }));
     }
     Err(first_failure.unwrap_or_else(Failure::unauthorized))
 }
 
 /// The permissions that one mode requires.
-fn needs(constraint: Constraint, target: &User, request: &Attributes) -> Vec<Attributes> {
+fn required_permissions(
+    constraint: Constraint,
+    target: &User,
+    request: &Attributes,
+) -> Vec<Attributes> {
     let Some(mode) = constraint else {
         return permissions(target, "impersonate", "");
     };
@@ -91,7 +101,7 @@ fn needs(constraint: Constraint, target: &User, request: &Attributes) -> Vec<Att
         ..request.clone()
     }];
     let verb = format!("impersonate:{mode}");
-    let node = |name| Attributes::of(&verb, GROUP, "nodes", "", name);
+    let node = |name| Attributes::for_object(&verb, GROUP, "nodes", "", name);
     match target.name.strip_prefix("system:node:") {
         Some(_) if mode == "associated-node" => needed.push(node("*")),
         Some(name) => needed.push(node(name)),
@@ -123,22 +133,24 @@ fn constrained_modes(user: &User, target: &User) -> Vec<&'static str> {
 /// What it takes to assume each part of an identity. `group` is the API group of users and groups.
 fn permissions(target: &User, verb: &str, group: &str) -> Vec<Attributes> {
     let mut needed = vec![match target.service_account() {
-        Some((namespace, name)) => Attributes::of(verb, group, "serviceaccounts", namespace, name),
-        None => Attributes::of(verb, group, "users", "", &target.name),
+        Some((namespace, name)) => {
+            Attributes::for_object(verb, group, "serviceaccounts", namespace, name)
+        }
+        None => Attributes::for_object(verb, group, "users", "", &target.name),
     }];
     if !target.uid.is_empty() {
-        needed.push(Attributes::of(verb, GROUP, "uids", "", &target.uid));
+        needed.push(Attributes::for_object(verb, GROUP, "uids", "", &target.uid));
     }
     needed.extend(
         target
             .groups
             .iter()
-            .map(|name| Attributes::of(verb, group, "groups", "", name)),
+            .map(|name| Attributes::for_object(verb, group, "groups", "", name)),
     );
     for (key, values) in &target.extra {
         needed.extend(values.iter().map(|value| Attributes {
             subresource: key.clone(),
-            ..Attributes::of(verb, GROUP, "userextras", "", value)
+            ..Attributes::for_object(verb, GROUP, "userextras", "", value)
         }));
     }
     needed
@@ -159,7 +171,7 @@ async fn require(
 }
 
 /// The error for a request without `Impersonate-User`, which prints the rest with Go's `%#v`.
-fn nameless(target: &User) -> Failure {
+fn missing_user_error(target: &User) -> Failure {
     let literal = |items: Vec<String>| {
         if items.is_empty() {
             "(nil)".to_owned()

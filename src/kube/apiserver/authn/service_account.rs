@@ -36,7 +36,7 @@ pub async fn authenticate(
             "service account UID ({uid}) does not match claim ({claimed})"
         ));
     }
-    if long_deleted(&account) {
+    if is_past_deletion_grace(&account) {
         return Err(format!(
             "service account {namespace}/{name} has been deleted"
         ));
@@ -72,7 +72,7 @@ async fn check_secret(caches: &Caches, claims: &Value, token: &str) -> Result<Va
         .find(&SECRETS, claim("namespace"), claim("secret.name"))
         .await;
     let secret = secret
-        .filter(|secret| !object::deleting(secret))
+        .filter(|secret| !object::is_deleting(secret))
         .ok_or("Token has been invalidated")?;
     if text(&secret, "data.token") != STANDARD.encode(token) {
         return Err("Token does not match server's copy".into());
@@ -94,7 +94,7 @@ async fn check_bound_object(caches: &Caches, bound: &Value) -> Result<(), String
         .find(kind, text(bound, "namespace"), text(reference, "name"))
         .await;
     let found = found
-        .filter(|found| !long_deleted(found))
+        .filter(|found| !is_past_deletion_grace(found))
         .ok_or("service account token has been invalidated")?;
     let (uid, claimed) = (object::uid(&found), text(reference, "uid"));
     if uid != claimed {
@@ -106,7 +106,7 @@ async fn check_bound_object(caches: &Caches, bound: &Value) -> Result<(), String
 }
 
 /// Tokens outlive the deletion timestamp by a minute.
-fn long_deleted(object: &Value) -> bool {
+fn is_past_deletion_grace(object: &Value) -> bool {
     kube_api::time::parse(text(object, "metadata.deletionTimestamp"))
         .is_some_and(|time| time + 60 < component::now())
 }

@@ -37,7 +37,7 @@ impl Policies {
         Ok(Self(specs))
     }
 
-    fn of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Value> {
+    fn for_user<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Value> {
         self.0
             .iter()
             .filter(|spec| match (text(spec, "user"), text(spec, "group")) {
@@ -52,7 +52,7 @@ impl Policies {
 
     pub fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
         let mut specs = self
-            .of(user)
+            .for_user(user)
             .filter(|spec| wanted.is_read() || !flag(spec, "readonly"));
         let allowed = specs.any(|spec| match wanted.resource.as_str() {
             "" => super::path_covers(text(spec, "nonResourcePath"), &wanted.path),
@@ -73,7 +73,7 @@ impl Policies {
     pub fn rules(&self, user: &User, namespace: &str) -> Vec<Value> {
         let mut rules = Vec::new();
         for spec in self
-            .of(user)
+            .for_user(user)
             .filter(|spec| covers(spec, "namespace", namespace))
         {
             let verbs: &[&str] = if flag(spec, "readonly") {

@@ -13,7 +13,7 @@ use super::abac::Policies;
 use super::webhook::Remote;
 use super::{Chain, Mode};
 use crate::config_file::{self, aggregate, quote_all};
-use crate::fresh::Fresh;
+use crate::reloading::Reloading;
 use crate::webhook::Webhook;
 
 const MODES: [&str; 6] = [
@@ -30,10 +30,10 @@ const ALLOWED_TTL: &str = "authorization-webhook-cache-authorized-ttl";
 const DENIED_TTL: &str = "authorization-webhook-cache-unauthorized-ttl";
 
 /// The chain. One from a file is reloaded when the file changes.
-pub(super) fn load(flags: &Flags) -> Result<Fresh<Chain>, String> {
+pub(super) fn load(flags: &Flags) -> Result<Reloading<Chain>, String> {
     let flags = flags.clone();
     let Some(path) = flags.get("authorization-config").map(str::to_owned) else {
-        return Fresh::new(Vec::new(), move || from_flags(&flags));
+        return Reloading::new(Vec::new(), move || from_flags(&flags));
     };
     if [
         "authorization-mode",
@@ -47,7 +47,7 @@ pub(super) fn load(flags: &Flags) -> Result<Fresh<Chain>, String> {
     {
         return Err("--authorization-config can not be specified when --authorization-mode or --authorization-webhook-* flags are defined".into());
     }
-    Fresh::new(vec![path.clone().into()], move || from_file(&flags, &path))
+    Reloading::new(vec![path.clone().into()], move || from_file(&flags, &path))
 }
 
 /// Builds one of [`MODES`].
@@ -139,7 +139,7 @@ fn from_file(flags: &Flags, path: &str) -> Result<Chain, String> {
     ];
     let unreadable = |e| format!("failed to load AuthorizationConfiguration from file: {e}");
     let file = config_file::parse(&config_file::read(path)?).map_err(unreadable)?;
-    config_file::expect(&file, "AuthorizationConfiguration", &versions).map_err(unreadable)?;
+    config_file::check_type(&file, "AuthorizationConfiguration", &versions).map_err(unreadable)?;
     let entries = list(&file, "authorizers");
     aggregate(&validate(entries))?;
     let mut chain = Vec::new();

@@ -25,10 +25,10 @@ pub async fn authorize(caches: &Caches, user: &User, wanted: &Attributes) -> Dec
         Some("") => return Decision::no_opinion(format!("unknown node for user {:?}", user.name)),
         Some(node) => node,
     };
-    match by_rule(node, wanted) {
+    match static_decision(node, wanted) {
         Some(decision) => decision,
         None if wanted.name.is_empty() => Decision::no_opinion("No Object name found"),
-        None if related(caches, node, wanted).await => Decision::allow(),
+        None if is_related(caches, node, wanted).await => Decision::allow(),
         None => Decision::no_opinion(format!(
             "no relationship found between node '{node}' and this object"
         )),
@@ -36,7 +36,7 @@ pub async fn authorize(caches: &Caches, user: &User, wanted: &Attributes) -> Dec
 }
 
 /// The decision; `None` if it depends on whether the object is related to the node.
-fn by_rule(node: &str, wanted: &Attributes) -> Option<Decision> {
+fn static_decision(node: &str, wanted: &Attributes) -> Option<Decision> {
     let (verb, sub, name) = (
         wanted.verb.as_str(),
         wanted.subresource.as_str(),
@@ -84,7 +84,7 @@ fn by_rule(node: &str, wanted: &Attributes) -> Option<Decision> {
             _ => "cannot authorize CSINode subresources",
         },
         ("", "nodes" | "pods") if sub.is_empty() && wanted.is_read() => {
-            return read_own(node, wanted);
+            return decide_own_read(node, wanted);
         }
         _ if rbac::allows(&ROLE, wanted) => return Some(Decision::allow()),
         _ => "",
@@ -92,10 +92,11 @@ fn by_rule(node: &str, wanted: &Attributes) -> Option<Decision> {
     Some(Decision::no_opinion(reason))
 }
 
-/// Like [`by_rule`], for reading Nodes and Pods.
-fn read_own(node: &str, wanted: &Attributes) -> Option<Decision> {
+/// Like [`static_decision`], for reading Nodes and Pods.
+fn decide_own_read(node: &str, wanted: &Attributes) -> Option<Decision> {
     let selector = FieldSelector::parse(&wanted.field_selector);
-    let selected = selector.is_ok_and(|selector| selector.wanted("spec.nodeName") == Some(node));
+    let selected =
+        selector.is_ok_and(|selector| selector.required_value("spec.nodeName") == Some(node));
     Some(match (wanted.resource.as_str(), wanted.name.as_str()) {
         ("nodes", name) if name == node => Decision::allow(),
         ("nodes", "") => Decision::no_opinion(format!(
@@ -114,7 +115,7 @@ fn read_own(node: &str, wanted: &Attributes) -> Option<Decision> {
 }
 
 /// Whether the object can be reached from the node: through its Pods, their claims and volumes.
-async fn related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
+async fn is_related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
     let (resource, name) = (wanted.resource.as_str(), wanted.name.as_str());
     if let Some(kind) = [&PODS, &VOLUME_ATTACHMENTS]
         .into_iter()
@@ -151,14 +152,14 @@ async fn related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
             text(volume, "spec.claimRef.namespace"),
             text(volume, "spec.claimRef.name"),
         ) && match resource {
-            "secrets" => mounts_with(volume, &wanted.namespace, name),
+            "secrets" => needs_secret(volume, &wanted.namespace, name),
             _ => object::name(volume) == name,
         }
     })
 }
 
 /// Whether a kubelet needs this Secret to mount the PersistentVolume.
-fn mounts_with(volume: &Value, namespace: &str, name: &str) -> bool {
+fn needs_secret(volume: &Value, namespace: &str, name: &str) -> bool {
     let fields = [
         "secretRef",
         "nodePublishSecretRef",

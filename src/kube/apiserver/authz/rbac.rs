@@ -21,7 +21,7 @@ pub struct Rbac(pub(super) Arc<Caches>);
 /// A role that a binding refers to but that doesn't exist.
 #[derive(Debug, thiserror::Error)]
 #[error("{kind} {name:?} not found")]
-pub struct Missing {
+pub struct MissingRole {
     kind: String,
     pub name: String,
 }
@@ -30,10 +30,10 @@ pub struct Missing {
 type Grant = (Arc<Value>, Arc<Value>);
 
 impl Rbac {
-    async fn grants(&self, user: &User, namespace: &str) -> (Vec<Grant>, Vec<Missing>) {
+    async fn grants(&self, user: &User, namespace: &str) -> (Vec<Grant>, Vec<MissingRole>) {
         let (roles, cluster_roles) = (
-            &self.0.settled(&ROLES).await,
-            &self.0.settled(&CLUSTER_ROLES).await,
+            &self.0.synced(&ROLES).await,
+            &self.0.synced(&CLUSTER_ROLES).await,
         );
         let mut all = self
             .0
@@ -60,8 +60,8 @@ impl Rbac {
             let name = text(&binding, "roleRef.name");
             match cache.get(&kind.key(object::namespace(&binding), name)) {
                 Some(role) => grants.push((binding, role)),
-                None => missing.push(Missing {
-                    kind: kind.printed(),
+                None => missing.push(MissingRole {
+                    kind: kind.qualified_singular(),
                     name: name.to_owned(),
                 }),
             }
@@ -70,7 +70,7 @@ impl Rbac {
     }
 
     /// The rules that apply to a user in a namespace, or cluster-wide if it is empty.
-    pub async fn rules(&self, user: &User, namespace: &str) -> (Vec<Value>, Vec<Missing>) {
+    pub async fn rules(&self, user: &User, namespace: &str) -> (Vec<Value>, Vec<MissingRole>) {
         let (grants, missing) = self.grants(user, namespace).await;
         (
             grants
@@ -99,7 +99,7 @@ impl Rbac {
 }
 
 /// The rules of `cluster-admin`.
-pub fn everything() -> [Value; 2] {
+pub fn cluster_admin_rules() -> [Value; 2] {
     [
         json!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
         json!({"nonResourceURLs": ["*"], "verbs": ["*"]}),

@@ -6,8 +6,8 @@
 use kube_api::resources::{ENDPOINT_SLICES, ENDPOINTS};
 use serde_json::{Value, json};
 
-use super::{Repair, complete, ensure, replaced};
-use crate::app::{App, stored};
+use super::{Repair, ensure, replace_paths, with_server_fields};
+use crate::app::{App, encode_for_storage};
 use crate::etcd::EtcdError;
 
 const PREFIX: &str = "/registry/masterleases/";
@@ -28,7 +28,7 @@ async fn try_reconcile(app: &App) -> Result<(), EtcdError> {
     let revision = etcd.get(&key).await?.0.map_or(0, |kv| kv.mod_revision);
     etcd.put(
         &key,
-        stored(&ENDPOINTS.with_type_meta(&own)),
+        encode_for_storage(&ENDPOINTS.with_type_meta(&own)),
         revision,
         lease,
     )
@@ -63,9 +63,9 @@ async fn publish(app: &App, addresses: &[String]) -> Result<(), EtcdError> {
         "endpoints": each(|ip| json!({"addresses": [ip], "conditions": {"ready": true}})),
         "ports": ports,
     });
-    let repair: Repair = |old, new| replaced(old, new, &["subsets", "endpoints", "ports"]);
+    let repair: Repair = |old, new| replace_paths(old, new, &["subsets", "endpoints", "ports"]);
     for (resource, object) in [(&ENDPOINTS, endpoints), (&ENDPOINT_SLICES, slice)] {
-        ensure(app, resource, &complete(resource, object), repair).await?;
+        ensure(app, resource, &with_server_fields(resource, object), repair).await?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use kube_api::time::rfc3339_micro;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{RENEWAL, complete, ensure, replaced};
+use super::{RENEW_INTERVAL, ensure, replace_paths, with_server_fields};
 use crate::app::App;
 use crate::config_file;
 
@@ -17,7 +17,7 @@ pub async fn publish(app: &App, flags: &Flags) {
     let name = lease_name(&host);
     let holder = format!("{name}_{}", component::uuid());
     let config_map = |name: &str, data: Value| {
-        complete(
+        with_server_fields(
             &CONFIG_MAPS,
             json!({"metadata": {"name": name, "namespace": "kube-system"}, "data": data}),
         )
@@ -27,19 +27,19 @@ pub async fn publish(app: &App, flags: &Flags) {
         let lease = json!({"metadata": {"name": name, "namespace": "kube-system", "labels": {
                 "apiserver.kubernetes.io/identity": "kube-apiserver", "kubernetes.io/hostname": host}},
             "spec": {"holderIdentity": holder, "leaseDurationSeconds": 3600, "renewTime": now}});
-        let lease = complete(&LEASES, lease);
+        let lease = with_server_fields(&LEASES, lease);
         let settings = config_map("extension-apiserver-authentication", authentication(flags));
         let tracking = config_map(
             "kube-apiserver-legacy-service-account-token-tracking",
             json!({"since": now.get(..10)}),
         );
         let written = tokio::try_join!(
-            ensure(app, &LEASES, &lease, |old, new| replaced(
+            ensure(app, &LEASES, &lease, |old, new| replace_paths(
                 old,
                 new,
                 &["spec"]
             )),
-            ensure(app, &CONFIG_MAPS, &settings, |old, new| replaced(
+            ensure(app, &CONFIG_MAPS, &settings, |old, new| replace_paths(
                 old,
                 new,
                 &["data"]
@@ -49,7 +49,7 @@ pub async fn publish(app: &App, flags: &Flags) {
         if let Err(error) = written {
             go::klog::error_s("Failed to update lease", &[("err", &error.to_string())]);
         }
-        tokio::time::sleep(RENEWAL).await;
+        tokio::time::sleep(RENEW_INTERVAL).await;
     }
 }
 

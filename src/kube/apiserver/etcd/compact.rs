@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use wire::etcdserverpb as pb;
 
-use super::{Etcd, EtcdError, Written};
+use super::{Etcd, EtcdError, WriteResult};
 
 const KEY: &str = "compact_rev_key";
 
@@ -48,7 +48,7 @@ impl Etcd {
             return Ok(());
         }
         let value = revision.to_string().into_bytes();
-        let Written::Done(current) = self.put(KEY, value, modified, 0).await? else {
+        let WriteResult::Done(current) = self.put(KEY, value, modified, 0).await? else {
             return Ok(());
         };
         *last = Round {

@@ -12,10 +12,10 @@ use crate::status::Failure;
 
 impl Context {
     /// Authorizes this request as if its verb were `create`.
-    async fn as_create(&self) -> (Attributes, Decision) {
+    async fn authorize_as_create(&self) -> (Attributes, Decision) {
         let wanted = Attributes {
             verb: "create".into(),
-            ..Attributes::of_request(&self.info, &self.query)
+            ..Attributes::from_request(&self.info, &self.query)
         };
         let decision = self.app.authorizer.authorize(&self.user, &wanted).await;
         (wanted, decision)
@@ -23,7 +23,7 @@ impl Context {
 
     /// Permission to update or patch doesn't imply permission to create.
     pub async fn authorize_create(&self) -> Result<(), Failure> {
-        let (wanted, decision) = self.as_create().await;
+        let (wanted, decision) = self.authorize_as_create().await;
         if decision.allowed {
             Ok(())
         } else {
@@ -67,7 +67,7 @@ impl Context {
 }
 
 /// Decodes and admits a body of `kind` that is posted to a subresource of `resource`.
-pub async fn posted(
+pub async fn admit_posted(
     context: &Context,
     resource: &Resource,
     kind: &Resource,
@@ -75,7 +75,7 @@ pub async fn posted(
 ) -> Result<Value, Failure> {
     let mut body = codec::object(context, kind, bytes)?;
     let request = context.admission(Operation::Create, resource, &body, &Value::Null);
-    create::place(context, resource, &mut body)?;
+    create::set_namespace(context, resource, &mut body)?;
     request.admit(&mut body).await?;
     Ok(body)
 }
@@ -115,7 +115,7 @@ pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failu
         _ => return Ok(()),
     };
     // A WebSocket is opened with GET, but permission to read must not be enough to run commands.
-    let (_, decision) = context.as_create().await;
+    let (_, decision) = context.authorize_as_create().await;
     if !decision.allowed {
         return Err(Failure::forbidden(
             resource,
@@ -128,7 +128,7 @@ pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failu
         "container": query.get("container"), "command": query.all("command")});
     for stream in ["stdin", "stdout", "stderr", "tty"]
         .into_iter()
-        .filter(|stream| query.truth(stream))
+        .filter(|stream| query.is_true(stream))
     {
         options[stream] = json!(true);
     }

@@ -16,40 +16,44 @@ pub const MAX_BODY_BYTES: usize = 3 << 20;
 const MAX_VALUES: usize = 100_000;
 const MAX_LIST_ITEMS: usize = 10_000;
 /// How many unknown and duplicate fields are reported.
-pub const MAX_COMPLAINTS: usize = 100;
+pub const MAX_FIELD_ERRORS: usize = 100;
 
 /// A parsed body.
 pub struct Document {
     pub value: Value,
     /// What strict decoding objects to.
-    pub complaints: Vec<String>,
+    pub field_errors: Vec<String>,
 }
 
 impl Document {
     /// Parses JSON. It complains of duplicate fields and of the paths in `unknown`, in order.
     pub fn json(bytes: &[u8], unknown: &[String]) -> Result<Document, String> {
-        let mut complaints = Vec::new();
+        let mut field_errors = Vec::new();
         let value = go::json::parse(bytes, MAX_VALUES, &mut |path, duplicate| {
-            if complaints.len() < MAX_COMPLAINTS && (duplicate || unknown.iter().any(|p| p == path))
+            if field_errors.len() < MAX_FIELD_ERRORS
+                && (duplicate || unknown.iter().any(|p| p == path))
             {
-                complaints.push(complaint(
+                field_errors.push(field_error(
                     if duplicate { "duplicate" } else { "unknown" },
                     path,
                 ));
             }
         })?;
-        Ok(Document { value, complaints })
+        Ok(Document {
+            value,
+            field_errors,
+        })
     }
 
     pub fn yaml(bytes: &[u8]) -> Result<Document, String> {
         let parsed = go::yaml::parse_strict(&String::from_utf8_lossy(bytes), MAX_VALUES);
         let (value, mut duplicates) = parsed.map_err(|error| error.to_string())?;
-        duplicates.truncate(MAX_COMPLAINTS);
+        duplicates.truncate(MAX_FIELD_ERRORS);
         let all =
             (!duplicates.is_empty()).then(|| YAML_ERRORS.to_owned() + &duplicates.join("\n  "));
         Ok(Document {
             value,
-            complaints: Vec::from_iter(all),
+            field_errors: Vec::from_iter(all),
         })
     }
 }
@@ -57,7 +61,7 @@ impl Document {
 const YAML_ERRORS: &str = "yaml: unmarshal errors:\n  ";
 
 /// E.g. `unknown field "spec.foo"`.
-pub fn complaint(what: &str, path: &str) -> String {
+pub fn field_error(what: &str, path: &str) -> String {
     format!("{what} field {}", go::quote(&format!("{path:.1024}")))
 }
 
@@ -100,7 +104,7 @@ fn read(
         "application/vnd.kubernetes.protobuf" => Document {
             value: kube_api::protobuf::decode(bytes, MAX_VALUES)
                 .map_err(|error| broken(error.to_string()))?,
-            complaints: Vec::new(),
+            field_errors: Vec::new(),
         },
         _ => {
             return Err(Failure::unsupported_media(
@@ -153,14 +157,14 @@ pub fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
 pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
     let wanted = &resource.kind;
     let unrecognized = |why| {
-        let start = summary(bytes);
+        let start = body_excerpt(bytes);
         Failure::bad_request(format!(
             "the object provided is unrecognized (must be of type {wanted}): {why} ({start})"
         ))
     };
     let Document {
         mut value,
-        mut complaints,
+        mut field_errors,
     } = read(context, bytes, &unrecognized)?;
     if !resource.is_builtin() {
         if text(&value, "kind").is_empty() {
@@ -187,11 +191,11 @@ pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Va
     let unknown = decode(resource, &mut value).map_err(refuse)?;
     if !unknown.is_empty() {
         match Document::json(bytes, &unknown) {
-            Ok(in_order) if resource.is_builtin() => complaints = in_order.complaints,
-            _ => complaints.extend(unknown.iter().map(|path| complaint("unknown", path))),
+            Ok(in_order) if resource.is_builtin() => field_errors = in_order.field_errors,
+            _ => field_errors.extend(unknown.iter().map(|path| field_error("unknown", path))),
         }
     }
-    report(context, &complaints).map_err(refuse)?;
+    report_field_errors(context, &field_errors).map_err(refuse)?;
     Ok(value)
 }
 
@@ -228,20 +232,23 @@ pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, Str
         object::set(value, "metadata.managedFields", json!([{}]));
     }
     let mut unknown = resource.decode(value).map_err(|error| error.0)?;
-    unknown.truncate(MAX_COMPLAINTS);
+    unknown.truncate(MAX_FIELD_ERRORS);
     object::set(value, "apiVersion", resource.api_version().into());
     object::set(value, "kind", resource.kind.as_str().into());
     Ok(unknown)
 }
 
 /// Turns complaints into warnings or an error, depending on `fieldValidation`.
-pub fn report(context: &Context, complaints: &[String]) -> Result<(), String> {
+pub fn report_field_errors(context: &Context, field_errors: &[String]) -> Result<(), String> {
     match context.query.get("fieldValidation").unwrap_or("Warn") {
-        "Strict" if !complaints.is_empty() => {
-            return Err(format!("strict decoding error: {}", complaints.join(", ")));
+        "Strict" if !field_errors.is_empty() => {
+            return Err(format!(
+                "strict decoding error: {}",
+                field_errors.join(", ")
+            ));
         }
         "Warn" => {
-            for line in complaints
+            for line in field_errors
                 .iter()
                 .flat_map(|all| all.trim_start_matches(YAML_ERRORS).lines())
             {
@@ -300,7 +307,7 @@ pub fn not_registered(version: &str, kind: &str) -> String {
 }
 
 /// The start of a body, for error messages.
-fn summary(bytes: &[u8]) -> String {
+fn body_excerpt(bytes: &[u8]) -> String {
     let (start, rest) = bytes.split_at(bytes.len().min(30));
     let shown: String = match start {
         [] => "<empty>".into(),

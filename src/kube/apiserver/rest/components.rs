@@ -10,7 +10,7 @@ use net::tls::{self, Trust};
 use serde_json::json;
 
 use super::list_options::ListOptions;
-use super::{Answer, Context};
+use super::{Context, HandlerResult};
 use crate::status::Failure;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -33,7 +33,7 @@ async fn probe(port: u16) -> Result<(), String> {
     }
 }
 
-pub async fn statuses(context: &Context, resource: &Resource) -> Answer {
+pub async fn statuses(context: &Context, resource: &Resource) -> HandlerResult {
     let options = ListOptions::parse(context, resource)?;
     let (scheduler, controllers, etcd) =
         tokio::join!(probe(10259), probe(10257), context.app.etcd.probe(TIMEOUT));

@@ -5,12 +5,16 @@ use kube_api::object::{self, set};
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, admission, codec, escalation, view};
+use super::{Context, HandlerResult, admission, codec, escalation, view};
 use crate::admission::Operation;
 use crate::status::Failure;
 
 /// Puts a new object in the namespace of the request.
-pub fn place(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
+pub fn set_namespace(
+    context: &Context,
+    resource: &Resource,
+    object: &mut Value,
+) -> Result<(), Failure> {
     let namespace = &context.info.namespace;
     if resource.namespaced {
         let given = object::namespace(object);
@@ -27,9 +31,9 @@ pub fn place(context: &Context, resource: &Resource, object: &mut Value) -> Resu
 }
 
 /// The checked metadata of a new object: name, namespace, identity.
-fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
+fn new_metadata(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
     // A webhook may have changed the namespace.
-    place(context, resource, object)?;
+    set_namespace(context, resource, object)?;
     if object::name(object).is_empty() {
         let prefix = object::text(object, "metadata.generateName").to_string();
         if !prefix.is_empty() {
@@ -59,9 +63,9 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
 }
 
 /// POST to a collection.
-pub async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let body = codec::object(context, resource, bytes)?;
-    let object = view::accept(context, resource, &Value::Null, body)?;
+    let object = view::from_client(context, resource, &Value::Null, body)?;
     // A generated name may be taken.
     let mut attempts = if object::name(&object).is_empty() {
         8
@@ -84,9 +88,9 @@ pub async fn create_value(
 ) -> Result<Value, Failure> {
     let managed_fields = view::take_managed_fields(&mut object);
     let mut request = context.admission(Operation::Create, resource, &object, &Value::Null);
-    place(context, resource, &mut object)?;
+    set_namespace(context, resource, &mut object)?;
     request.mutate(&mut object).await?;
-    identify(context, resource, &mut object)?;
+    new_metadata(context, resource, &mut object)?;
     resource.apply_defaults(&mut object);
 
     let name = object::name(&object).to_string();
@@ -120,7 +124,7 @@ pub async fn create_value(
         .app
         .read(resource, &context.info.namespace, &name)
         .await
-        && object::deleting(&existing)
+        && object::is_deleting(&existing)
     {
         failure.message.insert_str(0, "object is being deleted: ");
     }

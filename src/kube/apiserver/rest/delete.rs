@@ -5,29 +5,33 @@ use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 use serde_json::Value;
 
-use super::options::{self, is_dry};
-use super::{Answer, Context, formatted};
-use crate::etcd::Written;
+use super::options::{self, is_dry_run};
+use super::{Context, HandlerResult, formatted_response};
+use crate::etcd::WriteResult;
 use crate::status::{self, Failure};
 
 const ORPHAN: &str = "orphan";
 const FOREGROUND: &str = "foregroundDeletion";
 
 /// DELETE of one object.
-pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let options = read_options(context, resource, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let (object, gone) = delete_one(context, resource, namespace, name, &options).await?;
     if gone && !returns_deleted_object(resource) {
         let status = status::deleted(resource, name, object::uid(&object));
-        return Ok(formatted(200, &status, context.accept.yaml));
+        return Ok(formatted_response(200, &status, context.accept.yaml));
     }
     let accepted = !gone && options["orphanDependents"] == false;
     context.object(resource, if accepted { 202 } else { 200 }, &object)
 }
 
 /// DELETE of a collection. It responds with the objects as they were before.
-pub async fn delete_collection(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn delete_collection(
+    context: &Context,
+    resource: &Resource,
+    bytes: &[u8],
+) -> HandlerResult {
     let (items, metadata) = super::list::select(context, resource).await?;
     let options = read_options(context, resource, bytes)?;
     for item in &items {
@@ -41,8 +45,8 @@ pub async fn delete_collection(context: &Context, resource: &Resource, bytes: &[
 }
 
 fn read_options(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
-    let options = options::deletion(context, bytes)?;
-    if resource.is(&resources::JOBS) && policy(&options).is_empty() {
+    let options = options::for_deletion(context, bytes)?;
+    if resource.is(&resources::JOBS) && propagation_policy(&options).is_empty() {
         let warning = "child pods are preserved by default when jobs are deleted; set \
             propagationPolicy=Background to remove them or set propagationPolicy=Orphan to \
             suppress this warning";
@@ -84,14 +88,14 @@ pub async fn delete_one(
         let Some((old, revision)) = app.read(resource, namespace, name).await? else {
             return Err(Failure::not_found(resource, name));
         };
-        preconditions(resource, &old, options)?;
-        protected(resource, name)?;
-        super::admission::delete(context, resource, &old, is_dry(options)).await?;
+        check_preconditions(resource, &old, options)?;
+        check_protected(resource, name)?;
+        super::admission::delete(context, resource, &old, is_dry_run(options)).await?;
         let Some(seconds) = grace_seconds(resource, &old, options) else {
             return Ok((old, false));
         };
         let mut new = old.clone();
-        if resource.is(&resources::CUSTOM_RESOURCE_DEFINITIONS) && !object::deleting(&old) {
+        if resource.is(&resources::CUSTOM_RESOURCE_DEFINITIONS) && !object::is_deleting(&old) {
             kube_api::resources::custom::definition::terminate(
                 &mut new,
                 &kube_api::time::rfc3339(now()),
@@ -99,18 +103,18 @@ pub async fn delete_one(
         } else {
             set_finalizers(resource, &mut new, options);
         }
-        let gone = !is_held(resource, &new) && seconds == 0;
+        let gone = !has_finalizers(resource, &new) && seconds == 0;
         if !gone || resource.is(&resources::PODS) {
             resource.mark_deleted(&mut new, seconds, now());
         }
-        if is_dry(options) {
+        if is_dry_run(options) {
             return Ok((new, gone));
         }
         if !gone {
             if new == old || app.write(resource, &mut new, revision).await? {
                 return Ok((new, false));
             }
-        } else if let Written::Done(revision) = app
+        } else if let WriteResult::Done(revision) = app
             .etcd
             .delete(&resource.key(namespace, name), revision)
             .await?
@@ -142,13 +146,17 @@ fn grace_seconds(resource: &Resource, object: &Value, options: &Value) -> Option
 }
 
 /// Whether finalizers keep an object from being removed.
-pub fn is_held(resource: &Resource, object: &Value) -> bool {
+pub fn has_finalizers(resource: &Resource, object: &Value) -> bool {
     let has = |path| !object::list(object, path).is_empty();
     has("metadata.finalizers") || resource.is(&resources::NAMESPACES) && has("spec.finalizers")
 }
 
 /// Checks the UID and resource version that the options expect.
-pub fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<(), Failure> {
+pub fn check_preconditions(
+    resource: &Resource,
+    old: &Value,
+    options: &Value,
+) -> Result<(), Failure> {
     for (field, title, guess) in [
         ("uid", "UID", "deleted and then recreated"),
         ("resourceVersion", "ResourceVersion", "modified"),
@@ -177,7 +185,7 @@ pub fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Resul
 }
 
 /// Rejects the deletion of protected system objects.
-fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
+fn check_protected(resource: &Resource, name: &str) -> Result<(), Failure> {
     let system = ["system-cluster-critical", "system-node-critical"];
     if resource.is(&resources::PRIORITY_CLASSES) && system.contains(&name) {
         return Err(Failure::forbidden(
@@ -190,7 +198,7 @@ fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
 }
 
 /// The propagation policy; empty if the options have none.
-fn policy(options: &Value) -> &str {
+fn propagation_policy(options: &Value) -> &str {
     match options["orphanDependents"].as_bool() {
         Some(true) => "Orphan",
         Some(false) => "Background",
@@ -204,7 +212,7 @@ fn set_finalizers(resource: &Resource, object: &mut Value, options: &Value) {
     let is_policy = |finalizer: &Value| finalizer == ORPHAN || finalizer == FOREGROUND;
     let orphans_by_default =
         resource.is(&resources::JOBS) || resource.is(&resources::REPLICATION_CONTROLLERS);
-    let wanted = match policy(options) {
+    let wanted = match propagation_policy(options) {
         // Events have no dependents.
         _ if resource.expires => None,
         "" if finalizers.iter().any(is_policy) => return,

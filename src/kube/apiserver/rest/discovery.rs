@@ -6,14 +6,14 @@ use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, discovery};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{Answer, Body, Context, json_response};
+use super::{Body, Context, HandlerResult, json_response};
 use crate::request::{Accept, MEDIA_TYPES};
 use crate::status::Failure;
 
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
 /// Whether the client asks for aggregated discovery.
-fn aggregated(headers: &HeaderMap) -> bool {
+fn wants_aggregated(headers: &HeaderMap) -> bool {
     let accept = headers.get("accept").and_then(|v| v.to_str().ok());
     accept.unwrap_or("").split(',').any(|range| {
         AGGREGATED
@@ -42,7 +42,7 @@ fn resource_list(registry: &Registry, group: &str, version: &str) -> Option<Valu
     for entry in list["resources"].as_array_mut()? {
         if let Some(kind) = registry
             .by_path(group, version, entry["name"].as_str()?)
-            .filter(|kind| kind.stored())
+            .filter(|kind| kind.is_stored())
         {
             let stored = registry.iter().find(|first| first.prefix == kind.prefix)?;
             let hash = Sha256::digest(match &kind.custom {
@@ -83,14 +83,14 @@ fn root(groups: &[(&str, Vec<&str>)]) -> Value {
 }
 
 /// Handles a discovery path; `None` for any other path.
-pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<Answer> {
+pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<HandlerResult> {
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let registry = context.app.kinds.current();
     let (core, named): (Vec<_>, Vec<_>) = registry
         .groups()
         .into_iter()
         .partition(|(group, _)| group.is_empty());
-    let document = match (parts.as_slice(), aggregated(headers)) {
+    let document = match (parts.as_slice(), wants_aggregated(headers)) {
         (["api"], true) => return Some(Ok(aggregated_response(&registry, &core))),
         (["apis"], true) => return Some(Ok(aggregated_response(&registry, &named))),
         (["api"], false) => {
@@ -116,7 +116,7 @@ pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<An
         _ => return None,
     };
     Some(match Accept::parse(headers) {
-        Some(accept) => Ok(super::formatted(200, &document, accept.yaml)),
+        Some(accept) => Ok(super::formatted_response(200, &document, accept.yaml)),
         None => Err(Failure::unsupported_media(
             406,
             "NotAcceptable",

@@ -26,7 +26,8 @@ pub async fn check(
     new: &Value,
 ) -> Result<(), Failure> {
     let masters = context.user.groups.iter().any(|g| g == "system:masters");
-    if resource.group != RBAC || masters || old.is_some_and(|old| only_for_collection(old, new)) {
+    if resource.group != RBAC || masters || old.is_some_and(|old| changes_only_gc_fields(old, new))
+    {
         return Ok(());
     }
     match resource.plural.as_str() {
@@ -36,7 +37,7 @@ pub async fn check(
 }
 
 /// Whether an update only touches garbage collection fields, which can't escalate privileges.
-fn only_for_collection(old: &Value, new: &Value) -> bool {
+fn changes_only_gc_fields(old: &Value, new: &Value) -> bool {
     let rest = |object: &Value| {
         let mut object = object.clone();
         for field in [
@@ -59,17 +60,19 @@ async fn role(
     new: &Value,
 ) -> Result<(), Failure> {
     let info = &context.info;
-    if allowed(context, "escalate", resource, &info.name).await {
+    if is_allowed(context, "escalate", resource, &info.name).await {
         return Ok(());
     }
     let refuse = |why: &str| Failure::forbidden(resource, object::name(new), why);
-    let held = Held::of(context, resource).await;
-    held.cover(context, list(new, "rules"))
+    let held = UserRules::resolve(context, resource).await;
+    held.require_cover(context, list(new, "rules"))
         .map_err(|why| refuse(&why))?;
     let gathers = |role: &Value| !list(role, "aggregationRule.clusterRoleSelectors").is_empty();
     // An aggregation rule can collect any permission, so it requires all of them.
-    let everything = rbac::everything();
-    if (gathers(new) || old.is_some_and(gathers)) && held.cover(context, &everything).is_err() {
+    let everything = rbac::cluster_admin_rules();
+    if (gathers(new) || old.is_some_and(gathers))
+        && held.require_cover(context, &everything).is_err()
+    {
         return Err(refuse(
             "must have cluster-admin privileges to use the aggregationRule",
         ));
@@ -86,20 +89,20 @@ async fn binding(context: &Context, resource: &Resource, new: &Value) -> Result<
         _ => return Ok(()),
     };
     let namespace = &context.info.namespace;
-    if allowed(context, "bind", roles, name).await {
+    if is_allowed(context, "bind", roles, name).await {
         return Ok(());
     }
     let Some((role, _)) = context.app.read(roles, namespace, name).await? else {
         // The reference names the kind that was asked for, not the one that it looked for.
         return Err(Failure::not_found(resource, name));
     };
-    let held = Held::of(context, resource).await;
-    held.cover(context, list(&role, "rules"))
+    let held = UserRules::resolve(context, resource).await;
+    held.require_cover(context, list(&role, "rules"))
         .map_err(|why| Failure::forbidden(resource, object::name(new), &why))
 }
 
-async fn allowed(context: &Context, verb: &str, kind: &Resource, name: &str) -> bool {
-    let wanted = Attributes::of(verb, RBAC, &kind.plural, &context.info.namespace, name);
+async fn is_allowed(context: &Context, verb: &str, kind: &Resource, name: &str) -> bool {
+    let wanted = Attributes::for_object(verb, RBAC, &kind.plural, &context.info.namespace, name);
     context
         .app
         .authorizer
@@ -109,14 +112,14 @@ async fn allowed(context: &Context, verb: &str, kind: &Resource, name: &str) -> 
 }
 
 /// What the user may do in the namespace of the request, by RBAC alone.
-struct Held {
+struct UserRules {
     rules: Vec<Value>,
     /// Roles that bindings name and that are not there.
     missing: Vec<String>,
 }
 
-impl Held {
-    async fn of(context: &Context, asked: &Resource) -> Held {
+impl UserRules {
+    async fn resolve(context: &Context, asked: &Resource) -> UserRules {
         let (rules, missing) = context
             .app
             .authorizer
@@ -127,11 +130,11 @@ impl Held {
             .iter()
             .map(|role| Failure::not_found(asked, &role.name).message)
             .collect();
-        Held { rules, missing }
+        UserRules { rules, missing }
     }
 
     /// Fails with a list of the permissions in `wanted` that the user lacks.
-    fn cover(&self, context: &Context, wanted: &[Value]) -> Result<(), String> {
+    fn require_cover(&self, context: &Context, wanted: &[Value]) -> Result<(), String> {
         if cover::expanded_bytes(wanted) > MAX_EXPANDED_BYTES {
             return Err("too many RBAC permissions to check; granting them requires the escalate or bind verb".into());
         }

@@ -10,12 +10,12 @@ use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
 
 use super::Context;
-use crate::app::stored;
-use crate::etcd::Written;
+use crate::app::encode_for_storage;
+use crate::etcd::WriteResult;
 use crate::status::Failure;
 
 /// Maximum number of attempts to update a budget on conflict.
-const ATTEMPTS: usize = 20;
+const MAX_ATTEMPTS: usize = 20;
 
 /// Allows the eviction, and takes it off the budget, or refuses it.
 ///
@@ -27,10 +27,10 @@ pub async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), 
         "Succeeded" | "Failed" | "Pending"
     );
     let budgets = &resources::POD_DISRUPTION_BUDGETS;
-    if over || object::deleting(pod) {
+    if over || object::is_deleting(pod) {
         return Ok(());
     }
-    let cache = context.app.fresh(budgets).await?;
+    let cache = context.app.synced_cache(budgets).await?;
     let all = cache
         .list(&budgets.key_prefix(object::namespace(pod)))
         .items;
@@ -43,7 +43,7 @@ pub async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), 
         .collect();
     match mine[..] {
         [] => Ok(()),
-        [budget] => take(context, budgets, object::name(budget), pod, dry_run).await,
+        [budget] => take_disruption(context, budgets, object::name(budget), pod, dry_run).await,
         _ => Err(Failure::new(
             500,
             "InternalError",
@@ -53,7 +53,7 @@ pub async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), 
 }
 
 /// Takes one disruption off the budget as it is now.
-async fn take(
+async fn take_disruption(
     context: &Context,
     budgets: &Resource,
     name: &str,
@@ -61,11 +61,11 @@ async fn take(
     dry_run: bool,
 ) -> Result<(), Failure> {
     let namespace = object::namespace(pod);
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let Some((budget, revision)) = context.app.read(budgets, namespace, name).await? else {
             return Ok(());
         };
-        let Some(less) = with_one_less(&budget, pod)? else {
+        let Some(less) = decremented_budget(&budget, pod)? else {
             return Ok(());
         };
         if dry_run {
@@ -75,9 +75,9 @@ async fn take(
         let written = context
             .app
             .etcd
-            .put(&key, stored(&less), revision, 0)
+            .put(&key, encode_for_storage(&less), revision, 0)
             .await?;
-        if let Written::Done(_) = written {
+        if let WriteResult::Done(_) = written {
             return Ok(());
         }
     }
@@ -85,10 +85,10 @@ async fn take(
 }
 
 /// The budget after the eviction; `None` if an unhealthy Pod can be evicted without counting.
-fn with_one_less(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> {
+fn decremented_budget(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> {
     let status = |field: &str| int(budget, &format!("status.{field}")).unwrap_or(0);
     let name = object::name(budget);
-    if !object::condition_true(pod, "Ready") {
+    if !object::is_condition_true(pod, "Ready") {
         let always = text(budget, "spec.unhealthyPodEvictionPolicy") == "AlwaysAllow";
         let healthy =
             status("desiredHealthy") > 0 && status("currentHealthy") >= status("desiredHealthy");
@@ -97,14 +97,14 @@ fn with_one_less(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> 
         }
     }
     if status("observedGeneration") < int(budget, "metadata.generation").unwrap_or(0) {
-        return Err(refused(
+        return Err(budget_error(
             format!("The disruption budget {name} is still being processed by the server."),
             10,
         ));
     }
     let allowed = status("disruptionsAllowed");
     if allowed < 1 {
-        return Err(refused(
+        return Err(budget_error(
             format!(
                 "The disruption budget {name} needs {} healthy pods and has {} currently",
                 status("desiredHealthy"),
@@ -138,7 +138,7 @@ fn with_one_less(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> 
     Ok(Some(less))
 }
 
-fn refused(cause: String, seconds: i64) -> Failure {
+fn budget_error(cause: String, seconds: i64) -> Failure {
     let mut details = json!({"causes": [{"reason": "DisruptionBudget", "message": cause}]});
     if seconds > 0 {
         details["retryAfterSeconds"] = json!(seconds);
@@ -168,8 +168,8 @@ mod tests {
     }
 
     #[test]
-    fn an_eviction_is_taken_off_the_budget() {
-        let less = with_one_less(&budget(2, 4, 2), &pod("True"))
+    fn an_eviction_decrements_the_budget() {
+        let less = decremented_budget(&budget(2, 4, 2), &pod("True"))
             .unwrap()
             .unwrap();
         assert_eq!(int(&less, "status.disruptionsAllowed"), Some(1));
@@ -181,8 +181,8 @@ mod tests {
     }
 
     #[test]
-    fn a_spent_budget_refuses_and_says_what_it_needs() {
-        let refused = with_one_less(&budget(0, 2, 2), &pod("True")).unwrap_err();
+    fn an_exhausted_budget_refuses_with_its_requirement() {
+        let refused = decremented_budget(&budget(0, 2, 2), &pod("True")).unwrap_err();
         assert_eq!(refused.code, 429);
         assert_eq!(
             text(&refused.details["causes"][0], "message"),
@@ -190,7 +190,7 @@ mod tests {
         );
         let mut changed = budget(1, 3, 2);
         set(&mut changed, "metadata.generation", json!(2));
-        let refused = with_one_less(&changed, &pod("True")).unwrap_err();
+        let refused = decremented_budget(&changed, &pod("True")).unwrap_err();
         assert_eq!(
             text(&refused.details["causes"][0], "message"),
             "The disruption budget b is still being processed by the server."
@@ -198,19 +198,23 @@ mod tests {
     }
 
     #[test]
-    fn a_sick_pod_goes_where_enough_are_healthy() {
+    fn an_unhealthy_pod_is_evicted_if_enough_others_are_healthy() {
         assert!(
-            with_one_less(&budget(0, 2, 2), &pod("False"))
+            decremented_budget(&budget(0, 2, 2), &pod("False"))
                 .unwrap()
                 .is_none()
         );
-        assert!(with_one_less(&budget(0, 1, 2), &pod("False")).is_err());
+        assert!(decremented_budget(&budget(0, 1, 2), &pod("False")).is_err());
         let mut always = budget(0, 1, 2);
         set(
             &mut always,
             "spec.unhealthyPodEvictionPolicy",
             json!("AlwaysAllow"),
         );
-        assert!(with_one_less(&always, &pod("False")).unwrap().is_none());
+        assert!(
+            decremented_budget(&always, &pod("False"))
+                .unwrap()
+                .is_none()
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use http::Response;
 
-use super::{Answer, Body, Context, text};
+use super::{Body, Context, HandlerResult, text_response};
 
 /// The checks of a real server's start-up hooks. Here, one task does the work of them all.
 const HOOKS: &str = include_str!("health_checks.txt");
@@ -48,15 +48,18 @@ async fn checks(context: &Context, readiness: bool) -> Vec<(&'static str, Option
 }
 
 /// A health endpoint, or one of its checks.
-pub async fn health(context: &Context, path: &str) -> Answer {
+pub async fn health(context: &Context, path: &str) -> HandlerResult {
     let path = path.trim_matches('/');
     let (endpoint, single) = path.split_once('/').unwrap_or((path, ""));
     let checks = checks(context, endpoint == "readyz").await;
     if !single.is_empty() {
         return match checks.iter().find(|(name, _)| *name == single) {
             None => super::page_not_found(),
-            Some((_, None)) => Ok(text(200, "ok")),
-            Some((_, Some(why))) => Ok(text(500, format!("internal server error: {why}\n"))),
+            Some((_, None)) => Ok(text_response(200, "ok")),
+            Some((_, Some(why))) => Ok(text_response(
+                500,
+                format!("internal server error: {why}\n"),
+            )),
         };
     }
     let mut excluded = std::collections::BTreeSet::from_iter(context.query.all("exclude"));
@@ -76,17 +79,17 @@ pub async fn health(context: &Context, path: &str) -> Answer {
         out += &format!("warn: some health checks cannot be excluded: no matches for {names}\n");
     }
     Ok(if failed {
-        text(500, format!("{out}{endpoint} check failed\n"))
+        text_response(500, format!("{out}{endpoint} check failed\n"))
     } else if context.query.all("verbose").is_empty() {
-        text(200, "ok")
+        text_response(200, "ok")
     } else {
-        text(200, format!("{out}{endpoint} check passed\n"))
+        text_response(200, format!("{out}{endpoint} check passed\n"))
     })
 }
 
 /// `/version`.
 pub fn version() -> Response<Body> {
-    let mut response = text(200, component::version().server_info().json(""));
+    let mut response = text_response(200, component::version().server_info().json(""));
     let json = http::HeaderValue::from_static("application/json");
     response.headers_mut().insert("content-type", json);
     response

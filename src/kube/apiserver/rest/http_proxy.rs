@@ -11,7 +11,7 @@ use net::tls::{self, Trust};
 use serde_json::Value;
 
 use super::proxy::{forward, kubelet_address};
-use super::{Answer, Body, Context};
+use super::{Body, Context, HandlerResult};
 use crate::status::Failure;
 
 /// The name in the request's path: `NAME`, `NAME:PORT` or `SCHEME:NAME:PORT`.
@@ -50,7 +50,7 @@ fn unavailable(message: String) -> Failure {
     Failure::new(503, "ServiceUnavailable", message)
 }
 
-/// Whoever can write a status must not reach what listens on the API server's loopback interface.
+/// Permission to write a status must not give access to the API server's loopback interface.
 fn check_address(host: &str) -> Result<(), Failure> {
     let is_local = match host.parse() {
         Ok(IpAddr::V4(ip)) => ip.is_loopback() || ip.is_unspecified() || ip.is_link_local(),
@@ -146,7 +146,7 @@ pub async fn serve(
     resource: &Resource,
     request: &mut Request<Incoming>,
     body: Vec<u8>,
-) -> Answer {
+) -> HandlerResult {
     let id = &context.info.name;
     let kind = resource.kind.to_lowercase();
     let target = Target::parse(id)
@@ -181,7 +181,7 @@ pub async fn serve(
     let mut response = streaming::client::relay(request.extensions_mut(), answer);
     let headers = response.headers_mut();
     if let Some(location) = headers.get(header::LOCATION)
-        && let Some(path) = own_path(location.to_str().unwrap_or_default(), &origin)
+        && let Some(path) = same_origin_path(location.to_str().unwrap_or_default(), &origin)
         && let Ok(location) = format!("{prefix}{path}").parse()
     {
         headers.insert(header::LOCATION, location);
@@ -190,7 +190,7 @@ pub async fn serve(
 }
 
 /// The path of a redirect that stays on the server at `origin`.
-fn own_path<'a>(location: &'a str, origin: &str) -> Option<&'a str> {
+fn same_origin_path<'a>(location: &'a str, origin: &str) -> Option<&'a str> {
     let short = origin.trim_end_matches(":80").trim_end_matches(":443");
     [origin, short, ""]
         .into_iter()

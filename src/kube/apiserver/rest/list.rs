@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::codec::Document;
 use super::list_options::ListOptions;
 use super::options::resource_version;
-use super::{Answer, Context};
+use super::{Context, HandlerResult};
 use crate::etcd::EtcdError;
 use crate::status::Failure;
 
@@ -22,11 +22,11 @@ const TOKEN_VERSION: &str = "meta.k8s.io/v1";
 /// The revision in a token that continues with the latest state.
 const LATEST: i64 = -1;
 /// How many objects are read from etcd at once.
-const BATCH: i64 = 500;
+const BATCH_SIZE: i64 = 500;
 
-pub async fn get(context: &Context, resource: &Resource) -> Answer {
+pub async fn get(context: &Context, resource: &Resource) -> HandlerResult {
     let (app, namespace, name) = (&context.app, &context.info.namespace, &context.info.name);
-    if context.query.truth("export") {
+    if context.query.is_true("export") {
         return Err(Failure::bad_request(
             "the export parameter, deprecated since v1.14, is no longer supported",
         ));
@@ -46,7 +46,7 @@ pub async fn get(context: &Context, resource: &Resource) -> Answer {
     context.object(resource, 200, &object)
 }
 
-pub async fn list(context: &Context, resource: &Resource) -> Answer {
+pub async fn list(context: &Context, resource: &Resource) -> HandlerResult {
     let (items, metadata) = select(context, resource).await?;
     context.list(resource, &items, metadata)
 }
@@ -89,7 +89,7 @@ pub async fn select(
     } else if exact {
         page.read_etcd(context, wanted, "").await?;
     } else if version.is_empty() {
-        match app.fresh(resource).await {
+        match app.synced_cache(resource).await {
             Ok(cache) => page.read_cache(&cache),
             Err(timeout) if timeout.code == 504 => page.read_etcd(context, 0, "").await?,
             Err(other) => return Err(other),
@@ -146,7 +146,10 @@ impl Page {
         let mut key = format!("{}{start}", self.prefix);
         self.revision = revision;
         loop {
-            let batch = match etcd.list(&self.prefix, &key, BATCH, self.revision).await {
+            let batch = match etcd
+                .list(&self.prefix, &key, BATCH_SIZE, self.revision)
+                .await
+            {
                 Err(EtcdError::Compacted) => return Err(expired(start)),
                 Err(EtcdError::Other(why)) if why.ends_with("is a future revision") => {
                     return Err(Failure::future_version(
@@ -180,7 +183,7 @@ impl Page {
         };
         let key = resource.key(object::namespace(last), object::name(last));
         let key = key.strip_prefix(&self.prefix).unwrap_or(&key);
-        if self.options.fields.wanted("metadata.name") != Some(key) {
+        if self.options.fields.required_value("metadata.name") != Some(key) {
             metadata["continue"] = token(self.revision, &format!("{key}\0")).into();
         }
         if self.options.labels.is_everything() && self.options.fields.terms.is_empty() {

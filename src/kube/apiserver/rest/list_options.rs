@@ -8,7 +8,7 @@ use kube_api::validate::FieldError;
 use serde_json::Value;
 
 use super::{Context, options};
-use crate::request::truth;
+use crate::request::parse_bool;
 use crate::status::Failure;
 
 pub struct ListOptions {
@@ -47,13 +47,16 @@ impl ListOptions {
             version: text("resourceVersion").to_owned(),
             matching: text("resourceVersionMatch").to_owned(),
             token: text("continue").to_owned(),
-            send_initial_events: query.all("sendInitialEvents").first().map(|v| truth(v)),
+            send_initial_events: query
+                .all("sendInitialEvents")
+                .first()
+                .map(|v| parse_bool(v)),
         };
         let errors = match context.info.verb.as_str() {
             "watch" => options.watch_errors(),
             _ => options.list_errors(),
         };
-        options::refuse("ListOptions", &errors)?;
+        options::fail_if_any("ListOptions", &errors)?;
         let mut selectable = resource.selectable_fields.clone();
         // Custom kinds use the message of kinds that have fields of their own.
         selectable.extend(resource.custom.as_ref().map(|_| "metadata.name".to_owned()));
@@ -61,7 +64,7 @@ impl ListOptions {
             .fields
             .check(&resource.kind, resource.namespaced, &selectable)
             .map_err(bad)?;
-        if !name.is_empty() && options.fields.wanted("metadata.name") != Some(name) {
+        if !name.is_empty() && options.fields.required_value("metadata.name") != Some(name) {
             if !options.fields.terms.is_empty() {
                 return Err(Failure::bad_request(
                     "fieldSelector metadata.name doesn't match requested name",

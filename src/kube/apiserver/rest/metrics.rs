@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use super::Context;
 
 /// Clock ticks per second in `/proc`.
-const TICKS: f64 = 100.0;
+const TICKS_PER_SECOND: f64 = 100.0;
 
 /// The whole text.
 pub async fn metrics(context: &Context) -> String {
@@ -30,7 +30,7 @@ pub async fn metrics(context: &Context) -> String {
         "apiserver_storage_objects",
         "Number of stored objects by resource; -1 if etcd did not respond.",
     );
-    for (name, count) in stored(context).await {
+    for (name, count) in stored_object_counts(context).await {
         let _ = writeln!(
             out,
             "apiserver_storage_objects{{resource=\"{name}\"}} {count}"
@@ -46,7 +46,7 @@ fn family(out: &mut String, name: &str, about: &str) {
 }
 
 /// The number of objects of every stored resource, by name.
-async fn stored(context: &Context) -> Vec<(String, i64)> {
+async fn stored_object_counts(context: &Context) -> Vec<(String, i64)> {
     let resources = context.app.kinds.current().stored();
     let counted = resources.iter().map(|resource| async {
         let count = context.app.etcd.count(&resource.key_prefix("")).await;
@@ -60,7 +60,7 @@ async fn stored(context: &Context) -> Vec<(String, i64)> {
 /// Adds the process metrics that `/proc` provides.
 fn process(out: &mut String) {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-    let started = started(&read("/proc/self/stat"), &read("/proc/stat"));
+    let started = start_time(&read("/proc/self/stat"), &read("/proc/stat"));
     let status = read("/proc/self/status");
     let bytes = |name: &str| -> Option<f64> {
         let line = status.lines().find_map(|line| line.strip_prefix(name))?;
@@ -99,14 +99,14 @@ fn process(out: &mut String) {
 }
 
 /// The process's start time, from its `stat` file and the system's boot time.
-fn started(own: &str, system: &str) -> Option<f64> {
+fn start_time(own: &str, system: &str) -> Option<f64> {
     // The second field is the program's name, which may hold anything.
     let (_, rest) = own.rsplit_once(')')?;
     let ticks: f64 = rest.split_whitespace().nth(19)?.parse().ok()?;
     let boot = system
         .lines()
         .find_map(|line| line.strip_prefix("btime "))?;
-    Some(boot.trim().parse::<f64>().ok()? + ticks / TICKS)
+    Some(boot.trim().parse::<f64>().ok()? + ticks / TICKS_PER_SECOND)
 }
 
 #[cfg(test)]
@@ -114,17 +114,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_is_counted_from_the_boot() {
+    fn the_start_time_is_relative_to_the_boot_time() {
         let own = "7 (a ) b) S 1 7 7 0 -1 4 1 2 3 4 5 6 7 8 20 0 3 0 2500 99 88";
         assert_eq!(
-            started(own, "cpu 1\nbtime 1700000000\n"),
+            start_time(own, "cpu 1\nbtime 1700000000\n"),
             Some(1_700_000_025.0)
         );
-        assert_eq!(started(own, "cpu 1\n"), None);
+        assert_eq!(start_time(own, "cpu 1\n"), None);
     }
 
     #[test]
-    fn every_name_has_a_value() {
+    fn every_metric_has_a_value() {
         let mut out = String::new();
         process(&mut out);
         let names = |start: &str| out.lines().filter(|line| line.starts_with(start)).count();

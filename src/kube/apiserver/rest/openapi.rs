@@ -7,11 +7,11 @@ use kube_api::resources::Registry;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{Answer, body, json_response};
+use super::{HandlerResult, body, json_response};
 use crate::protobuf::{message, string};
 
 /// Answers a path below `/openapi/`.
-pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> Answer {
+pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> HandlerResult {
     if path == "/openapi/v2" {
         let accept = headers
             .get("accept")

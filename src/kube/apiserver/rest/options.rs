@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 
 use super::Context;
 use super::codec::{not_registered, parse};
-use crate::request::truth;
+use crate::request::parse_bool;
 use crate::status::Failure;
 
 /// The longest name of a field manager in bytes.
-const LONGEST_MANAGER: usize = 128;
+const MAX_MANAGER_BYTES: usize = 128;
 
-pub(super) fn refuse(kind: &'static str, errors: &[FieldError]) -> Result<(), Failure> {
+pub(super) fn fail_if_any(kind: &'static str, errors: &[FieldError]) -> Result<(), Failure> {
     if errors.is_empty() {
         return Ok(());
     }
@@ -55,17 +55,17 @@ pub fn check(context: &Context) -> Result<(), Failure> {
             errors.push(FieldError::required("fieldManager", why));
         }
     }
-    if manager.len() > LONGEST_MANAGER {
+    if manager.len() > MAX_MANAGER_BYTES {
         errors.push(FieldError {
             reason: "FieldValueTooLong",
             field: "fieldManager".to_owned(),
-            message: format!("Too long: may not be more than {LONGEST_MANAGER} bytes"),
+            message: format!("Too long: may not be more than {MAX_MANAGER_BYTES} bytes"),
         });
     }
     for (at, c) in manager
         .char_indices()
         .filter(|(_, c)| c.is_control())
-        .take(LONGEST_MANAGER)
+        .take(MAX_MANAGER_BYTES)
     {
         let why = format!(
             "invalid character U+{:04X} (at position {at})",
@@ -83,11 +83,11 @@ pub fn check(context: &Context) -> Result<(), Failure> {
             &strictness,
         ));
     }
-    refuse(kind, &errors)
+    fail_if_any(kind, &errors)
 }
 
 /// The checked `DeleteOptions` of a request: its body or, if it has none, its query.
-pub fn deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
+pub fn for_deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
     let options = if bytes.is_empty() {
         from_query(context)?
     } else {
@@ -135,7 +135,7 @@ fn from_query(context: &Context) -> Result<Value, Failure> {
         set(&mut options, "propagationPolicy", json!(policy));
     }
     if let Some(orphan) = query.all("orphanDependents").first() {
-        set(&mut options, "orphanDependents", json!(truth(orphan)));
+        set(&mut options, "orphanDependents", json!(parse_bool(orphan)));
     }
     for field in ["uid", "resourceVersion"] {
         if let Some(value) = query.all(field).first() {
@@ -174,11 +174,11 @@ pub fn check_deletion(options: &Value) -> Result<(), Failure> {
         }
     }
     errors.extend(dry_run(object::at(options, "dryRun")));
-    refuse("DeleteOptions", &errors)
+    fail_if_any("DeleteOptions", &errors)
 }
 
 /// Whether a deletion is a dry run.
-pub fn is_dry(options: &Value) -> bool {
+pub fn is_dry_run(options: &Value) -> bool {
     !list(options, "dryRun").is_empty()
 }
 

@@ -2,14 +2,14 @@
 
 use kube_api::apply::Conflicts;
 use kube_api::object::{self, text};
-use kube_api::patch::{PatchError, json_patch_served, merge_patch, strategic_merge};
+use kube_api::patch::{PatchError, json_patch_limited, merge_patch, strategic_merge};
 use kube_api::resources::Resource;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::codec::{self, Document, cannot_unmarshal};
-use super::update::change;
-use super::{Answer, Context, view};
+use super::update::read_modify_write;
+use super::{Context, HandlerResult, view};
 use crate::status::Failure;
 
 const JSON: &str = "application/json-patch+json";
@@ -21,7 +21,7 @@ const MAX_OPERATIONS: usize = 10_000;
 const GO_MAP: &str = "map[string]interface {}";
 
 /// PATCH of an object or one of its subresources.
-pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let kind = view::kind(context, resource);
     match (context.content_type.as_str(), resource.is_builtin()) {
         (JSON | MERGE | APPLY, _) | (STRATEGIC, true) => {}
@@ -42,7 +42,7 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     if context.content_type == APPLY {
         let applied = read_configuration(context, resource, bytes)?;
         context.notes.record_body(&applied);
-        return change(context, resource, true, &mut |old| {
+        return read_modify_write(context, resource, true, &mut |old| {
             apply(context, resource, old, &applied)
         })
         .await;
@@ -50,11 +50,16 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     let patch = read_patch(&context.content_type, bytes)?;
     context.notes.record_body(&patch.value);
     let mut make = |old: &Value| {
-        let new = patched(context, kind, view::show(context, resource, old), &patch)?;
+        let new = patched(
+            context,
+            kind,
+            view::to_client(context, resource, old),
+            &patch,
+        )?;
         view::check_name(context, resource, &new)?;
-        view::accept(context, resource, old, new)
+        view::from_client(context, resource, old, new)
     };
-    change(context, resource, false, &mut make).await
+    read_modify_write(context, resource, false, &mut make).await
 }
 
 fn undecodable(why: String) -> Failure {
@@ -66,7 +71,7 @@ fn read_patch(media_type: &str, bytes: &[u8]) -> Result<Document, Failure> {
         Document::json(bytes, &[]).map_err(|_| Failure::bad_request("invalid JSON patch"))?;
     let not_a = |go_type| cannot_unmarshal(&patch.value, "value", go_type);
     match (media_type, &patch.value) {
-        (JSON, Value::Array(operations)) => patch.complaints = check_operations(operations)?,
+        (JSON, Value::Array(operations)) => patch.field_errors = check_operations(operations)?,
         (JSON, _) => return Err(undecodable(not_a("[]handlers.jsonPatchOp"))),
         (_, Value::Object(_)) => codec::check_size(&patch.value)?,
         (MERGE, _) => return Err(undecodable(not_a(GO_MAP))),
@@ -83,7 +88,7 @@ fn check_operations(operations: &[Value]) -> Result<Vec<String>, Failure> {
             operations.len()
         )));
     }
-    let mut complaints = Vec::new();
+    let mut field_errors = Vec::new();
     for (index, operation) in operations.iter().enumerate() {
         let wrong = || undecodable(cannot_unmarshal(operation, "value", "handlers.jsonPatchOp"));
         for (name, value) in operation.as_object().ok_or_else(wrong)? {
@@ -93,15 +98,15 @@ fn check_operations(operations: &[Value]) -> Result<Vec<String>, Failure> {
                     return Err(undecodable(cannot_unmarshal(value, &place, "string")));
                 }
                 "op" | "path" | "from" | "value" => {}
-                _ => complaints.push(codec::complaint(
+                _ => field_errors.push(codec::field_error(
                     "json patch unknown",
                     &format!("[{index}].{name}"),
                 )),
             }
         }
     }
-    complaints.truncate(codec::MAX_COMPLAINTS);
-    Ok(complaints)
+    field_errors.truncate(codec::MAX_FIELD_ERRORS);
+    Ok(field_errors)
 }
 
 /// Applies a patch to an object of `kind`, and decodes the result.
@@ -115,7 +120,7 @@ fn patched(
     let merged = match (&patch.value, &strategic) {
         (Value::Array(operations), _) => {
             let why = "the server rejected our request due to an error in our request";
-            json_patch_served(old, operations, codec::MAX_BODY_BYTES)
+            json_patch_limited(old, operations, codec::MAX_BODY_BYTES)
                 .ok_or_else(|| Failure::new(422, "Invalid", why).with_details(json!({})))?
         }
         (patch, None) => merge_patch(&old, patch),
@@ -152,9 +157,13 @@ fn patched(
             why
         })
     })?;
-    let mut complaints = patch.complaints.clone();
-    complaints.extend(unknown.iter().map(|path| codec::complaint("unknown", path)));
-    codec::report(context, &complaints).map_err(invalid)?;
+    let mut field_errors = patch.field_errors.clone();
+    field_errors.extend(
+        unknown
+            .iter()
+            .map(|path| codec::field_error("unknown", path)),
+    );
+    codec::report_field_errors(context, &field_errors).map_err(invalid)?;
     Ok(new)
 }
 
@@ -194,7 +203,10 @@ fn read_configuration(
     bytes: &[u8],
 ) -> Result<Value, Failure> {
     let kind = view::kind(context, resource);
-    let Document { value, complaints } = Document::yaml(bytes)
+    let Document {
+        value,
+        field_errors,
+    } = Document::yaml(bytes)
         .map_err(|why| Failure::bad_request(format!("error encoding patch: {why}")))?;
     codec::check_size(&value)?;
     if !value.is_object() && !value.is_null() {
@@ -218,14 +230,14 @@ fn read_configuration(
             identity(&value)
         ))
     })?;
-    codec::report(context, &complaints).map_err(|_| {
-        let why = complaints.concat();
+    codec::report_field_errors(context, &field_errors).map_err(|_| {
+        let why = field_errors.concat();
         Failure::bad_request(format!(
             "error strict decoding patch: error converting YAML to JSON: {why}"
         ))
     })?;
     if view::is_scale(context) {
-        return view::scaled(resource, resource.with_type_meta(&json!({})), &value);
+        return view::apply_scale(resource, resource.with_type_meta(&json!({})), &value);
     }
     Ok(value)
 }
@@ -252,7 +264,7 @@ fn apply(
     old: &Value,
     applied: &Value,
 ) -> Result<Value, Failure> {
-    let force = context.query.truth("force");
+    let force = context.query.is_true("force");
     let merged = view::write_as(context, resource, old, |writer, old| {
         writer.apply(old, applied, force)
     });

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, formatted, view};
-use crate::request::Shape;
+use super::{Context, HandlerResult, formatted_response, view};
+use crate::request::Representation;
 use crate::status::Failure;
 
 impl Context {
     /// Responds with a stored object.
-    pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> Answer {
-        Ok(formatted(
+    pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> HandlerResult {
+        Ok(formatted_response(
             code,
             &self.present(resource, object)?,
             self.accept.yaml,
@@ -21,19 +21,24 @@ impl Context {
 
     /// A stored object in the negotiated shape.
     pub fn present(&self, resource: &Resource, object: &Value) -> Result<Value, Failure> {
-        let shown = view::show(self, resource, object);
+        let shown = view::to_client(self, resource, object);
         match &self.accept.shape {
-            Shape::Plain => Ok(shown),
-            Shape::Metadata(version) => Ok(partial(version, &shown)),
-            Shape::MetadataList(_) => Err(mismatch("List", "is not a list", resource, "")),
-            Shape::Table(version) => {
+            Representation::Plain => Ok(shown),
+            Representation::Metadata(version) => Ok(partial_metadata(version, &shown)),
+            Representation::MetadataList(_) => Err(mismatch("List", "is not a list", resource, "")),
+            Representation::Table(version) => {
                 self.table(view::kind(self, resource), version, &[shown], None)
             }
         }
     }
 
     /// Responds with a list of stored objects.
-    pub fn list(&self, resource: &Resource, items: &[Arc<Value>], metadata: Value) -> Answer {
+    pub fn list(
+        &self,
+        resource: &Resource,
+        items: &[Arc<Value>],
+        metadata: Value,
+    ) -> HandlerResult {
         let shown = items.iter().map(|object| resource.to_served(object));
         let list = |api_version: String, kind: &str, items: Value| {
             let mut list = json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": metadata});
@@ -48,7 +53,7 @@ impl Context {
             item
         };
         let value = match &self.accept.shape {
-            Shape::Plain => match &resource.custom {
+            Representation::Plain => match &resource.custom {
                 None => list(
                     resource.api_version(),
                     &resource.kind,
@@ -61,20 +66,23 @@ impl Context {
                     list
                 }
             },
-            Shape::Metadata(_) => return Err(mismatch("", "is a list", resource, "List")),
-            Shape::MetadataList(version) => {
-                let items = items.iter().map(|item| partial(version, item)).collect();
+            Representation::Metadata(_) => return Err(mismatch("", "is a list", resource, "List")),
+            Representation::MetadataList(version) => {
+                let items = items
+                    .iter()
+                    .map(|item| partial_metadata(version, item))
+                    .collect();
                 list(
                     format!("meta.k8s.io/{version}"),
                     "PartialObjectMetadata",
                     items,
                 )
             }
-            Shape::Table(version) => {
+            Representation::Table(version) => {
                 self.table(resource, version, &Vec::from_iter(shown), Some(metadata))?
             }
         };
-        Ok(formatted(200, &value, self.accept.yaml))
+        Ok(formatted_response(200, &value, self.accept.yaml))
     }
 
     fn table(
@@ -102,7 +110,7 @@ impl Context {
     }
 }
 
-fn partial(version: &str, object: &Value) -> Value {
+fn partial_metadata(version: &str, object: &Value) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": format!("meta.k8s.io/{version}"),
         "metadata": object["metadata"]})
 }

@@ -9,7 +9,7 @@ use net::http::{Incoming, Pool};
 use serde_json::Value;
 use tokio_stream::StreamExt;
 
-use super::{Answer, Body, Context};
+use super::{Body, Context, HandlerResult};
 use crate::status::Failure;
 
 /// Host and port of a node's kubelet.
@@ -61,7 +61,7 @@ pub async fn to_kubelet(
     context: &Context,
     resource: &Resource,
     request: &mut Request<Incoming>,
-) -> Answer {
+) -> HandlerResult {
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     if context.info.subresource == "log" {
         super::options::check_log(context)?;
@@ -78,7 +78,7 @@ pub async fn to_kubelet(
     if node_name.is_empty() {
         if subresource == "log" {
             // The Pod isn't running yet, so the log is empty.
-            let mut response = super::text(204, "");
+            let mut response = super::text_response(204, "");
             response.headers_mut().clear();
             return Ok(response);
         }
@@ -99,7 +99,7 @@ pub async fn to_kubelet(
     };
     let query = kubelet_query(request.uri().query().unwrap_or(""), subresource);
     let uri = format!("https://{host}:{port}{path}{query}");
-    pass_on(context, request, &host, port, &uri).await
+    forward_request(context, request, &host, port, &uri).await
 }
 
 /// The kubelet's names of the parameters.
@@ -164,13 +164,13 @@ pub fn forward(
     })
 }
 
-async fn pass_on(
+async fn forward_request(
     context: &Context,
     request: &mut Request<Incoming>,
     host: &str,
     port: u16,
     uri: &str,
-) -> Answer {
+) -> HandlerResult {
     let tls = Some(context.app.kubelet_tls.current());
     let kubelet = Dialer::tcp(&format!("{host}:{port}"), tls);
     let upgrade = request.headers().contains_key(http::header::UPGRADE);

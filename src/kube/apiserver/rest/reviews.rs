@@ -5,13 +5,13 @@ use kube_api::resources::Resource;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, formatted};
+use super::{Context, HandlerResult, formatted_response};
 use crate::authz::{Attributes, non_empty};
 use crate::status::Failure;
 use crate::user::User;
 
 /// POST of a review.
-pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let mut object = super::codec::object(context, resource, bytes)?;
     context.notes.record_body(&object);
     set_default(&mut object, "metadata", json!({}));
@@ -47,7 +47,7 @@ pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Ans
         "TokenReview" => token(context, spec).await?,
         _ => return Err(Failure::method_not_allowed()),
     };
-    Ok(formatted(201, &object, context.accept.yaml))
+    Ok(formatted_response(201, &object, context.accept.yaml))
 }
 
 /// `namespace` is that of a local review, and empty for the others.
@@ -110,7 +110,7 @@ async fn access(
         subresource: get("subresource").to_owned(),
         field_selector: get("fieldSelector.rawSelector").to_owned(),
         path: get("path").to_owned(),
-        ..Attributes::of(
+        ..Attributes::for_object(
             get("verb"),
             get("group"),
             get("resource"),

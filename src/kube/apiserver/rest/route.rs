@@ -11,19 +11,19 @@ use serde_json::json;
 
 use super::codec::{self, MAX_BODY_BYTES};
 use super::{
-    Answer, Body, Context, components, create, delete, discovery, health, list, metrics, openapi,
-    options, patch, proxy, reviews, subresources, text, update, watch,
+    Body, Context, HandlerResult, components, create, delete, discovery, health, list, metrics,
+    openapi, options, patch, proxy, reviews, subresources, text_response, update, watch,
 };
 use crate::request::{MEDIA_TYPES, Query, RequestInfo};
 use crate::status::{Failure, kind_details};
 
 /// Handles a request within its timeout.
-pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Answer {
+pub async fn route(context: &Context, request: &mut Request<Incoming>) -> HandlerResult {
     let work = Box::pin(async {
         if context.info.is_resource {
             dispatch(context, request).await
         } else {
-            plain_path(context, request).await
+            non_resource_path(context, request).await
         }
     });
     if is_stream(&context.info) {
@@ -100,7 +100,7 @@ pub async fn indent(response: Response<Body>) -> Response<Body> {
     Response::from_parts(head, body)
 }
 
-async fn plain_path(context: &Context, request: &Request<Incoming>) -> Answer {
+async fn non_resource_path(context: &Context, request: &Request<Incoming>) -> HandlerResult {
     let (path, headers) = (&context.info.path, request.headers());
     match path.trim_matches('/').split('/').next() {
         Some("healthz" | "livez" | "readyz") => health::health(context, path).await,
@@ -109,13 +109,13 @@ async fn plain_path(context: &Context, request: &Request<Incoming>) -> Answer {
         }
         Some("version") => Ok(health::version()),
         Some("openapi") => openapi::openapi(&context.app.kinds.current(), headers, path),
-        Some("metrics") => Ok(text(200, metrics::metrics(context).await)),
-        _ => discovery::discover(context, headers, path).unwrap_or_else(|| unknown(context)),
+        Some("metrics") => Ok(text_response(200, metrics::metrics(context).await)),
+        _ => discovery::discover(context, headers, path).unwrap_or_else(|| unknown_path(context)),
     }
 }
 
 /// Only the built-in groups answer an unknown path with a `Status`.
-fn unknown(context: &Context) -> Answer {
+fn unknown_path(context: &Context) -> HandlerResult {
     let parts: Vec<&str> = context.info.path.split('/').collect();
     match parts.as_slice() {
         ["", "api", ..] => Err(Failure::no_such_path()),
@@ -143,7 +143,7 @@ fn unsupported_verb(resource: &Resource, verb: &str) -> Failure {
 }
 
 /// Rewords an error of [`check_path`] for a custom kind.
-fn custom_path_error(info: &RequestInfo, resource: &Resource, failure: Failure) -> Answer {
+fn custom_path_error(info: &RequestInfo, resource: &Resource, failure: Failure) -> HandlerResult {
     match failure.code {
         404 | 405 if resource.namespaced == info.namespace.is_empty() => super::page_not_found(),
         404 => Err(Failure::not_found(resource, &info.name)),
@@ -201,10 +201,10 @@ fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer {
+async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> HandlerResult {
     let (info, registry) = (&context.info, context.app.kinds.current());
     let Some(resource) = registry.by_path(&info.group, &info.version, &info.resource) else {
-        return unknown(context);
+        return unknown_path(context);
     };
     if resource.is(&resources::COMPONENT_STATUSES) {
         context
@@ -244,7 +244,7 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer 
                 && request.method() != Method::GET
             {
                 // The change then applies to the very next request. Failures are retried in the background.
-                let _ = Box::pin(context.app.fresh(resource)).await;
+                let _ = Box::pin(context.app.synced_cache(resource)).await;
                 let _ = Box::pin(crate::definitions::sync(&context.app)).await;
             }
             Ok(response)
@@ -256,7 +256,7 @@ fn handler<'a>(
     context: &'a Context,
     resource: &'a Arc<Resource>,
     body: &'a [u8],
-) -> net::BoxFuture<'a, Answer> {
+) -> net::BoxFuture<'a, HandlerResult> {
     match (
         context.info.verb.as_str(),
         context.info.subresource.as_str(),
@@ -265,7 +265,7 @@ fn handler<'a>(
             Box::pin(components::statuses(context, resource))
         }
         _ if resource.is(&resources::BINDINGS) => Box::pin(bind(context, body)),
-        _ if !resource.stored() => Box::pin(reviews::review(context, resource, body)),
+        _ if !resource.is_stored() => Box::pin(reviews::review(context, resource, body)),
         (_, "binding") => Box::pin(subresources::bind(context, resource, body)),
         (_, "eviction") => Box::pin(subresources::evict(context, resource, body)),
         (_, "token") => Box::pin(super::tokens::issue(context, resource, body)),
@@ -281,7 +281,7 @@ fn handler<'a>(
 }
 
 /// POST to `bindings`, the older form of `pods/NAME/binding`.
-async fn bind(context: &Context, body: &[u8]) -> Answer {
+async fn bind(context: &Context, body: &[u8]) -> HandlerResult {
     let mut inner = context.clone();
     inner.info.name = kube_api::object::name(&codec::parse(context, body)?).to_owned();
     inner.info.resource = "pods".to_owned();

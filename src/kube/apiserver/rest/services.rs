@@ -64,7 +64,7 @@ fn allows_node_ports(service: &Value) -> bool {
     matches!(text(service, "spec.type"), "NodePort" | "LoadBalancer")
 }
 
-fn gets_node_ports(service: &Value) -> bool {
+fn allocates_node_ports(service: &Value) -> bool {
     text(service, "spec.type") == "NodePort"
         || object::flag(service, "spec.allocateLoadBalancerNodePorts")
 }
@@ -91,7 +91,7 @@ fn keep_node_ports(old: &Value, new: &mut Value) {
         for port in ports_mut(new) {
             object::remove(port, "nodePort");
         }
-    } else if gets_node_ports(old) && gets_node_ports(new) {
+    } else if allocates_node_ports(old) && allocates_node_ports(new) {
         let before: HashMap<_, _> = list(old, "spec.ports")
             .iter()
             .filter_map(|port| Some((text(port, "name"), port["nodePort"].as_i64()?)))
@@ -107,7 +107,7 @@ fn keep_node_ports(old: &Value, new: &mut Value) {
 }
 
 /// Whether a Service has a use for a field.
-type Need = fn(&Value) -> bool;
+type FieldPredicate = fn(&Value) -> bool;
 
 /// Removes fields that the old type needed and the new one does not, unless the client
 /// changed them: then they are refused.
@@ -115,7 +115,7 @@ fn drop_unused(old: &Value, new: &mut Value) {
     let balanced = |service: &Value| text(service, "spec.type") == "LoadBalancer";
     let inside = |service: &Value| text(service, "spec.type") != "ExternalName";
 
-    let uses: [(&str, Need); 8] = [
+    let uses: [(&str, FieldPredicate); 8] = [
         ("clusterIP", inside),
         ("clusterIPs", inside),
         ("ipFamilies", inside),
@@ -123,7 +123,7 @@ fn drop_unused(old: &Value, new: &mut Value) {
         ("healthCheckNodePort", is_health_checked),
         ("allocateLoadBalancerNodePorts", balanced),
         ("loadBalancerClass", balanced),
-        ("externalTrafficPolicy", kube_api::defaults::is_reachable),
+        ("externalTrafficPolicy", kube_api::defaults::is_external),
     ];
     for (field, needed) in uses {
         let path = format!("spec.{field}");
@@ -145,7 +145,7 @@ pub async fn allocate(
     }
     let name = object::name(service).to_string();
     choose_families(service).map_err(|errors| Failure::invalid(resource, &name, &errors))?;
-    let cache = context.app.fresh(&resources::SERVICES).await?;
+    let cache = context.app.synced_cache(&resources::SERVICES).await?;
     let mut others = cache.list("/registry/services/specs/").items;
     others.retain(|other| old.is_null() || object::key(other) != object::key(old));
     let taken: HashSet<String> = others
@@ -304,7 +304,10 @@ fn node_ports(
                 .chain(object::int(other, HEALTH_PORT))
         })
         .collect();
-    let (range, automatic) = (context.app.settings.node_ports, gets_node_ports(service));
+    let (range, automatic) = (
+        context.app.settings.node_ports,
+        allocates_node_ports(service),
+    );
     // Protocols that share a port also share its node port.
     let mut by_port = HashMap::new();
     for (index, port) in list(service, "spec.ports").iter().enumerate() {

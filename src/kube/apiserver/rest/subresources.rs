@@ -5,12 +5,12 @@ use kube_api::object::{self, at, set, text};
 use kube_api::resources::{BINDINGS, EVICTIONS, Resource};
 use serde_json::{Value, json};
 
-use super::{Answer, Context, admission, delete, formatted, options};
+use super::{Context, HandlerResult, admission, delete, formatted_response, options};
 use crate::status::{self, Failure};
 
 /// POST of `pods/<name>/binding`, which assigns a Pod to a node.
-pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let binding = admission::posted(context, resource, &BINDINGS, bytes).await?;
+pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+    let binding = admission::admit_posted(context, resource, &BINDINGS, bytes).await?;
     let node = text(&binding, "target.name").to_string();
 
     check_name(context, &binding, "Binding")?;
@@ -52,8 +52,12 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
         Ok(new)
     };
     // A binding changes both spec and status, so it bypasses the usual separation.
-    write_whole(context, resource, &mut make).await?;
-    Ok(formatted(201, &status::success(201), context.accept.yaml))
+    update_unvalidated(context, resource, &mut make).await?;
+    Ok(formatted_response(
+        201,
+        &status::success(201),
+        context.accept.yaml,
+    ))
 }
 
 fn check_name(context: &Context, body: &Value, kind: &str) -> Result<(), Failure> {
@@ -77,7 +81,7 @@ fn check_bindable(resource: &Resource, pod: &Value, uid: &str) -> Result<(), Fai
             format!("Precondition failed: UID in precondition: {uid}, UID in object meta: {found}");
         return Err(Failure::conflict(resource, name, &why));
     }
-    let why = if object::deleting(pod) {
+    let why = if object::is_deleting(pod) {
         "is being deleted, cannot be assigned to a host"
     } else if !node.is_empty() {
         &format!("is already assigned to node {node:?}")
@@ -98,10 +102,10 @@ fn check_bindable(resource: &Resource, pod: &Value, uid: &str) -> Result<(), Fai
 }
 
 /// Like [`super::update::change`], but without the split of spec and status and without validation.
-async fn write_whole(
+async fn update_unvalidated(
     context: &Context,
     resource: &Resource,
-    make: &mut super::update::Make<'_>,
+    make: &mut super::update::Updater<'_>,
 ) -> Result<Value, Failure> {
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     for _ in 0..10 {
@@ -120,8 +124,8 @@ async fn write_whole(
 }
 
 /// POST of `pods/<name>/eviction`.
-pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let eviction = admission::posted(context, resource, &EVICTIONS, bytes).await?;
+pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+    let eviction = admission::admit_posted(context, resource, &EVICTIONS, bytes).await?;
     check_name(context, &eviction, "Eviction")?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
@@ -136,26 +140,30 @@ pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
         set(&mut options, "dryRun", json!(["All"]));
     }
     options::check_deletion(&options)?;
-    let dry_run = options::is_dry(&options);
+    let dry_run = options::is_dry_run(&options);
     super::eviction::allow(context, &pod, dry_run).await?;
     if !dry_run {
         let mut make = |old: &Value| {
-            delete::preconditions(resource, old, &options)?;
-            Ok(disrupted(old))
+            delete::check_preconditions(resource, old, &options)?;
+            Ok(with_disruption_condition(old))
         };
-        let marked = write_whole(context, resource, &mut make).await?;
+        let marked = update_unvalidated(context, resource, &mut make).await?;
         if let Some(version) = options.pointer_mut("/preconditions/resourceVersion") {
             *version = object::resource_version(&marked).into();
         }
     }
     delete::delete_one(context, resource, namespace, name, &options).await?;
-    Ok(formatted(201, &status::success(201), context.accept.yaml))
+    Ok(formatted_response(
+        201,
+        &status::success(201),
+        context.accept.yaml,
+    ))
 }
 
 /// The Pod with the condition that tells its controller why it is being deleted.
-fn disrupted(pod: &Value) -> Value {
+fn with_disruption_condition(pod: &Value) -> Value {
     let mut pod = pod.clone();
-    if !object::condition_true(&pod, "DisruptionTarget") {
+    if !object::is_condition_true(&pod, "DisruptionTarget") {
         let condition = json!({"type": "DisruptionTarget", "status": "True",
             "reason": "EvictionByEvictionAPI", "message": "Eviction API: evicting",
             "lastProbeTime": null, "lastTransitionTime": kube_api::time::rfc3339(now())});

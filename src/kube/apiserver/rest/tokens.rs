@@ -8,12 +8,12 @@ use kube_api::time::rfc3339;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, admission, formatted};
+use super::{Context, HandlerResult, admission, formatted_response};
 use crate::status::{Failure, kind_details};
 
 /// Issues a token.
-pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut request = admission::posted(context, resource, &TOKEN_REQUESTS, bytes).await?;
+pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+    let mut request = admission::admit_posted(context, resource, &TOKEN_REQUESTS, bytes).await?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
     let (account, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
@@ -42,7 +42,7 @@ pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     request["status"] = json!({"token": token, "expirationTimestamp": rfc3339(issued + seconds)});
     set(&mut request, "spec.expirationSeconds", json!(seconds));
     set_default(&mut request, "spec.boundObjectRef", Value::Null);
-    Ok(formatted(201, &request, context.accept.yaml))
+    Ok(formatted_response(201, &request, context.accept.yaml))
 }
 
 /// A request may name the account that it expects.

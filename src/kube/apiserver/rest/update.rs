@@ -6,13 +6,13 @@ use kube_api::resources::{self, Resource};
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, admission, codec, escalation, view};
+use super::{Context, HandlerResult, admission, codec, escalation, view};
 use crate::admission::Operation;
-use crate::etcd::Written;
+use crate::etcd::WriteResult;
 use crate::status::Failure;
 
 /// PUT of an object or one of its subresources.
-pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let body = codec::object(context, view::kind(context, resource), bytes)?;
     context.notes.record_body(&body);
     view::check_name(context, resource, &body)?;
@@ -27,22 +27,22 @@ pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Ans
             );
             return Err(Failure::conflict(resource, name, &why));
         }
-        view::accept(context, resource, old, body.clone())
+        view::from_client(context, resource, old, body.clone())
     };
-    change(context, resource, resource.create_on_update, &mut make).await
+    read_modify_write(context, resource, resource.create_on_update, &mut make).await
 }
 
 /// Computes the new object from the current one.
-pub type Make<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
+pub type Updater<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
 
 /// Reads, modifies and writes an object, and starts over if another write came in between. With
 /// `may_create`, `make` gets null for a missing object.
-pub async fn change(
+pub async fn read_modify_write(
     context: &Context,
     resource: &Resource,
     may_create: bool,
-    make: &mut Make<'_>,
-) -> Answer {
+    make: &mut Updater<'_>,
+) -> HandlerResult {
     let (app, info) = (&context.app, &context.info);
     loop {
         let Some((old, revision)) = app.read(resource, &info.namespace, &info.name).await? else {
@@ -67,13 +67,13 @@ pub async fn change(
         resource.encode(&mut new);
         let key = resource.key(&info.namespace, &info.name);
         // Even an unchanged object is rewritten if its encryption is stale.
-        if same(&old, &new) && !app.etcd.is_stale(&key).await? {
+        if is_unchanged(&old, &new) && !app.etcd.is_stale(&key).await? {
             return context.object(resource, 200, &old);
         }
         let done = if context.query.dry_run() {
             true
-        } else if finished(resource, &new) {
-            matches!(app.etcd.delete(&key, revision).await?, Written::Done(_))
+        } else if completes_deletion(resource, &new) {
+            matches!(app.etcd.delete(&key, revision).await?, WriteResult::Done(_))
         } else {
             app.write(resource, &mut new, revision).await?
         };
@@ -123,7 +123,7 @@ fn check_version(resource: &Resource, old: &Value, new: &Value) -> Result<(), Fa
 }
 
 /// Whether two states differ in nothing but the times, and so the order, of their field owners.
-fn same(old: &Value, new: &Value) -> bool {
+fn is_unchanged(old: &Value, new: &Value) -> bool {
     let split = |object: &Value| {
         let mut object = object.clone();
         let mut entries = view::take_managed_fields(&mut object).unwrap_or_default();
@@ -144,9 +144,9 @@ fn same(old: &Value, new: &Value) -> bool {
 }
 
 /// Whether this update completes a deletion that was waiting for finalizers.
-fn finished(resource: &Resource, new: &Value) -> bool {
-    object::deleting(new)
-        && !super::delete::is_held(resource, new)
+fn completes_deletion(resource: &Resource, new: &Value) -> bool {
+    object::is_deleting(new)
+        && !super::delete::has_finalizers(resource, new)
         && object::int(new, "metadata.deletionGracePeriodSeconds").unwrap_or(0) == 0
 }
 

@@ -50,7 +50,7 @@ pub fn check_scale(context: &Context, resource: &Resource, stored: &Value) -> Re
 }
 
 /// A stored object as the client sees it.
-pub fn show(context: &Context, resource: &Resource, object: &Value) -> Value {
+pub fn to_client(context: &Context, resource: &Resource, object: &Value) -> Value {
     if !is_scale(context) {
         return resource.to_served(object);
     }
@@ -86,14 +86,14 @@ pub fn show(context: &Context, resource: &Resource, object: &Value) -> Value {
 
 /// Turns a decoded body into the object to store, with its defaults and field owners. `old` is
 /// null for a new object.
-pub fn accept(
+pub fn from_client(
     context: &Context,
     resource: &Resource,
     old: &Value,
     body: Value,
 ) -> Result<Value, Failure> {
     let mut new = if is_scale(context) {
-        scaled(resource, for_update(resource, old), &body)?
+        apply_scale(resource, for_update(resource, old), &body)?
     } else {
         resource.to_stored(body)
     };
@@ -108,7 +108,11 @@ pub fn accept(
 }
 
 /// Copies the replicas and the preconditions of a `Scale` into a workload.
-pub fn scaled(resource: &Resource, mut workload: Value, scale: &Value) -> Result<Value, Failure> {
+pub fn apply_scale(
+    resource: &Resource,
+    mut workload: Value,
+    scale: &Value,
+) -> Result<Value, Failure> {
     let replicas = int(scale, "spec.replicas").unwrap_or(0);
     if replicas < 0 && resource.is_builtin() {
         let why = "must be greater than or equal to 0";
@@ -134,7 +138,7 @@ pub fn write_as<T>(
     let writer = Writer {
         registry: &context.app.kinds.current(),
         resource,
-        manager: &context.manager(),
+        manager: &context.field_manager(),
         subresource: &context.info.subresource,
         time: &kube_api::time::rfc3339(component::now()),
     };

@@ -16,14 +16,14 @@ use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::list_options::ListOptions;
-use super::{Answer, Body, Context, json_response};
+use super::{Body, Context, HandlerResult, json_response};
 use crate::cache::Event;
-use crate::request::Shape;
+use crate::request::Representation;
 use crate::status::Failure;
 
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(60);
 /// The last bookmark is sent this long before the watch times out.
-const LAST_BOOKMARK: Duration = Duration::from_secs(2);
+const LAST_BOOKMARK_MARGIN: Duration = Duration::from_secs(2);
 
 struct Watcher {
     context: Context,
@@ -36,7 +36,7 @@ struct Watcher {
     out: mpsc::Sender<Bytes>,
 }
 
-pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
+pub async fn watch(context: &Context, resource: &Arc<Resource>) -> HandlerResult {
     let options = ListOptions::parse(context, resource)?;
     if context.accept.yaml {
         let streams =
@@ -45,7 +45,7 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
     }
     let since = super::options::resource_version(&options.version)?;
     let cache = match options.version.as_str() {
-        "" => context.app.fresh(resource).await?,
+        "" => context.app.synced_cache(resource).await?,
         _ => context.app.cache_at(resource, 0).await.map_err(|_| {
             Failure::new(429, "TooManyRequests", "storage is (re)initializing")
                 .with_details(json!({"retryAfterSeconds": 1}))
@@ -79,7 +79,7 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
             () = work => {}
             () = sleep_until(deadline) => {}
             () = out.closed() => {}
-            () = app.kinds.removed(&resource) => {}
+            () = app.kinds.wait_until_removed(&resource) => {}
             _ = stopping.changed() => {}
         }
     });
@@ -127,7 +127,7 @@ impl Watcher {
 
     fn next_bookmark(&self) -> Instant {
         let now = Instant::now();
-        let until_last = (self.deadline - now).checked_sub(LAST_BOOKMARK);
+        let until_last = (self.deadline - now).checked_sub(LAST_BOOKMARK_MARGIN);
         now + until_last.map_or(BOOKMARK_INTERVAL, |wait| wait.min(BOOKMARK_INTERVAL))
     }
 
@@ -139,7 +139,7 @@ impl Watcher {
 
     async fn emit(&mut self, kind: &str, object: &Value) -> Result<(), Failure> {
         let mut shown = self.context.present(&self.resource, object)?;
-        let is_table = matches!(self.context.accept.shape, Shape::Table(_));
+        let is_table = matches!(self.context.accept.shape, Representation::Table(_));
         if is_table && std::mem::replace(&mut self.columns_sent, true) {
             shown["columnDefinitions"] = Value::Null;
         }
@@ -172,11 +172,11 @@ impl Watcher {
     }
 
     async fn bookmark(&mut self, mut metadata: Value) -> Result<(), Failure> {
-        if !self.context.query.truth("allowWatchBookmarks") {
+        if !self.context.query.is_true("allowWatchBookmarks") {
             return Ok(());
         }
         metadata["resourceVersion"] = self.revision.to_string().into();
-        let mut object = self.resource.to_stored(self.resource.blank());
+        let mut object = self.resource.to_stored(self.resource.empty_object());
         object["metadata"] = metadata;
         self.emit("BOOKMARK", &object).await
     }

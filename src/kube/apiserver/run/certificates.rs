@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use kube_api::flags::Flags;
 use net::tls::{self, ClientAuth, ClientConfig, KeyPair, Roots, ServerConfig, Trust};
 
-use crate::fresh::Fresh;
+use crate::reloading::Reloading;
 
 /// A certificate's file and its key's.
 type Pair = (PathBuf, PathBuf);
@@ -34,12 +34,12 @@ pub(super) fn client(
     roots: Option<Roots>,
     cert: &str,
     key: &str,
-) -> Result<Fresh<ClientConfig>, String> {
+) -> Result<Reloading<ClientConfig>, String> {
     let pair = pair(flags, cert, key)?;
     let files = pair
         .iter()
         .flat_map(|(cert, key)| [cert.clone(), key.clone()]);
-    Fresh::new(files.collect(), move || {
+    Reloading::new(files.collect(), move || {
         let identity = pair.as_ref().map(read).transpose()?;
         let trust = roots.clone().map_or(Trust::Any, Trust::Roots);
         Ok(tls::client(trust, identity))
@@ -47,13 +47,13 @@ pub(super) fn client(
 }
 
 /// The server's own TLS configuration.
-pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
+pub(super) fn server(flags: &Flags) -> Result<Reloading<ServerConfig>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?
         .ok_or("--tls-cert-file and --tls-private-key-file are required")?;
     let authority = flags.get("client-ca-file").map(PathBuf::from);
     let mut files = vec![pair.0.clone(), pair.1.clone()];
     files.extend(authority.clone());
-    Fresh::new(files, move || {
+    Reloading::new(files, move || {
         let clients = authority.as_deref().map(Roots::load).transpose()?;
         // Requests are authenticated later, so that an unknown certificate gets a 401.
         let clients = clients.map_or(ClientAuth::None, ClientAuth::Request);
@@ -62,7 +62,7 @@ pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
 }
 
 /// The TLS configuration for etcd. Without `--etcd-cafile`, the system's CAs are trusted.
-pub(super) fn etcd(flags: &Flags) -> Result<Fresh<ClientConfig>, String> {
+pub(super) fn etcd(flags: &Flags) -> Result<Reloading<ClientConfig>, String> {
     let [cert, key] = ["etcd-certfile", "etcd-keyfile"].map(|name| flags.get(name).unwrap_or(""));
     if cert.is_empty() != key.is_empty() {
         return Err(format!(

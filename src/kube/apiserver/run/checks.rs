@@ -6,14 +6,14 @@ use kube_api::flags::Flags;
 use net::tls::{Roots, read_file};
 
 pub(super) fn check(flags: &Flags) -> Result<(), String> {
-    match &mistakes(flags)[..] {
-        [] => files(flags),
+    match &flag_errors(flags)[..] {
+        [] => check_files(flags),
         [one] => Err(one.clone()),
         many => Err(format!("[{}]", many.join(", "))),
     }
 }
 
-fn mistakes(flags: &Flags) -> Vec<String> {
+fn flag_errors(flags: &Flags) -> Vec<String> {
     let mut found = Vec::new();
     let mut refuse =
         |is_wrong: bool, message: &str| found.extend(is_wrong.then(|| message.to_owned()));
@@ -59,7 +59,7 @@ fn mistakes(flags: &Flags) -> Vec<String> {
 }
 
 /// Errors in files that are otherwise not read, or that the real server words in its own way.
-fn files(flags: &Flags) -> Result<(), String> {
+fn check_files(flags: &Flags) -> Result<(), String> {
     for (flag, context) in [
         (
             "service-account-signing-key-file",

@@ -57,7 +57,7 @@ fn mirror(endpoints: &Value) -> Slices {
             "annotations": annotations,
             "ownerReferences": [owner(endpoints, &ENDPOINTS)],
         }),
-        may_create: !object::deleting(endpoints),
+        may_create: !object::is_deleting(endpoints),
         groups: Vec::new(),
     };
     for subset in list(endpoints, "subsets") {

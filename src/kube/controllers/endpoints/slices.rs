@@ -44,7 +44,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
             "annotations": {TRIGGER_TIME: trigger_time(&service, &pods)},
             "ownerReferences": [owner(&service, &SERVICES)],
         }),
-        may_create: !object::deleting(&service),
+        may_create: !object::is_deleting(&service),
         groups: Vec::new(),
     };
     let nodes = shared.store(&NODES);
@@ -67,7 +67,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
 }
 
 fn endpoint(pod: &Value, service: &Value, node: &Value) -> Value {
-    let (serving, terminating) = (Pod(pod).is_ready(), object::deleting(pod));
+    let (serving, terminating) = (Pod(pod).is_ready(), object::is_deleting(pod));
     let ready = object::flag(service, "spec.publishNotReadyAddresses") || serving && !terminating;
     let mut endpoint = describe_pod(pod, service);
     endpoint["conditions"] =
@@ -139,7 +139,7 @@ impl Manager {
         spare.retain(|slice| {
             object::label(slice, SERVICE_LABEL) == name
                 && object::label(slice, MANAGED_BY) == self.name
-                && !object::deleting(slice)
+                && !object::is_deleting(slice)
         });
         let mut take = |fits: &dyn Fn(&Value) -> bool| {
             Some(spare.remove(spare.iter().position(|old| fits(old))?))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use kube_api::object::{self, condition_true, flag, int, list, text};
+use kube_api::object::{self, flag, int, is_condition_true, list, text};
 use kube_api::time::rfc3339;
 use kube_client::Pod;
 use serde_json::{Value, json};
@@ -54,7 +54,7 @@ pub fn plan<'a>(
     }
     if state.fate().is_some() {
         plan.terminate.clone_from(&state.active);
-    } else if !object::deleting(job) {
+    } else if !object::is_deleting(job) {
         state.report_suspension();
         state.scale(&mut plan, retry_at);
         plan.wake_at.extend(state.deadline());
@@ -106,7 +106,7 @@ impl<'a> State<'a> {
             now,
             indexed,
             active: those(&|pod| Pod(pod).is_active()),
-            terminating: those(&|pod| object::deleting(pod) && !Pod(pod).is_finished()),
+            terminating: those(&|pod| object::is_deleting(pod) && !Pod(pod).is_finished()),
             unreported: those(&|pod| {
                 pod::is_tracked(pod)
                     && !uncounted.contains(object::uid(pod))
@@ -211,7 +211,7 @@ impl<'a> State<'a> {
     fn fate(&self) -> Option<&'static str> {
         [SUCCEEDING, FAILING]
             .into_iter()
-            .find(|kind| condition_true(&self.job, kind))
+            .find(|kind| is_condition_true(&self.job, kind))
     }
 
     fn deadline(&self) -> Option<i64> {
@@ -301,7 +301,7 @@ impl<'a> State<'a> {
     }
 
     fn report_suspension(&mut self) {
-        let was_suspended = condition_true(&self.job, "Suspended");
+        let was_suspended = is_condition_true(&self.job, "Suspended");
         match (was_suspended, flag(&self.job, "spec.suspend")) {
             (false, true) => {
                 self.set_condition("Suspended", "True", "JobSuspended", "Job suspended");
@@ -368,7 +368,7 @@ impl<'a> State<'a> {
     }
 
     fn releasable(&self) -> Vec<&'a Value> {
-        let ending = self.fate().is_some() || object::deleting(&self.job);
+        let ending = self.fate().is_some() || object::is_deleting(&self.job);
         let held: HashSet<_> = self.retries.values().map(|pod| object::uid(pod)).collect();
         let mut pods = self.pods.clone();
         pods.retain(|pod| {

@@ -30,7 +30,7 @@ pub fn awaits_termination(job: &Value) -> bool {
 
 pub fn has_failed(job: &Value, pod: &Value) -> bool {
     Pod(pod).is_in(Phase::Failed)
-        || object::deleting(pod) && !has_succeeded(pod) && !awaits_termination(job)
+        || object::is_deleting(pod) && !has_succeeded(pod) && !awaits_termination(job)
 }
 
 fn number(pod: &Value, key: &str) -> Option<i64> {

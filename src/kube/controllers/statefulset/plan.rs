@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use kube_api::object::{self, at, deleting, int, text};
+use kube_api::object::{self, at, int, is_deleting, text};
 use kube_client::{Phase, Pod};
 use serde_json::{Value, json};
 
@@ -70,7 +70,9 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
         let pod = kept.get(&ordinal).copied();
         match pod {
             None => steps.push(Step::Create(ordinal)),
-            Some(pod) if Pod(pod).is_finished() && !deleting(pod) => steps.push(Step::Delete(pod)),
+            Some(pod) if Pod(pod).is_finished() && !is_deleting(pod) => {
+                steps.push(Step::Delete(pod))
+            }
             Some(pod) => steps.push(Step::Maintain(ordinal, pod)),
         }
         if ordered && !pod.is_some_and(is_up) {
@@ -85,7 +87,7 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
     );
     let down = surplus.values().filter(|pod| !is_up(pod)).count();
     for &pod in surplus.values().rev() {
-        if !deleting(pod) && (!ordered || is_up(pod) || down == 1) {
+        if !is_deleting(pod) && (!ordered || is_up(pod) || down == 1) {
             steps.push(Step::Delete(pod));
         }
         if ordered {
@@ -112,7 +114,7 @@ pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now
     let at_revision = |name| {
         count(
             pods.iter()
-                .filter(|pod| !deleting(pod) && object::label(pod, REVISION_LABEL) == name),
+                .filter(|pod| !is_deleting(pod) && object::label(pod, REVISION_LABEL) == name),
         )
     };
     let ready = || {

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::volumes::{
-    best, claim_names, default_class, is_free_for, is_reserved, mismatch, reserve, waits_for_pod,
+    best_match, claim_names, default_class, is_free_for, is_reserved, mismatch, reserve,
+    waits_for_pod,
 };
 use kube_client::{Pod, Result};
 use serde_json::{Value, json};
@@ -24,7 +25,7 @@ impl Binder {
         if was_bound(claim) {
             return self.keep_bound(claim, volume.as_deref()).await;
         }
-        if object::deleting(claim) {
+        if object::is_deleting(claim) {
             return Ok(());
         }
         if name.is_empty() {
@@ -39,7 +40,7 @@ impl Binder {
         } else if let Some(why) = mismatch(claim, &volume).filter(|_| !is_reserved(&volume)) {
             let message = format!("Cannot bind to requested volume {name:?}: {why}");
             self.warn(claim, "VolumeMismatch", &message);
-        } else if !object::deleting(&volume) {
+        } else if !object::is_deleting(&volume) {
             self.bind(&volume, claim).await?;
         }
         Ok(())
@@ -190,5 +191,5 @@ fn closest(claim: &Value, mut volumes: Vec<Arc<Value>>) -> Option<Arc<Value>> {
     let modes = |volume: &Arc<Value>| list(volume, "spec.accessModes").len();
     volumes.sort_by_key(modes);
     let mut groups = volumes.chunk_by(|one, other| modes(one) == modes(other));
-    groups.find_map(|group| best(claim, group))
+    groups.find_map(|group| best_match(claim, group))
 }

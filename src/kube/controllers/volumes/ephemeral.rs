@@ -13,7 +13,7 @@ use crate::{Shared, owner};
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
-    let needs_work = |pod: &Value| !object::deleting(pod) && volumes(pod).next().is_some();
+    let needs_work = |pod: &Value| !object::is_deleting(pod) && volumes(pod).next().is_some();
     shared.reconcile("ephemeral", &PODS, needs_work, sync);
 }
 
@@ -24,7 +24,7 @@ fn volumes(pod: &Value) -> impl Iterator<Item = &Value> {
 
 async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
     let pod = shared.store(&PODS).get(&key);
-    let Some(pod) = pod.filter(|pod| !object::deleting(pod)) else {
+    let Some(pod) = pod.filter(|pod| !object::is_deleting(pod)) else {
         return Ok(());
     };
     for volume in volumes(&pod) {

@@ -18,7 +18,7 @@ pub fn is_recycler(pod: &Value) -> bool {
 impl Binder {
     pub(super) async fn reclaim(&self, volume: &Value) -> Result<()> {
         match text(volume, "spec.persistentVolumeReclaimPolicy") {
-            _ if object::deleting(volume) => Ok(()),
+            _ if object::is_deleting(volume) => Ok(()),
             "Delete" => self.delete(volume).await,
             "Recycle" => self.recycle(volume).await,
             _ => Ok(()),
@@ -67,7 +67,7 @@ impl Binder {
             Err(error) if error.is_not_found() => client.create(&PODS, "default", pod).await?,
             found => found?,
         };
-        if !Pod(&pod).is_finished() || object::deleting(&pod) {
+        if !Pod(&pod).is_finished() || object::is_deleting(&pod) {
             return Ok(());
         }
         client.delete(&PODS, "default", &name, "", "").await?;

@@ -9,14 +9,14 @@ use std::fmt::Write as _;
 /// The width at which help text is wrapped.
 pub const WIDTH: usize = 96;
 
-const MORE: &str = "Use \"kubectl options\" for a list of global command-line options (applies to all commands).\n";
+const OPTIONS_HINT: &str = "Use \"kubectl options\" for a list of global command-line options (applies to all commands).\n";
 
 /// The help of the program.
 fn overview(root: &Command) -> String {
     let mut out = String::from("kubectl controls the Kubernetes cluster manager.\n\nCommands:\n");
     listing(root, &mut out);
     out.push_str("\nUsage:\n  kubectl [flags] [options]\n\nUse \"kubectl <command> --help\" for more information about a given command.\n");
-    out.push_str(MORE);
+    out.push_str(OPTIONS_HINT);
     out
 }
 
@@ -30,26 +30,26 @@ fn group(command: &Command) -> String {
     // Writing to a String cannot fail.
     let _ = write!(
         out,
-        "\nUsage:\n  kubectl {} SUBCOMMAND [options]\n\nUse \"kubectl {} <command> --help\" for more information about a given command.\n{MORE}",
+        "\nUsage:\n  kubectl {} SUBCOMMAND [options]\n\nUse \"kubectl {} <command> --help\" for more information about a given command.\n{OPTIONS_HINT}",
         command.path, command.path
     );
     out
 }
 
 /// The help of one command.
-pub fn of(command: &Command) -> String {
+pub fn for_command(command: &Command) -> String {
     match command.action {
         Action::Group if command.is_root() => overview(command),
         Action::Group => group(command),
-        _ => runnable(command),
+        _ => leaf_help(command),
     }
 }
 
-fn runnable(command: &Command) -> String {
+fn leaf_help(command: &Command) -> String {
     let mut out = format!("{}.\n", command.about);
     aliases(command, &mut out);
     examples(command, &mut out);
-    if command.listed().next().is_some() {
+    if command.listed_subcommands().next().is_some() {
         out.push_str("\nAvailable Commands:\n");
         listing(command, &mut out);
     }
@@ -66,17 +66,21 @@ fn runnable(command: &Command) -> String {
     };
     let usage = usage.replace("[flags]", "[options]");
     // Writing to a String cannot fail.
-    let _ = write!(out, "\nUsage:\n  {}{end}\n\n{MORE}", usage.trim_end());
+    let _ = write!(
+        out,
+        "\nUsage:\n  {}{end}\n\n{OPTIONS_HINT}",
+        usage.trim_end()
+    );
     out
 }
 
 /// The flags that every command has.
-pub fn globals() -> String {
+pub fn global_options() -> String {
     options(GLOBAL.to_vec())
 }
 
 fn listing(parent: &Command, out: &mut String) {
-    for command in parent.listed() {
+    for command in parent.listed_subcommands() {
         *out += &format!("  {:<20}{}\n", command.name(), command.about);
     }
 }

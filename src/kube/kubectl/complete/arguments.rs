@@ -18,7 +18,7 @@ const WITH_PODS: [&str; 8] = [
 ];
 
 /// Completions for the command's next argument, given the prefix `last`.
-pub async fn of(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
+pub async fn for_command(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
     let words = match (arguments, cx.args()) {
         (Arguments::Files, _) | (Arguments::OneOf(_), [_, ..]) => {
             return Answer::of(Vec::new(), Directive::Default);
@@ -52,7 +52,7 @@ async fn types_and_names(cx: &Cx, types: &[&str], last: &str) -> Answer {
         return Answer::words(names, Directive::NoFiles);
     }
     if let Some((of, start)) = last.split_once('/') {
-        let mut names = slashed(cx, of, start).await;
+        let mut names = slash_names(cx, of, start).await;
         names.retain(|name| !args.contains(name));
         return Answer::words(names, Directive::NoFiles);
     }
@@ -74,7 +74,7 @@ async fn types_and_names(cx: &Cx, types: &[&str], last: &str) -> Answer {
 }
 
 /// Names of a type as `TYPE/NAME`.
-async fn slashed(cx: &Cx, of: &str, start: &str) -> Vec<String> {
+async fn slash_names(cx: &Cx, of: &str, start: &str) -> Vec<String> {
     let names = objects(cx, of, start).await.into_iter();
     names.map(|name| format!("{of}/{name}")).collect()
 }
@@ -102,10 +102,10 @@ async fn resource_types(cx: &Cx, last: &str) -> Vec<String> {
 
 async fn pods(cx: &Cx, last: &str) -> Answer {
     if let Some((of, start)) = last.split_once('/') {
-        return Answer::words(slashed(cx, of, start).await, Directive::NoFiles);
+        return Answer::words(slash_names(cx, of, start).await, Directive::NoFiles);
     }
     let mut words = objects(cx, "pods", last).await;
-    // A name may follow the slash of what has Pods; a Pod's name ends there.
+    // No space after `TYPE/`, because a name follows; a Pod's name is complete.
     let directive = match words.is_empty() {
         true => Directive::NoSpaceNoFiles,
         false => Directive::NoFiles,

@@ -17,7 +17,7 @@ use go::pflag::FlagSet;
 use std::time::Duration;
 
 /// Timeout for fetching completions from the server.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prints the completions for the last word.
 ///
@@ -28,7 +28,7 @@ pub async fn run(words: &[String], described: bool) -> Outcome {
         return fail("requires at least 1 arg(s), only received 0");
     };
     // The user is waiting, so offer nothing if the server is slow.
-    let answer = tokio::time::timeout(PATIENCE, complete(before, last)).await;
+    let answer = tokio::time::timeout(TIMEOUT, complete(before, last)).await;
     let answer = answer.unwrap_or_else(|_| Answer::of(Vec::new(), Directive::NoFiles));
     answer.write(described, &mut std::io::stdout(), &mut std::io::stderr());
     Ok(())
@@ -48,25 +48,27 @@ async fn complete(before: &[String], last: &str) -> Answer {
     match completion::request(command.name(), &mut flags, &rest, last) {
         Request::Answered(answer) => answer,
         Request::Value { flag, typed } => {
-            values::of(&Cx::new(command.path, Flags::new(flags)), flag, typed).await
+            values::for_flag(&Cx::new(command.path, Flags::new(flags)), flag, typed).await
         }
-        Request::Word => word(command, flags, last).await,
+        Request::Word => complete_word(command, flags, last).await,
     }
 }
 
 /// Completes a subcommand or an argument.
-async fn word(command: &Command, flags: FlagSet, last: &str) -> Answer {
+async fn complete_word(command: &Command, flags: FlagSet, last: &str) -> Answer {
     let required = completion::required_flags(&flags, last);
     let has_own_flag = command
         .flags
         .concat()
         .iter()
         .any(|flag| flags.changed(flag.name));
-    let mut answer = if command.listed().next().is_some() && flags.args.is_empty() && !has_own_flag
+    let mut answer = if command.listed_subcommands().next().is_some()
+        && flags.args.is_empty()
+        && !has_own_flag
     {
         Answer::of(children(command, last), Directive::NoFiles)
     } else {
-        arguments::of(
+        arguments::for_command(
             &Cx::new(command.path, Flags::new(flags)),
             &command.arguments,
             last,
@@ -79,7 +81,7 @@ async fn word(command: &Command, flags: FlagSet, last: &str) -> Answer {
 
 fn children(parent: &Command, start: &str) -> Vec<Candidate> {
     let mut children: Vec<Candidate> = parent
-        .listed()
+        .listed_subcommands()
         .map(|child| (child.name(), child.about))
         .chain(
             parent

@@ -28,7 +28,7 @@ const FORMATS: [&str; 14] = [
 ];
 
 /// Completions for a flag's value, given the prefix `typed`.
-pub async fn of(cx: &Cx, flag: &str, typed: &str) -> Answer {
+pub async fn for_flag(cx: &Cx, flag: &str, typed: &str) -> Answer {
     match flag {
         "namespace" => Answer::words(objects(cx, "namespaces", typed).await, Directive::NoFiles),
         "context" => entries(cx, Section::Contexts, typed),
@@ -73,7 +73,7 @@ pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
     let names: Outcome<Vec<String>> = async {
         let mut names = Vec::new();
         for word in types.split(',').filter(|word| !word.is_empty()) {
-            for res in mapping::by_word(cx, word).await? {
+            for res in mapping::by_name_or_category(cx, word).await? {
                 let items = source::list_by(cx, &res, false, "", "").await?;
                 names.extend(items.into_iter().map(|item| item.name));
             }

@@ -28,13 +28,13 @@ fn words(line: &str) -> Vec<String> {
 
 fn descendants(parent: &Command) -> Vec<&'static Command> {
     parent
-        .listed()
+        .listed_subcommands()
         .flat_map(|child| [vec![child], descendants(child)].concat())
         .collect()
 }
 
 #[test]
-fn words_lead_to_commands() {
+fn arguments_resolve_to_commands() {
     for (line, path, rest) in [
         ("-n x get pods -o wide", "get", "-n x pods -o wide"),
         ("-o json get pods", "get", "-o json pods"),
@@ -113,7 +113,7 @@ fn deprecated_flags_work_with_a_warning() {
         ["Flag --record has been deprecated, --record will be removed in the future"]
     );
     assert_eq!(
-        Flags::new(flags).spelled_out(),
+        Flags::new(flags).to_command_line(),
         "a --record=true --namespace=x"
     );
 }
@@ -169,18 +169,18 @@ fn every_command_has_valid_examples() {
 #[test]
 fn descriptions_are_no_wider_than_a_terminal() {
     for command in descendants(&KUBECTL) {
-        let text = help::of(command);
+        let text = help::for_command(command);
         let wide = text
             .lines()
             .find(|line| line.starts_with("        ") && line.len() > help::WIDTH);
         assert_eq!(wide, None, "{}", command.path);
     }
-    assert!(help::of(&KUBECTL).contains("\n  create              Create a resource"));
+    assert!(help::for_command(&KUBECTL).contains("\n  create              Create a resource"));
 }
 
 #[test]
 fn help_has_upstream_shape() {
-    let text = help::of(KUBECTL.find(&words("create namespace")).0);
+    let text = help::for_command(KUBECTL.find(&words("create namespace")).0);
     let parts = [
         "Create a namespace with the specified name.\n\nAliases:\nnamespace, ns\n",
         "\nExamples:\n  # Create a namespace\n  kubectl create namespace shop\n\n  # Only print the manifest\n",

@@ -1,7 +1,7 @@
 //! `-o custom-columns`.
 
 use crate::error::{Outcome, fail};
-use kube_api::jsonpath::{JsonPath, relaxed};
+use kube_api::jsonpath::{JsonPath, expand_relaxed};
 use serde_json::Value;
 
 /// Headers and the expressions below them.
@@ -28,7 +28,7 @@ impl Columns {
             };
             columns.push((
                 header.to_owned(),
-                JsonPath::parse(&relaxed(path)?)?.allow_missing_keys(true),
+                JsonPath::parse(&expand_relaxed(path)?)?.allow_missing_keys(true),
             ));
         }
         Ok(Self { columns })
@@ -56,7 +56,7 @@ impl Columns {
         for (header, path) in headers.into_iter().zip(paths) {
             columns.push((
                 header.to_owned(),
-                JsonPath::parse(&relaxed(path)?)?.allow_missing_keys(true),
+                JsonPath::parse(&expand_relaxed(path)?)?.allow_missing_keys(true),
             ));
         }
         Ok(Self { columns })

@@ -8,7 +8,7 @@ pub mod tabwriter;
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::mapping::Res;
+use crate::mapping::SharedResource;
 use go::template::Template;
 use kube_api::jsonpath::JsonPath;
 use serde_json::{Value, json};
@@ -61,7 +61,7 @@ fn template_of(text: String) -> Outcome<Format> {
     Ok(Format::GoTemplate(Box::new(template), text))
 }
 
-fn unsuitable(output: &str, get: bool) -> Error {
+fn unsupported_format(output: &str, get: bool) -> Error {
     Error::Message(format!(
         "unable to match a printer suitable for the output format {}, allowed formats are: {}",
         go::quote(output),
@@ -98,7 +98,9 @@ impl Format {
                 "custom-columns" | "custom-columns-file" if get => {
                     "custom-columns format specified but no custom columns given"
                 }
-                "custom-columns" | "custom-columns-file" => return Err(unsuitable(output, get)),
+                "custom-columns" | "custom-columns-file" => {
+                    return Err(unsupported_format(output, get));
+                }
                 _ => "template format specified but no template given",
             });
         }
@@ -142,7 +144,7 @@ impl Format {
                 })?;
                 Self::Columns(columns::Columns::parse_file(&text)?)
             }
-            _ => return Err(unsuitable(output, get)),
+            _ => return Err(unsupported_format(output, get)),
         })
     }
 
@@ -158,9 +160,9 @@ impl Format {
     pub fn render(&self, cx: &Cx, object: &Value) -> Outcome<String> {
         Ok(match self {
             Self::Plain | Self::Wide => String::new(),
-            Self::Json => json(cx, &self.shown(cx, object)),
-            Self::Kyaml => kyaml::from_json(&json(cx, &self.shown(cx, object))),
-            Self::Yaml => go::yaml::to_string(&self.shown(cx, object)),
+            Self::Json => json(cx, &self.for_display(cx, object)),
+            Self::Kyaml => kyaml::from_json(&json(cx, &self.for_display(cx, object))),
+            Self::Yaml => go::yaml::to_string(&self.for_display(cx, object)),
             Self::Name => names(object),
             Self::JsonPath(path, text) => path
                 .render(object)
@@ -176,7 +178,7 @@ impl Format {
                     Ok(()) => out,
                     Err(e) => {
                         // Like upstream kubectl, print the debugging help to standard output.
-                        crate::cx::put(&format!(
+                        crate::cx::write_out(&format!(
                             "{out}Error executing template: {e}. Printing more information for debugging the template:\n\ttemplate was:\n\t\t{text}\n\traw data was:\n\t\t{}\n\tobject given to template engine was:\n\t\t{}\n\n",
                             go::json::compact(object),
                             go::fmt::verb_v(object)
@@ -203,7 +205,7 @@ impl Format {
     }
 
     /// The object without its managed fields, unless they were requested.
-    fn shown(&self, cx: &Cx, object: &Value) -> Value {
+    fn for_display(&self, cx: &Cx, object: &Value) -> Value {
         let mut object = object.clone();
         if !(cx.flags.has("show-managed-fields") && cx.bool("show-managed-fields")) {
             strip_managed_fields(&mut object);
@@ -221,7 +223,7 @@ fn json(cx: &Cx, object: &Value) -> String {
             | "events",
             _,
         ) => {
-            return kube_api::typed::json_pretty(object);
+            return kube_api::struct_order::json_pretty(object);
         }
         ("api-resources", _) => {
             "name singularName namespaced group version kind apiVersion groupVersion verbs shortNames"
@@ -288,14 +290,14 @@ fn names(object: &Value) -> String {
 
 /// Prints results of commands that change objects: `-o` forms of the object, or
 /// `deployment.apps/web created`.
-pub struct Results<'a> {
+pub struct ResultPrinter<'a> {
     cx: &'a Cx,
     format: Format,
     printed: std::cell::Cell<usize>,
     suffix: &'static str,
 }
 
-impl<'a> Results<'a> {
+impl<'a> ResultPrinter<'a> {
     /// Creates a printer from `-o` and `--dry-run`.
     ///
     /// # Errors
@@ -321,7 +323,7 @@ impl<'a> Results<'a> {
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
-    pub fn print(&self, res: &Res, object: &Value, happened: &str) -> Outcome {
+    pub fn print(&self, res: &SharedResource, object: &Value, happened: &str) -> Outcome {
         let count = self.printed.get();
         self.printed.set(count + 1);
         match &self.format {
@@ -331,19 +333,19 @@ impl<'a> Results<'a> {
                     kind if !kind.is_empty() && kind != res.kind => names(object),
                     _ => crate::mapping::display(res, kube_api::object::name(object)),
                 };
-                crate::cx::say(format!("{} {happened}{}", name.trim_end(), self.suffix))
+                crate::cx::write_line(format!("{} {happened}{}", name.trim_end(), self.suffix))
             }
             Format::Yaml if count > 0 => {
-                crate::cx::put(&format!("---\n{}", self.format.render(self.cx, object)?))
+                crate::cx::write_out(&format!("---\n{}", self.format.render(self.cx, object)?))
             }
-            other => crate::cx::put(&other.render(self.cx, object)?),
+            other => crate::cx::write_out(&other.render(self.cx, object)?),
         }
     }
 }
 
-impl Results<'_> {
+impl ResultPrinter<'_> {
     /// Whether `-o` asks for the objects themselves.
-    pub fn are_objects(&self) -> bool {
+    pub fn prints_objects(&self) -> bool {
         !matches!(self.format, Format::Plain | Format::Name)
     }
 
@@ -351,13 +353,13 @@ impl Results<'_> {
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
-    pub fn print_together(&self, mut objects: Vec<Value>) -> Outcome {
+    pub fn print_list(&self, mut objects: Vec<Value>) -> Outcome {
         let whole = if objects.len() == 1 {
             objects.remove(0)
         } else {
             json!({"apiVersion": "v1", "items": objects, "kind": "List", "metadata": {}})
         };
-        crate::cx::put(&self.format.render(self.cx, &whole)?)
+        crate::cx::write_out(&self.format.render(self.cx, &whole)?)
     }
 }
 
@@ -373,9 +375,9 @@ pub enum DryRun {
 }
 
 /// Warns once about a deprecated form of `--dry-run`.
-fn deprecated(place: &str, what: &str, better: &str) {
-    static SAID: Once = Once::new();
-    SAID.call_once(|| {
+fn warn_deprecated(place: &str, what: &str, better: &str) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| {
         eprintln!(
             "{} --dry-run{what} is deprecated{} and can be replaced with --dry-run={better}.",
             go::klog::header('W', place),
@@ -401,7 +403,7 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
         "client" => Ok(DryRun::Client),
         "server" => Ok(DryRun::Server),
         "unchanged" => {
-            deprecated("helpers.go:714", "", "client");
+            warn_deprecated("helpers.go:714", "", "client");
             Ok(DryRun::Client)
         }
         other if go::strconv::parse_bool(other.as_bytes()).is_ok() => {
@@ -411,7 +413,7 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
             } else {
                 ("helpers.go:731", "none")
             };
-            deprecated(place, &format!("={other}"), better);
+            warn_deprecated(place, &format!("={other}"), better);
             Ok(if on { DryRun::Client } else { DryRun::None })
         }
         other => fail(format!(

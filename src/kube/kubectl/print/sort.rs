@@ -1,7 +1,7 @@
 //! `--sort-by`.
 
 use crate::error::{Error, Outcome};
-use kube_api::jsonpath::{JsonPath, relaxed};
+use kube_api::jsonpath::{JsonPath, expand_relaxed};
 use kube_api::quantity::Quantity;
 use serde_json::Value;
 use std::cmp::Ordering;
@@ -11,14 +11,14 @@ use std::cmp::Ordering;
 /// # Errors
 /// The expression is invalid, or matches no object.
 pub fn sort_by<T>(things: &mut [T], expression: &str, object: impl Fn(&T) -> &Value) -> Outcome {
-    let path = JsonPath::parse(&relaxed(expression)?)?.allow_missing_keys(true);
+    let path = JsonPath::parse(&expand_relaxed(expression)?)?.allow_missing_keys(true);
     let mut keys: Vec<(usize, Option<Value>)> = Vec::with_capacity(things.len());
     for (at, thing) in things.iter().enumerate() {
         let mut found = path.find(object(thing))?.into_iter().flatten();
         keys.push((at, found.next()));
     }
     if !keys.is_empty() && keys.iter().all(|(_, key)| key.is_none()) {
-        let shown = relaxed(expression)?;
+        let shown = expand_relaxed(expression)?;
         return Err(Error::Message(format!(
             "couldn't find any field with path {} in the list of objects",
             go::quote(&shown)
@@ -55,7 +55,7 @@ fn compare(a: &Value, b: &Value) -> Ordering {
             .unwrap_or(Ordering::Equal),
         (Value::String(a), Value::String(b)) => match (Quantity::parse(a), Quantity::parse(b)) {
             (Some(a), Some(b)) => a.milli().cmp(&b.milli()),
-            _ => natural(a, b),
+            _ => natural_compare(a, b),
         },
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
         _ => b.is_null().cmp(&a.is_null()),
@@ -63,7 +63,7 @@ fn compare(a: &Value, b: &Value) -> Ordering {
 }
 
 /// Compares strings, treating runs of digits as numbers.
-fn natural(a: &str, b: &str) -> Ordering {
+fn natural_compare(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     while let (Some(&x), Some(&y)) = (a.first(), b.first()) {
         if x.is_ascii_digit() && y.is_ascii_digit() {
@@ -100,7 +100,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn by_number_quantity_and_name() {
+    fn items_sort_by_number_quantity_and_name() {
         let mut items = vec![
             json!({"n": "pod-10", "q": "1Gi", "i": 3}),
             json!({"n": "pod-9", "q": "500Mi", "i": 20}),

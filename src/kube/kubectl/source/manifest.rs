@@ -30,9 +30,9 @@ pub async fn read(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
         if validates {
             discovery::schemas(cx, &first.name).await?;
         }
-        if let Err(e) = discovery::ensure(cx, 1).await {
+        if let Err(e) = discovery::ensure_cached(cx, 1).await {
             let prefix = format!("unable to recognize {}:", quote(&first.name));
-            return Ok((items, vec![e.behind(&prefix)]));
+            return Ok((items, vec![e.context(&prefix)]));
         }
     }
     for manifest in &manifests {
@@ -146,7 +146,7 @@ pub fn check_metadata(object: &Value, source: &str) -> Outcome {
 async fn item(cx: &Cx, object: Value, source: &str) -> Outcome<Item> {
     check_metadata(&object, source)?;
     let res = mapping::by_kind(cx, &object, source).await?;
-    let item = source::settle(cx, &res, object, source)?;
+    let item = source::resolve_namespace(cx, &res, object, source)?;
     match (source::check_name(&item.name), cx.command) {
         // The server can generate a name, and `apply` has its own message.
         (Ok(()), _) | (_, "create" | "apply") => Ok(item),

@@ -5,13 +5,13 @@
 use super::until::{self, Verdict};
 use super::{pods, remote};
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put_bytes, say};
+use crate::cx::{Cx, write_line, write_out_bytes};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::source::{self, Item};
 use bytes::Bytes;
 use go::pflag::{Flag, Kind};
-use kube_api::object::{condition_true, flag, int, list, name, namespace, text};
+use kube_api::object::{flag, int, is_condition_true, list, name, namespace, text};
 use kube_api::resources;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -48,7 +48,9 @@ const INTERRUPTED: u8 = 130;
 async fn run(cx: &Cx) -> Outcome {
     let pod = match cx.args() {
         [] => return fail("at least 1 argument is required for attach"),
-        args @ ([_] | [_, _]) => pods::of(cx, &args.join("/"), false).await?.remove(0),
+        args @ ([_] | [_, _]) => pods::for_argument(cx, &args.join("/"), false)
+            .await?
+            .remove(0),
         args => {
             return fail(format!(
                 "expected POD, TYPE/NAME, or TYPE NAME, (at most 2 arguments) saw {}: [{}]",
@@ -64,7 +66,7 @@ async fn run(cx: &Cx) -> Outcome {
         ));
     }
     let container = remote::container(&pod, cx.text("container"), cx.bool("quiet"))
-        .map_err(|error| error.behind("cannot attach to the container:"))?;
+        .map_err(|error| error.context("cannot attach to the container:"))?;
     attach(cx, &pod, container).await.map(drop)
 }
 
@@ -97,7 +99,7 @@ async fn attach(cx: &Cx, pod: &Value, container: &Value) -> Outcome<bool> {
             name(pod),
             namespace(pod)
         );
-        say(
+        write_line(
             match list(pod, "spec.ephemeralContainers").contains(container) {
                 true => format!(
                     "Session ended, the ephemeral container will not be restarted but may be \
@@ -120,16 +122,16 @@ async fn log(cx: &Cx, pod: &Value, container: &Value) -> Outcome<Bytes> {
 }
 
 /// Prints what a new container has logged so far, and attaches unless it has exited.
-pub async fn to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bool) -> Outcome {
+pub async fn attach_to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bool) -> Outcome {
     let container = remote::container(pod, container, cx.bool("quiet"))?;
     let earlier = log(cx, pod, container).await;
     if has_exited {
-        return put_bytes(&earlier?);
+        return write_out_bytes(&earlier?);
     }
     let earlier = earlier
         .inspect_err(|error| eprintln!("warning: couldn't fetch pre-attach logs: {error}"))
         .unwrap_or_default();
-    put_bytes(&earlier)?;
+    write_out_bytes(&earlier)?;
     let all = match attach(cx, pod, container).await {
         Ok(true) => return Ok(()),
         // A short command may have printed everything between the two requests.
@@ -143,7 +145,7 @@ pub async fn to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bool) -> 
             log(cx, pod, container).await?
         }
     };
-    put_bytes(all.strip_prefix(&earlier[..]).unwrap_or_default())
+    write_out_bytes(all.strip_prefix(&earlier[..]).unwrap_or_default())
 }
 
 /// Watches a Pod until it meets a condition, and returns it. Fails if it is deleted.
@@ -153,7 +155,10 @@ pub async fn wait(
     timeout: Duration,
     condition: &dyn Fn(&Value) -> bool,
 ) -> Outcome<Value> {
-    let (item, mut latest) = (source::fetched(&resources::PODS, pod.clone()), Value::Null);
+    let (item, mut latest) = (
+        source::from_list_entry(&resources::PODS, pod.clone()),
+        Value::Null,
+    );
     until::object(cx, &item, timeout, |state| match state {
         Some(pod) if condition(pod) => {
             latest = pod.clone();
@@ -178,7 +183,7 @@ pub async fn follow(cx: &Cx, created: &[Item]) -> Outcome {
             json!({"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"});
         match cx.client()?.delete(&item.path(), &options).await {
             Err(error) if !error.is_not_found() => return Err(error),
-            Ok(_) if !cx.bool("quiet") => say(format!(
+            Ok(_) if !cx.bool("quiet") => write_line(format!(
                 "{} {:?} deleted from {} namespace",
                 item.res.kind.to_lowercase(),
                 item.name,
@@ -208,10 +213,10 @@ pub async fn follow(cx: &Cx, created: &[Item]) -> Outcome {
 async fn run_to_completion(cx: &Cx, pod: &Value) -> Outcome<Option<Value>> {
     let timeout = cx.flags.duration("pod-running-timeout").unwrap_or_default();
     let pod = wait(cx, pod, timeout, &|pod| {
-        remote::is_completed(pod) || condition_true(pod, "Ready")
+        remote::is_completed(pod) || is_condition_true(pod, "Ready")
     })
     .await?;
-    to_new(cx, &pod, "", remote::is_completed(&pod)).await?;
+    attach_to_new(cx, &pod, "", remote::is_completed(&pod)).await?;
     if cx.text("restart") == "Always" || cx.bool("leave-stdin-open") {
         return Ok(None);
     }

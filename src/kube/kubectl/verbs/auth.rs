@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/cmd/auth` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, write_line, write_out};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
@@ -170,7 +170,7 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
         if !allowed && !problem.is_empty() {
             words.push_str(&format!(" - {problem}"));
         }
-        say(words)?;
+        write_line(words)?;
     }
     if allowed { Ok(()) } else { Err(Error::Exit(1)) }
 }
@@ -180,7 +180,7 @@ async fn resource(cx: &Cx, word: &str) -> (String, String) {
     if matches!(word, "*" | "users" | "groups") {
         return (String::new(), word.to_owned());
     }
-    let known = discovery::ensure(cx, 2).await;
+    let known = discovery::ensure_cached(cx, 2).await;
     if known.is_ok()
         && let Ok(res) = mapping::by_name(cx, word).await
     {
@@ -249,7 +249,7 @@ async fn rules(cx: &Cx) -> Outcome {
             row.verbs.join(" ")
         ));
     }
-    put(&TABLE.format(&out))
+    write_out(&TABLE.format(&out))
 }
 
 /// A line of `can-i --list`: what may be done with one resource or one URL.
@@ -325,7 +325,7 @@ async fn whoami(cx: &Cx) -> Outcome {
     let format = Format::from_flags(cx, false)?;
     // A typed object has the field, whether it is set or not.
     if !matches!(format, Format::Plain) {
-        return put(&format.render(cx, &answer)?);
+        return write_out(&format.render(cx, &answer)?);
     }
     let user = &answer["status"]["userInfo"];
     let mut out = String::from("ATTRIBUTE\tVALUE\n");
@@ -348,5 +348,5 @@ async fn whoami(cx: &Cx) -> Outcome {
         let values = values.as_array().map_or(&[][..], Vec::as_slice);
         out.push_str(&format!("Extra: {key}\t[{}]\n", words(values)));
     }
-    put(&tabwriter::TABLE.format(&out))
+    write_out(&tabwriter::TABLE.format(&out))
 }

@@ -2,13 +2,13 @@
 //!
 //! Reference: `kubectl/pkg/cmd/autoscale` of Kubernetes 1.37.
 
-use super::run::make;
+use super::run::create_object;
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run};
-use crate::source::{self, Wanted};
+use crate::print::{DryRun, ResultPrinter, dry_run};
+use crate::source::{self, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::resources;
 use serde_json::{Value, json};
@@ -55,11 +55,11 @@ async fn autoscale(cx: &Cx) -> Outcome {
         ));
     }
     let metrics = metrics(cx)?;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (items, errors) = source::resolve(
         cx,
         cx.args(),
-        Wanted {
+        ResolveOptions {
             by_selector: false,
             fetch: true,
         },
@@ -93,7 +93,7 @@ async fn autoscale(cx: &Cx) -> Outcome {
             "metadata": {"name": name}, "spec": spec,
             "status": {"currentMetrics": null, "desiredReplicas": 0},
         });
-        let created = make(cx, res, object)
+        let created = create_object(cx, res, object)
             .await
             .map_err(|e| after_fallback(cx, e))?;
         let is_local = dry_run(cx)? == DryRun::Client;

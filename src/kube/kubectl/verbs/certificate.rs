@@ -7,7 +7,7 @@ use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::Results;
+use crate::print::ResultPrinter;
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::resources;
@@ -76,7 +76,7 @@ async fn certificate(cx: &Cx) -> Outcome {
         return fail("one or more CSRs must be specified as <name> or -f <filename>");
     }
     let res = &resources::CERTIFICATE_SIGNING_REQUESTS;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (kind, reason, message, happened) = if approve {
         (
             "Approved",
@@ -92,7 +92,7 @@ async fn certificate(cx: &Cx) -> Outcome {
             "denied",
         )
     };
-    discovery::ensure(cx, 4).await?;
+    discovery::ensure_cached(cx, 4).await?;
     let mut errors = Vec::new();
     for name in names {
         let done = async {

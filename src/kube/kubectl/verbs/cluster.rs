@@ -4,11 +4,11 @@
 //! 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, write_line, write_out};
 use crate::discovery;
 use crate::error::{Outcome, fail};
 use crate::flags;
-use crate::mapping::Res;
+use crate::mapping::SharedResource;
 use crate::print::{Format, tabwriter::LIST};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
@@ -90,12 +90,12 @@ async fn api_resources(cx: &Cx) -> Outcome {
     if !matches!(cx.text("sort-by"), "" | "name" | "kind") {
         return fail("--sort-by accepts only name or kind");
     }
-    discovery::ask(cx, 1).await?;
+    discovery::fetch_groups(cx, 1).await?;
     let mut all = discovery::discover(cx).await?.preferred();
-    let wants_group = cx.flags.given("api-group");
+    let wants_group = cx.flags.is_given("api-group");
     all.retain(|r| {
         (!wants_group || r.group == cx.text("api-group"))
-            && (!cx.flags.given("namespaced") || r.namespaced == cx.bool("namespaced"))
+            && (!cx.flags.is_given("namespaced") || r.namespaced == cx.bool("namespaced"))
             && cx.flags.list("verbs").iter().all(|verb| r.supports(verb))
             && cx.flags.list("categories").iter().all(|c| r.in_category(c))
             && !r.verbs.is_empty()
@@ -106,13 +106,13 @@ async fn api_resources(cx: &Cx) -> Outcome {
         "kind" => all.sort_by(|a, b| a.kind.cmp(&b.kind)),
         _ => all.sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural))),
     }
-    put(&match output {
+    write_out(&match output {
         "" | "wide" | "name" => resource_table(cx, &all),
         _ => Format::from_flags(cx, false)?.render(cx, &resource_list(&all))?,
     })
 }
 
-fn resource_list(all: &[Res]) -> Value {
+fn resource_list(all: &[SharedResource]) -> Value {
     let entries = all.iter().map(|r| {
         let mut entry = json!({
             "name": r.plural, "singularName": r.kind.to_lowercase(), "namespaced": r.namespaced,
@@ -128,7 +128,7 @@ fn resource_list(all: &[Res]) -> Value {
     json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": "", "resources": entries})
 }
 
-fn resource_table(cx: &Cx, all: &[Res]) -> String {
+fn resource_table(cx: &Cx, all: &[SharedResource]) -> String {
     let output = cx.text("output");
     let mut rows = String::new();
     if output != "name" && !cx.bool("no-headers") {
@@ -172,8 +172,8 @@ fn resource_table(cx: &Cx, all: &[Res]) -> String {
 async fn api_versions(cx: &Cx) -> Outcome {
     refuse_arguments(cx)?;
     let words = "couldn't get available api versions from server:";
-    let known = discovery::ask(cx, 1).await;
-    known.map_err(|e| e.behind(words))?;
+    let known = discovery::fetch_groups(cx, 1).await;
+    known.map_err(|e| e.context(words))?;
     let groups = cx.client()?.get("/apis").await?;
     let core = cx.client()?.get("/api").await?;
     let mut versions: Vec<String> = list(&groups, "groups")
@@ -188,13 +188,13 @@ async fn api_versions(cx: &Cx) -> Outcome {
             .map(str::to_owned),
     );
     versions.sort();
-    put(&(versions.join("\n") + "\n"))
+    write_out(&(versions.join("\n") + "\n"))
 }
 
 fn refuse_arguments(cx: &Cx) -> Outcome {
     match cx.args() {
         [] => Ok(()),
-        args => flags::usage(
+        args => flags::usage_error(
             cx.command,
             format!("unexpected arguments: [{}]", args.join(" ")),
         ),
@@ -212,14 +212,14 @@ async fn cluster_info(cx: &Cx) -> Outcome {
     let path = Target::new(resources::SERVICES.path("kube-system", ""))
         .with("labelSelector", "kubernetes.io/cluster-service=true")
         .finish();
-    if let Err(e) = discovery::ensure(cx, 5).await {
-        say(MORE_HELP)?;
+    if let Err(e) = discovery::ensure_cached(cx, 5).await {
+        write_line(MORE_HELP)?;
         return Err(e);
     }
     let client = cx.client()?;
     let services = client.get(&path).await;
     if services.is_err() {
-        say(MORE_HELP)?;
+        write_line(MORE_HELP)?;
     }
     let services = services?;
     // No colours unless standard output is a terminal, as in upstream kubectl.
@@ -240,7 +240,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
         )
     };
     let url = client.url();
-    say(line("Kubernetes control plane", &url))?;
+    write_line(line("Kubernetes control plane", &url))?;
     for service in list(&services, "items") {
         let name = kube_api::object::name(service);
         let shown = match kube_api::object::label(service, "kubernetes.io/name") {
@@ -251,7 +251,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
             None | Some("") => String::new(),
             Some(port) => format!(":{port}"),
         };
-        say(line(
+        write_line(line(
             shown,
             &format!(
                 "{url}/api/v1/namespaces/{}/services/{name}{port}/proxy",
@@ -259,7 +259,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
             ),
         ))?;
     }
-    say(MORE_HELP)
+    write_line(MORE_HELP)
 }
 
 /// Runs `options`.
@@ -267,8 +267,8 @@ async fn cluster_info(cx: &Cx) -> Outcome {
 /// # Errors
 /// Standard output cannot be written.
 fn options() -> Outcome {
-    put(&format!(
+    write_out(&format!(
         "The following options can be passed to any command:\n\n{}",
-        crate::command::help::globals()
+        crate::command::help::global_options()
     ))
 }

@@ -3,9 +3,9 @@
 //! Reference: `kubectl/pkg/cmd/completion/completion.go` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::Outcome;
-use crate::flags::usage;
+use crate::flags::usage_error;
 
 #[rustfmt::skip]
 pub static COMPLETION: Command = Command {
@@ -23,15 +23,15 @@ pub static COMPLETION: Command = Command {
 /// No shell, more than one, or one that has no script.
 fn run(cx: &Cx) -> Outcome {
     match cx.args() {
-        [] => usage("completion", "Shell not specified."),
+        [] => usage_error("completion", "Shell not specified."),
         [shell] => match go::completion::script(shell, "kubectl", true) {
-            Some(script) => put(&script),
+            Some(script) => write_out(&script),
             None => {
                 let shell = go::quote(shell);
-                usage("completion", format!("Unsupported shell type {shell}."))
+                usage_error("completion", format!("Unsupported shell type {shell}."))
             }
         },
-        _ => usage(
+        _ => usage_error(
             "completion",
             "Too many arguments. Expected only the shell type.",
         ),

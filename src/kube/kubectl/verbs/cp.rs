@@ -102,7 +102,7 @@ async fn upload(cx: &Cx, from: &str, to: &Location<'_>) -> Outcome {
     }
     let pod = to.fetch_pod(cx).await?;
     let container = exec::container(cx, &pod, false)?;
-    let mut session = Session::standard(false, false);
+    let mut session = Session::from_stdio(false, false);
     (session.stdout, session.stderr) = (Box::new(io::sink()), Box::new(io::sink()));
     let (directory, name) =
         match exec::execute(cx, &pod, container, &["test", "-d", to.path], session).await {
@@ -123,7 +123,7 @@ async fn upload(cx: &Cx, from: &str, to: &Location<'_>) -> Outcome {
         archive.sparse(false);
         pack(&mut archive, &from, &name)
     });
-    let mut session = Session::standard(false, false);
+    let mut session = Session::from_stdio(false, false);
     session.stdin = Some(Box::new(reader));
     exec::execute(cx, &pod, container, &command, session).await?;
     packing.await.map_err(io::Error::from)?
@@ -168,7 +168,7 @@ async fn download(cx: &Cx, from: &Location<'_>, to: PathBuf) -> Outcome {
         // Padding follows the archive.
         Ok(io::copy(&mut reader, &mut io::sink()).map(drop)?)
     });
-    let mut session = Session::standard(false, false);
+    let mut session = Session::from_stdio(false, false);
     // kubectl prints tar's messages on standard output.
     (session.stdout, session.stderr) = (Box::new(writer), Box::new(io::stdout()));
     let outcome = exec::execute(cx, &pod, container, &["tar", "cf", "-", from.path], session).await;

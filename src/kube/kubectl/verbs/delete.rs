@@ -4,11 +4,11 @@
 
 use super::until;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::print::{DryRun, dry_run, with_dry_run};
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use http::Method;
 use kube_api::request::Target;
@@ -104,7 +104,7 @@ async fn run(cx: &Cx) -> Outcome {
             .client()?
             .bytes(Method::DELETE, cx.flags.raw_path()?, &[], "")
             .await?;
-        return crate::cx::put_bytes(&body);
+        return crate::cx::write_out_bytes(&body);
     }
     let output = cx.text("output");
     if !matches!(output, "" | "name") {
@@ -113,13 +113,13 @@ async fn run(cx: &Cx) -> Outcome {
         ));
     }
     let options = options(cx)?;
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: false,
     };
     let (items, mut errors) = source::resolve(cx, cx.args(), wanted).await?;
     if cx.bool("interactive") && !items.is_empty() && !is_confirmed(&items)? {
-        return say("deletion is cancelled");
+        return write_line("deletion is cancelled");
     }
     let scoped = cx.bool("all-namespaces") || cx.namespace_enforced();
     if scoped && items.iter().any(|i| !i.res.namespaced) {
@@ -138,7 +138,7 @@ async fn run(cx: &Cx) -> Outcome {
     for item in items {
         match delete_one(cx, &item, &options).await {
             Ok(uid) => {
-                announce(cx, &item, &options)?;
+                print_deleted(cx, &item, &options)?;
                 deleted.push((item, uid));
             }
             Err(e) if e.is_not_found() && tolerant => {}
@@ -146,7 +146,7 @@ async fn run(cx: &Cx) -> Outcome {
         }
     }
     if nothing && errors.is_empty() {
-        say("No resources found")?;
+        write_line("No resources found")?;
     }
     if cx.bool("wait") && options.dry_run == DryRun::None && errors.is_empty() {
         let limit = match cx.flags.duration("timeout") {
@@ -155,7 +155,7 @@ async fn run(cx: &Cx) -> Outcome {
             _ => Duration::from_secs(7 * 24 * 3600),
         };
         for (item, uid) in &deleted {
-            if let Err(e) = until::gone(cx, item, uid, limit).await {
+            if let Err(e) = until::deleted(cx, item, uid, limit).await {
                 // A user who may delete but not read can't wait for the deletion.
                 if !matches!(e.reason(), "Forbidden" | "MethodNotAllowed") {
                     errors.push(e);
@@ -167,11 +167,13 @@ async fn run(cx: &Cx) -> Outcome {
 }
 
 fn is_confirmed(items: &[Item]) -> Outcome<bool> {
-    say(format!(
+    write_line(format!(
         "You are about to delete the following {} resource(s):",
         items.len()
     ))?;
-    items.iter().try_for_each(|item| say(item.display()))?;
+    items
+        .iter()
+        .try_for_each(|item| write_line(item.display()))?;
     crate::cx::confirm("Do you want to continue?")
 }
 
@@ -215,9 +217,9 @@ pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<Stri
 }
 
 /// Reports that an object was deleted.
-pub fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
+pub fn print_deleted(cx: &Cx, item: &Item, options: &Options) -> Outcome {
     if cx.text("output") == "name" {
-        return say(item.display());
+        return write_line(item.display());
     }
     let forced = if options.grace == 0 {
         "force deleted"
@@ -233,9 +235,9 @@ pub fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
         DryRun::Client => " (dry run)",
         DryRun::Server => " (server dry run)",
     };
-    say(format!(
+    write_line(format!(
         "{} \"{}\" {forced}{place}{suffix}",
-        item.res.printed(),
+        item.res.qualified_singular(),
         item.name
     ))
 }

@@ -29,7 +29,7 @@ pub static DIFF: Command = Command {
     examples: &[
         ("Show what 'kubectl apply' would change", "diff -f web.yaml"),
     ],
-    action: Action::Run(|cx| Box::pin(async { run(cx).await.map_err(worse) })),
+    action: Action::Run(|cx| Box::pin(async { run(cx).await.map_err(as_diff_failure) })),
     ..Command::EMPTY
 };
 
@@ -39,11 +39,11 @@ pub static DIFF: Command = Command {
 /// # Errors
 /// The arguments are invalid, a request fails, or the diff program exits non-zero.
 pub async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {
-        return flags::usage(
+        return flags::usage_error(
             "diff",
             format!("Unexpected args: [{}]", cx.args().join(" ")),
         );
@@ -79,7 +79,7 @@ pub async fn run(cx: &Cx) -> Outcome {
 }
 
 /// Failures must not look like differences: their exit status is 2.
-pub fn worse(e: Error) -> Error {
+pub fn as_diff_failure(e: Error) -> Error {
     if let Error::Exit(_) = e {
         return e;
     }
@@ -124,7 +124,7 @@ async fn write_versions(cx: &Cx, live: &Path, merged: &Path) -> Outcome {
         applied.push((item, before));
     }
     if cx.bool("prune") {
-        for item in prune::obsolete(cx, prune::allowed(cx).await?, &applied).await? {
+        for item in prune::obsolete(cx, prune::allowlist(cx).await?, &applied).await? {
             write(live, &item, &item.object)?;
         }
     }

@@ -2,9 +2,9 @@
 //!
 //! Reference: `kubectl/pkg/drain` of Kubernetes 1.37.
 
-use super::node::suffix;
+use super::node::dry_run_suffix;
 use super::until;
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::print::{DryRun, with_dry_run};
 use crate::source::{self, Item};
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::Instant;
 
-enum Fate {
+enum PodAction {
     Evict(Option<String>),
     Skip(Option<String>),
     Refuse(&'static str),
@@ -26,20 +26,20 @@ const DAEMON: &str = "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)
 const LOCAL: &str = "Pods with local storage (use --delete-emptydir-data to override)";
 const BARE: &str = "Pods that declare no controller (use --force to override)";
 
-fn fate(cx: &Cx, pod: &Value) -> Fate {
+fn pod_action(cx: &Cx, pod: &Value) -> PodAction {
     let finished = matches!(text(pod, "status.phase"), "Succeeded" | "Failed");
     if !kube_api::object::annotation(pod, "kubernetes.io/config.mirror").is_empty() {
-        return Fate::Skip(None);
+        return PodAction::Skip(None);
     }
     let owner = controller_of(pod);
     if owner.is_some_and(|o| text(o, "kind") == "DaemonSet") {
         if finished {
-            return Fate::Evict(None);
+            return PodAction::Evict(None);
         }
         return if cx.bool("ignore-daemonsets") {
-            Fate::Skip(Some("ignoring DaemonSet-managed Pods".to_owned()))
+            PodAction::Skip(Some("ignoring DaemonSet-managed Pods".to_owned()))
         } else {
-            Fate::Refuse(DAEMON)
+            PodAction::Refuse(DAEMON)
         };
     }
     let mut warning = None;
@@ -47,15 +47,15 @@ fn fate(cx: &Cx, pod: &Value) -> Fate {
         .iter()
         .any(|v| v.get("emptyDir").is_some());
     if local && !finished && !cx.bool("delete-emptydir-data") {
-        return Fate::Refuse(LOCAL);
+        return PodAction::Refuse(LOCAL);
     }
     if owner.is_none() && !finished {
         if !cx.bool("force") {
-            return Fate::Refuse(BARE);
+            return PodAction::Refuse(BARE);
         }
         warning = Some("deleting Pods that declare no controller".to_owned());
     }
-    Fate::Evict(warning)
+    PodAction::Evict(warning)
 }
 
 /// What happens to the Pods of a node.
@@ -67,7 +67,7 @@ struct Plan {
 }
 
 /// Groups the Pod with others that have the same message.
-fn note(said: &mut Vec<(String, Vec<String>)>, why: &str, pod: &Value) {
+fn add_to_group(said: &mut Vec<(String, Vec<String>)>, why: &str, pod: &Value) {
     let id = format!("{}/{}", namespace(pod), name(pod));
     match said.iter_mut().find(|(known, _)| known == why) {
         Some((_, pods)) => pods.push(id),
@@ -78,21 +78,21 @@ fn note(said: &mut Vec<(String, Vec<String>)>, why: &str, pod: &Value) {
 async fn plan(cx: &Cx, node: &Item) -> Outcome<Plan> {
     let path = Target::new(resources::PODS.path("", ""))
         .with("fieldSelector", &format!("spec.nodeName={}", node.name))
-        .with_some("labelSelector", cx.text("pod-selector"))
+        .with_non_empty("labelSelector", cx.text("pod-selector"))
         .finish();
     let all = cx.client()?.get(&path).await?;
     let mut plan = Plan::default();
     for pod in list(&all, "items") {
-        match fate(cx, pod) {
-            Fate::Refuse(why) => note(&mut plan.refused, why, pod),
-            Fate::Skip(why) => {
+        match pod_action(cx, pod) {
+            PodAction::Refuse(why) => add_to_group(&mut plan.refused, why, pod),
+            PodAction::Skip(why) => {
                 if let Some(why) = why {
-                    note(&mut plan.warnings, &why, pod);
+                    add_to_group(&mut plan.warnings, &why, pod);
                 }
             }
-            Fate::Evict(why) => {
+            PodAction::Evict(why) => {
                 if let Some(why) = why {
-                    note(&mut plan.warnings, &why, pod);
+                    add_to_group(&mut plan.warnings, &why, pod);
                 }
                 plan.evict.push(pod.clone());
             }
@@ -105,7 +105,7 @@ async fn plan(cx: &Cx, node: &Item) -> Outcome<Plan> {
 ///
 /// # Errors
 /// Some Pods can't be evicted, or didn't terminate in time.
-pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
+pub async fn drain_node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
     let plan = plan(cx, node).await?;
     let refused = plan.refused.iter().map(|(why, pods)| {
         let pods = pods.join(", ");
@@ -120,8 +120,11 @@ pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
             .collect();
         eprintln!("Warning: {}", shown.join("; "));
     }
-    let limit = Limit::of(cx);
-    let going = plan.evict.iter().map(|pod| one(cx, pod, dry_run, &limit));
+    let limit = Deadline::from_flags(cx);
+    let going = plan
+        .evict
+        .iter()
+        .map(|pod| remove_and_wait(cx, pod, dry_run, &limit));
     let errors = join_all(going).await.into_iter().filter_map(Result::err);
     let Err(e) = Error::collect(errors.collect()) else {
         return Ok(());
@@ -140,13 +143,13 @@ pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
 }
 
 /// The deadline for the whole command.
-struct Limit {
+struct Deadline {
     end: Instant,
     shown: String,
 }
 
-impl Limit {
-    fn of(cx: &Cx) -> Self {
+impl Deadline {
+    fn from_flags(cx: &Cx) -> Self {
         let given = cx
             .flags
             .duration("timeout")
@@ -158,35 +161,35 @@ impl Limit {
         }
     }
 
-    fn reached(&self) -> bool {
+    fn is_reached(&self) -> bool {
         Instant::now() >= self.end
     }
 }
 
 /// Delay before retrying an eviction that a disruption budget blocked.
-const PAUSE: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Evicts or deletes one Pod and waits until it is gone.
-async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
+async fn remove_and_wait(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Deadline) -> Outcome {
     let (space, pod_name) = (namespace(pod), name(pod));
     let direct = cx.bool("disable-eviction");
     loop {
         if !direct || dry_run == DryRun::Client {
-            say(format!(
+            write_line(format!(
                 "evicting pod {space}/{pod_name}{}",
-                suffix(dry_run)
+                dry_run_suffix(dry_run)
             ))?;
         }
         if dry_run == DryRun::Client {
             return Ok(());
         }
-        if limit.reached() {
+        if limit.is_reached() {
             return fail(format!(
                 "error when evicting pods/\"{pod_name}\" -n \"{space}\": global timeout reached: {}",
                 limit.shown
             ));
         }
-        match send_away(cx, pod, dry_run).await {
+        match evict_or_delete(cx, pod, dry_run).await {
             Ok(()) => break,
             Err(e) if e.is_not_found() => return Ok(()),
             // Blocked by a disruption budget.
@@ -194,7 +197,7 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
                 eprintln!(
                     "error when evicting pods/\"{pod_name}\" -n \"{space}\" (will retry after 5s): {e}"
                 );
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
             Err(e) => {
                 return fail(format!(
@@ -207,11 +210,11 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
         return Ok(());
     }
     let res = &resources::PODS;
-    let item = source::fetched(res, pod.clone());
+    let item = source::from_list_entry(res, pod.clone());
     let left = limit.end.saturating_duration_since(Instant::now());
-    let gone = until::gone(cx, &item, kube_api::object::uid(&item.object), left).await;
+    let gone = until::deleted(cx, &item, kube_api::object::uid(&item.object), left).await;
     if let Err(e) = gone {
-        let why = if limit.reached() {
+        let why = if limit.is_reached() {
             "context deadline exceeded".to_owned()
         } else {
             e.to_string()
@@ -220,13 +223,13 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
             "error when waiting for pod \"{pod_name}\" in namespace \"{space}\" to terminate: {why}"
         ));
     }
-    say(format!(
+    write_line(format!(
         "pod/{pod_name} {}",
         if direct { "deleted" } else { "evicted" }
     ))
 }
 
-async fn send_away(cx: &Cx, pod: &Value, dry_run: DryRun) -> Outcome {
+async fn evict_or_delete(cx: &Cx, pod: &Value, dry_run: DryRun) -> Outcome {
     let (space, pod_name) = (namespace(pod), name(pod));
     let mut options = json!({});
     let grace = cx.flags.int("grace-period");

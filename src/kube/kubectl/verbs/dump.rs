@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/cmd/clusterinfo` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put_bytes, say};
+use crate::cx::{Cx, write_line, write_out_bytes};
 use crate::error::Outcome;
 use crate::print::Format;
 use crate::{files, flags};
@@ -76,7 +76,7 @@ async fn run(cx: &Cx) -> Outcome {
     }
     match cx.text("output-directory") {
         "" | "-" => Ok(()),
-        directory => say(format!("Cluster info dumped to {directory}")),
+        directory => write_line(format!("Cluster info dumped to {directory}")),
     }
 }
 
@@ -127,7 +127,7 @@ async fn logs(cx: &Cx, pod: &Value) -> Outcome<Vec<u8>> {
 
 fn write(cx: &Cx, file: &str, content: &[u8]) -> Outcome {
     match cx.text("output-directory") {
-        "" | "-" => put_bytes(content),
-        directory => files::write_whole(&Path::new(directory).join(file), content),
+        "" | "-" => write_out_bytes(content),
+        directory => files::write_atomically(&Path::new(directory).join(file), content),
     }
 }

@@ -8,10 +8,10 @@ use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Format, Results};
+use crate::print::{DryRun, Format, ResultPrinter};
 use crate::record::record;
 use crate::source::manifest;
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{self, list, text};
 
@@ -38,14 +38,14 @@ pub static EDIT: Command = Command {
     ..Command::EMPTY
 };
 
-const HEAD: &str = "# Please edit the object below. Lines beginning with a '#' will be ignored,\n# and an empty file will abort the edit. If an error occurs while saving this file will be\n# reopened with the relevant failures.\n#\n";
+const EDIT_HEADER: &str = "# Please edit the object below. Lines beginning with a '#' will be ignored,\n# and an empty file will abort the edit. If an error occurs while saving this file will be\n# reopened with the relevant failures.\n#\n";
 
 /// Runs `kubectl edit`.
 ///
 /// # Errors
 /// The arguments are invalid, a request fails, or the editor fails.
 async fn run(cx: &Cx) -> Outcome {
-    let mut items = chosen(cx).await?;
+    let mut items = selected_objects(cx).await?;
     if items.is_empty() {
         return fail("edit cancelled, no objects found");
     }
@@ -55,7 +55,7 @@ async fn run(cx: &Cx) -> Outcome {
         }
         object::remove(&mut item.object, "metadata.managedFields");
     }
-    session(cx, &items, HEAD, |item, edited| {
+    edit_until_saved(cx, &items, EDIT_HEADER, |item, edited| {
         let shape = item.res.shape();
         let patch = kube_api::threeway::patch(&item.object, edited, &item.object, shape.as_deref());
         (patch, shape.map_or(MERGE_PATCH, |_| STRATEGIC_PATCH))
@@ -74,8 +74,8 @@ fn path(cx: &Cx, item: &Item) -> String {
 ///
 /// # Errors
 /// The arguments are invalid or a request fails.
-pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
-    let wanted = Wanted {
+pub async fn selected_objects(cx: &Cx) -> Outcome<Vec<Item>> {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: true,
     };
@@ -90,7 +90,7 @@ type Diff = fn(&Item, &Value) -> (Value, &'static str);
 ///
 /// # Errors
 /// The editor fails, or the changes can't be saved. They are then kept in a file.
-pub async fn session(cx: &Cx, items: &[Item], head: &str, diff: Diff) -> Outcome {
+pub async fn edit_until_saved(cx: &Cx, items: &[Item], head: &str, diff: Diff) -> Outcome {
     let shown = match items {
         [only] => only.object.clone(),
         _ => {
@@ -174,7 +174,7 @@ async fn save(cx: &Cx, items: &[Item], edited: &str, file: &Path, diff: Diff) ->
     if objects.is_empty() {
         eprintln!("Edit cancelled, saved file was empty.");
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (mut problems, mut advice) = (String::new(), None);
     for mut edited in objects {
         let item = original(items, &edited)?;
@@ -189,7 +189,7 @@ async fn save(cx: &Cx, items: &[Item], edited: &str, file: &Path, diff: Diff) ->
         let (patch, media_type) = diff(item, &edited);
         let patch = go::json::compact(&patch);
         if cx.bool("output-patch") {
-            crate::cx::say(format!("Patch: {patch}"))?;
+            crate::cx::write_line(format!("Patch: {patch}"))?;
         }
         let path = creation_target(cx, path(cx, item), DryRun::None).finish();
         match cx.client()?.patch(&path, media_type, patch).await {

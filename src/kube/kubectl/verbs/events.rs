@@ -4,7 +4,7 @@
 
 use super::describe::since;
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::mapping;
@@ -68,7 +68,7 @@ async fn events(cx: &Cx) -> Outcome {
         .client()?
         .get(
             &Target::new(path.as_str())
-                .with_some("fieldSelector", &selector)
+                .with_non_empty("fieldSelector", &selector)
                 .with("limit", "500")
                 .finish(),
         )
@@ -98,7 +98,7 @@ async fn events(cx: &Cx) -> Outcome {
         let items: Vec<Value> = all.into_iter().map(with_kind).collect();
         let whole =
             json!({"apiVersion": "v1", "items": items, "kind": "EventList", "metadata": {}});
-        return put(&format.render(cx, &whole)?);
+        return write_out(&format.render(cx, &whole)?);
     }
     let mut rows = String::new();
     if !cx.bool("no-headers") {
@@ -108,19 +108,19 @@ async fn events(cx: &Cx) -> Outcome {
     for event in &all {
         rows.push_str(&event_row(event, everywhere));
     }
-    put(&TABLE.format(&rows))?;
+    write_out(&TABLE.format(&rows))?;
     if !cx.bool("watch") {
         return Ok(());
     }
     let path = Target::new(path)
-        .with_some("fieldSelector", &selector)
+        .with_non_empty("fieldSelector", &selector)
         .with("resourceVersion", text(&answer, "metadata.resourceVersion"))
         .with("watch", "true")
         .finish();
     let mut stream = cx.client()?.stream(&path, "application/json").await?;
     while let Some(event) = stream.event().await? {
         if matches!(text(&event, "type"), "ADDED" | "MODIFIED") && wanted(&&event["object"]) {
-            put(&TABLE.format(&event_row(&event["object"], everywhere)))?;
+            write_out(&TABLE.format(&event_row(&event["object"], everywhere)))?;
         }
     }
     Ok(())

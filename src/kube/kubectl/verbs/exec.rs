@@ -8,7 +8,7 @@ use super::{pods, remote};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use go::pflag::{Flag, Kind};
 use kube_api::object::text;
 use serde_json::Value;
@@ -42,7 +42,7 @@ async fn run(cx: &Cx) -> Outcome {
         (Some(0), command) => (None, command),
         (Some(1), [target, command @ ..]) => (Some(target), command),
         (None | Some(2..), [_, _, ..]) => {
-            return usage(
+            return usage_error(
                 "exec",
                 "exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead",
             );
@@ -57,7 +57,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("you must specify at least one command for the container");
     }
     let pod = match target {
-        Some(target) => pods::of(cx, target, false).await?.remove(0),
+        Some(target) => pods::for_argument(cx, target, false).await?.remove(0),
         None => pod_of_file(cx).await?,
     };
     let container = container(cx, &pod, cx.bool("quiet"))?;
@@ -78,7 +78,7 @@ async fn pod_of_file(cx: &Cx) -> Outcome<Value> {
         return fail("cannot exec into multiple objects at a time");
     };
     let word = format!("{}/{}", item.res.plural, item.name);
-    Ok(pods::of(cx, &word, false).await?.remove(0))
+    Ok(pods::for_argument(cx, &word, false).await?.remove(0))
 }
 
 /// The container that `--container` selects. Fails if the Pod has completed.

@@ -3,10 +3,10 @@
 //! Reference: `kubectl/pkg/explain/v2` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::mapping::{self, Res};
+use crate::mapping::{self, SharedResource};
 use crate::wrap::{indent, wrap};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
@@ -61,7 +61,7 @@ async fn run(cx: &Cx) -> Outcome {
         (true, Ok(0)) => Some(usize::MAX),
         (true, Ok(depth)) => Some(depth),
     };
-    discovery::ensure(cx, 2).await?;
+    discovery::ensure_cached(cx, 2).await?;
     let (res, fields) = resolve(cx, path).await?;
     let prefix = if res.group.is_empty() {
         "api".to_owned()
@@ -73,12 +73,12 @@ async fn run(cx: &Cx) -> Outcome {
         .get(&format!("/openapi/v3/{prefix}/{}", res.version))
         .await?;
     let page = page(&document, &res, &fields, depth)?;
-    put(&page)
+    write_out(&page)
 }
 
 /// The resource and the path in it: `pods.spec.containers`,
 /// `deployments.apps.spec`.
-async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
+async fn resolve(cx: &Cx, path: &str) -> Outcome<(SharedResource, Vec<String>)> {
     if path.contains('[') {
         return fail("invalid jsonpath syntax, first node must be field node");
     }
@@ -122,7 +122,12 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
     fail("invalid jsonpath syntax, first node must be field node")
 }
 
-fn page(document: &Value, res: &Res, fields: &[String], depth: Option<usize>) -> Outcome<String> {
+fn page(
+    document: &Value,
+    res: &SharedResource,
+    fields: &[String],
+    depth: Option<usize>,
+) -> Outcome<String> {
     let mut out = String::new();
     if !res.group.is_empty() {
         out.push_str(&format!("GROUP:      {}\n", res.group));
@@ -147,7 +152,7 @@ fn page(document: &Value, res: &Res, fields: &[String], depth: Option<usize>) ->
         .map(|(_, schema)| schema)
         .find(is_kind)
     else {
-        put(&out)?;
+        write_out(&out)?;
         return fail(format!(
             "GVK {}/{} {} not found in OpenAPI schema",
             res.group, res.version, res.kind
@@ -157,7 +162,7 @@ fn page(document: &Value, res: &Res, fields: &[String], depth: Option<usize>) ->
     match explainer.output(schema, fields) {
         Some(text) => out.push_str(&text),
         None => {
-            put(&out)?;
+            write_out(&out)?;
             let last = fields.last().map_or("", String::as_str);
             return fail(format!("field {} does not exist", go::quote(last)));
         }
@@ -319,7 +324,7 @@ impl<'d> Explainer<'d> {
     }
 }
 
-fn shown(element: &Value) -> String {
+fn format_enum_value(element: &Value) -> String {
     match element {
         Value::String(s) if s.is_empty() => "\"\"".to_owned(),
         other => go::fmt::verb_v(other),
@@ -333,7 +338,7 @@ fn long_enum(field: &Value) -> String {
     }
     let lines: String = elements
         .iter()
-        .map(|e| format!("\n    {}", shown(e)))
+        .map(|e| format!("\n    {}", format_enum_value(e)))
         .collect();
     format!("ENUM:{lines}")
 }
@@ -344,7 +349,7 @@ fn short_enum(field: &Value, blanks: usize) -> String {
         return String::new();
     }
     let most = 4;
-    let names: Vec<String> = elements.iter().take(most).map(shown).collect();
+    let names: Vec<String> = elements.iter().take(most).map(format_enum_value).collect();
     let more = if elements.len() > most { ", ...." } else { "" };
     format!("\n{}enum: {}{more}", " ".repeat(blanks), names.join(", "))
 }

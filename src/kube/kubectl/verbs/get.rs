@@ -3,10 +3,10 @@
 //! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put, put_bytes};
+use crate::cx::{Cx, write_out, write_out_bytes};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
-use crate::mapping::Res;
+use crate::flags::{self, usage_error};
+use crate::mapping::SharedResource;
 use crate::print::table::{self, Options};
 use crate::print::tabwriter::TABLE;
 use crate::print::{Format, sort};
@@ -54,7 +54,7 @@ pub const AS_TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,applica
 /// One request of the command: a collection or a named object.
 #[derive(Debug, Clone)]
 pub(super) struct Query {
-    pub res: Res,
+    pub res: SharedResource,
     /// Empty: all namespaces, or a cluster-scoped kind.
     pub namespace: String,
     /// Empty: all objects.
@@ -72,8 +72,8 @@ impl Query {
             return Target::new(path);
         }
         Target::new(path)
-            .with_some("fieldSelector", cx.text("field-selector"))
-            .with_some("labelSelector", cx.text("selector"))
+            .with_non_empty("fieldSelector", cx.text("field-selector"))
+            .with_non_empty("labelSelector", cx.text("selector"))
     }
 }
 
@@ -93,7 +93,7 @@ async fn run(cx: &Cx) -> Outcome {
         );
     }
     if cx.bool("output-watch-events") && !watching {
-        return usage(
+        return usage_error(
             "get",
             "--output-watch-events option can only be used with --watch or --watch-only",
         );
@@ -104,7 +104,7 @@ async fn run(cx: &Cx) -> Outcome {
             cx.text("output")
         ));
     }
-    if cx.flags.given("label-columns") && matches!(format, Format::Columns(_)) {
+    if cx.flags.is_given("label-columns") && matches!(format, Format::Columns(_)) {
         return fail(format!(
             "--label-columns option cannot be used with {} printer",
             cx.text("output")
@@ -114,7 +114,7 @@ async fn run(cx: &Cx) -> Outcome {
     if watching {
         Error::collect(errors)?;
         return match super::watch::run(cx, &format, &queries).await {
-            Err(e) if tolerated(cx, &e) => Ok(()),
+            Err(e) if is_ignored_not_found(cx, &e) => Ok(()),
             other => other,
         };
     }
@@ -131,7 +131,7 @@ async fn raw(cx: &Cx) -> Outcome {
         return fail("arguments may not be passed when --raw is specified");
     }
     let (path, headers) = (cx.flags.raw_path()?, [("accept", "application/json, */*")]);
-    put_bytes(&cx.client()?.bytes(Method::GET, path, &headers, "").await?)
+    write_out_bytes(&cx.client()?.bytes(Method::GET, path, &headers, "").await?)
 }
 
 /// The requests to make, and the errors in manifests.
@@ -143,7 +143,7 @@ async fn queries(cx: &Cx) -> Outcome<(Vec<Query>, Vec<Error>)> {
         namespace: item.namespace.clone(),
         name: item.name.clone(),
     };
-    if cx.flags.has_files() || cx.flags.given("kustomize") {
+    if cx.flags.has_files() || cx.flags.is_given("kustomize") {
         if !cx.args().is_empty() {
             return fail(
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
@@ -156,7 +156,7 @@ async fn queries(cx: &Cx) -> Outcome<(Vec<Query>, Vec<Error>)> {
         eprint!(
             "You must specify the type of resource to get. Use \"kubectl api-resources\" for a complete list of supported resources.\n\n"
         );
-        return usage(
+        return usage_error(
             "get",
             "Required resource not specified.\nUse \"kubectl explain <resource>\" for a detailed description of that resource (e.g. kubectl explain pods).",
         );
@@ -189,13 +189,18 @@ async fn queries(cx: &Cx) -> Outcome<(Vec<Query>, Vec<Error>)> {
 }
 
 /// Options of a kind's table.
-pub(super) fn options(cx: &Cx, format: &Format, res: &Res, several_kinds: bool) -> Options {
+pub(super) fn options(
+    cx: &Cx,
+    format: &Format,
+    res: &SharedResource,
+    several_kinds: bool,
+) -> Options {
     Options {
         wide: matches!(format, Format::Wide),
         no_headers: cx.bool("no-headers"),
         with_namespace: cx.bool("all-namespaces") && res.namespaced,
         with_kind: if several_kinds || cx.bool("show-kind") {
-            res.printed()
+            res.qualified_singular()
         } else {
             String::new()
         },
@@ -211,7 +216,7 @@ pub(super) fn options(cx: &Cx, format: &Format, res: &Res, several_kinds: bool) 
 }
 
 /// Whether this is a NotFound error that should be ignored.
-fn tolerated(cx: &Cx, error: &Error) -> bool {
+fn is_ignored_not_found(cx: &Cx, error: &Error) -> bool {
     error.is_not_found() && cx.bool("ignore-not-found")
 }
 
@@ -222,9 +227,9 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
     } else {
         "Object"
     };
-    let mut target = query.target(cx).with_some("includeObject", object);
+    let mut target = query.target(cx).with_non_empty("includeObject", object);
     if query.name.is_empty() {
-        target = target.with_some(
+        target = target.with_non_empty(
             "limit",
             Some(cx.text("chunk-size"))
                 .filter(|c| *c != "0")
@@ -234,7 +239,7 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
     let client = cx.client()?;
     let whole = client.get_as(&target.clone().finish(), AS_TABLE).await;
     let mut whole = whole.map_err(|e| match query.name.is_empty() {
-        true => source::not_listed(
+        true => source::list_error(
             e,
             &query.res,
             cx.text("field-selector"),
@@ -260,7 +265,7 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
 
 async fn tables(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Error>) -> Outcome {
     let several = queries.windows(2).any(|pair| pair[0].res != pair[1].res);
-    let mut groups: Vec<(Res, Vec<Value>, Vec<Value>)> = Vec::new();
+    let mut groups: Vec<(SharedResource, Vec<Value>, Vec<Value>)> = Vec::new();
 
     for query in queries {
         let found = match cx.bool("server-print") {
@@ -282,8 +287,8 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Err
                     _ => groups.push((query.res.clone(), columns, rows)),
                 }
             }
-            Err(e) if tolerated(cx, &e) => {}
-            Err(e) => errors.push(source::blame_namespace(cx, &query.namespace, e).await),
+            Err(e) if is_ignored_not_found(cx, &e) => {}
+            Err(e) => errors.push(source::missing_namespace_error(cx, &query.namespace, e).await),
         }
     }
     let mut written = false;
@@ -305,11 +310,11 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Err
         }
         let body: Vec<String> = lines.header.into_iter().chain(lines.rows).collect();
         out.push_str(&TABLE.format(&(body.join("\n") + "\n")));
-        put(&out)?;
+        write_out(&out)?;
         written = true;
     }
     if !written && errors.is_empty() && !cx.bool("ignore-not-found") {
-        say_nothing_found(cx, queries)?;
+        print_nothing_found(cx, queries)?;
     }
     Error::collect(errors)
 }
@@ -326,7 +331,7 @@ fn plain_table(object: &Value) -> Value {
     json!({"columnDefinitions": [{"name": "Name", "format": "name"}, {"name": "Age"}], "rows": Value::from_iter(rows)})
 }
 
-fn say_nothing_found(cx: &Cx, queries: &[Query]) -> Outcome {
+fn print_nothing_found(cx: &Cx, queries: &[Query]) -> Outcome {
     let namespaced = !cx.bool("all-namespaces") && queries.iter().all(|q| q.res.namespaced);
     if namespaced {
         eprintln!("No resources found in {} namespace.", cx.namespace()?);
@@ -353,8 +358,8 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Er
         };
         match found {
             Ok(found) => items.extend::<Vec<Value>>(found),
-            Err(e) if tolerated(cx, &e) => {}
-            Err(e) => errors.push(source::blame_namespace(cx, &query.namespace, e).await),
+            Err(e) if is_ignored_not_found(cx, &e) => {}
+            Err(e) => errors.push(source::missing_namespace_error(cx, &query.namespace, e).await),
         }
     }
     if items.is_empty() && (single || cx.bool("ignore-not-found")) {
@@ -369,6 +374,6 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Er
             json!({"apiVersion": "v1", "items": items, "kind": "List", "metadata": {"resourceVersion": ""}})
         }
     };
-    put(&format.render(cx, &whole)?)?;
+    write_out(&format.render(cx, &whole)?)?;
     Error::collect(errors)
 }

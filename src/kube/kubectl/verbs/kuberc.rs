@@ -4,7 +4,7 @@
 
 use super::KUBECTL;
 use crate::command::{Action, Command};
-use crate::cx::{Cx, confirm, put, say};
+use crate::cx::{Cx, confirm, write_line, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::print::Format;
 use crate::{files, flags};
@@ -95,11 +95,11 @@ impl File {
     }
 
     fn write(&self, preferences: &Value) -> Outcome {
-        files::write_whole(
+        files::write_atomically(
             self.path.as_ref(),
             go::yaml::to_string(preferences).as_bytes(),
         )?;
-        say(format!("Updated {}", self.path))
+        write_line(format!("Updated {}", self.path))
     }
 }
 
@@ -107,7 +107,7 @@ fn empty() -> Value {
     json!({"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "aliases": null, "defaults": null})
 }
 
-fn not_applied(why: impl std::fmt::Display) -> Error {
+fn preferences_error(why: impl std::fmt::Display) -> Error {
     Error::Verbatim(format!("error occurred while applying preferences {why}"))
 }
 
@@ -131,7 +131,7 @@ fn load(words: &[String]) -> Outcome<Value> {
             return Ok(Value::Null);
         }
     };
-    Err(not_applied(format!("kuberc error kuberc: {why}")))
+    Err(preferences_error(format!("kuberc error kuberc: {why}")))
 }
 
 /// Expands an alias in a command line. Returns the alias, or else the command's entry in
@@ -172,7 +172,7 @@ pub fn apply_defaults(entry: &Value, flags: &mut FlagSet) -> Outcome {
     for option in list(entry, "options") {
         let name = text(option, "name");
         if flags.by_name(name).is_none() {
-            return Err(not_applied(format!(
+            return Err(preferences_error(format!(
                 "invalid flag {name} for command {}",
                 text(entry, "command")
             )));
@@ -180,7 +180,7 @@ pub fn apply_defaults(entry: &Value, flags: &mut FlagSet) -> Outcome {
         if !flags.changed(name) {
             flags
                 .set(name, text(option, "default").as_bytes())
-                .map_err(not_applied)?;
+                .map_err(preferences_error)?;
         }
     }
     Ok(())
@@ -189,7 +189,7 @@ pub fn apply_defaults(entry: &Value, flags: &mut FlagSet) -> Outcome {
 fn view(cx: &Cx) -> Outcome {
     let file = File::locate(cx.text("kuberc"))?;
     let Some(mut preferences) = file.read()? else {
-        say(format!("kuberc file not found at {}", file.path))?;
+        write_line(format!("kuberc file not found at {}", file.path))?;
         if !confirm("Would you like to generate a default kuberc file with recommended options?")? {
             return Ok(());
         }
@@ -204,11 +204,11 @@ fn view(cx: &Cx) -> Outcome {
     for section in ["aliases", "defaults"] {
         preferences[section] = json!(list(&preferences, section));
     }
-    put(&Format::from_flags(cx, false)?.render(cx, &preferences)?)
+    write_out(&Format::from_flags(cx, false)?.render(cx, &preferences)?)
 }
 
 fn check_set(cx: &Cx) -> Outcome {
-    let has_args = cx.flags.given("prependarg") || cx.flags.given("appendarg");
+    let has_args = cx.flags.is_given("prependarg") || cx.flags.is_given("appendarg");
     match (cx.text("section"), cx.text("name").is_empty()) {
         ("credentialplugin", _) => fail(NO_PLUGINS),
         ("aliases", true) => fail("--name is required when --section=aliases"),

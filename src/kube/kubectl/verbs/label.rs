@@ -5,12 +5,12 @@
 
 use crate::client::MERGE_PATCH;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
 use crate::record::record;
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::request::Target;
 use serde_json::{Map, Value, json};
@@ -106,7 +106,7 @@ async fn run(cx: &Cx) -> Outcome {
     if local && !cx.flags.has_files() {
         return fail("one or more files must be specified as -f pod.yaml or --filename=pod.json");
     }
-    if !local && resources.is_empty() && !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if !local && resources.is_empty() && !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail(
             "one or more resources must be specified as <resource> <name> or <resource>/<name>",
         );
@@ -114,8 +114,8 @@ async fn run(cx: &Cx) -> Outcome {
     if change.set.is_empty() && change.remove.is_empty() && !listing {
         return fail(format!("at least one {noun} update is required"));
     }
-    let results = Results::new(cx)?;
-    let wanted = Wanted {
+    let results = ResultPrinter::new(cx)?;
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: !local,
     };
@@ -129,7 +129,7 @@ async fn run(cx: &Cx) -> Outcome {
             list(&item, &item.object, field, several)?;
             continue;
         }
-        match one(
+        match update_one(
             cx,
             &item,
             &change,
@@ -205,14 +205,14 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
 
 fn list(item: &Item, object: &Value, field: &str, several: bool) -> Outcome {
     if several {
-        say(format!(
+        write_line(format!(
             "Listing {field} for {}.{}/{}:",
             item.res.kind, item.res.group, item.name
         ))?;
     }
     let indent = if several { " " } else { "" };
     for (key, value) in object["metadata"][field].as_object().into_iter().flatten() {
-        say(format!(
+        write_line(format!(
             "{indent}{key}={}",
             value.as_str().unwrap_or_default()
         ))?;
@@ -220,7 +220,7 @@ fn list(item: &Item, object: &Value, field: &str, several: bool) -> Outcome {
     Ok(())
 }
 
-async fn one(
+async fn update_one(
     cx: &Cx,
     item: &Item,
     change: &Change,
@@ -273,7 +273,7 @@ async fn one(
         if after.remove(key).is_some() {
             patch.insert(key.clone(), Value::Null);
         } else if labels {
-            say(format!("label {} not found.", go::quote(key)))?;
+            write_line(format!("label {} not found.", go::quote(key)))?;
         }
     }
     let added = change

@@ -5,9 +5,9 @@
 
 use super::{pods, remote};
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put_bytes};
+use crate::cx::{Cx, write_out_bytes};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{name, text};
 use kube_api::request::Target;
@@ -64,21 +64,21 @@ async fn run(cx: &Cx) -> Outcome {
     let (mut container, target) = (cx.text("container").to_owned(), cx.args().first());
     match (cx.args().len(), by_selector) {
         (0, true) | (1, false) => {}
-        (0, false) => return usage("logs", USAGE),
-        (1, true) => return usage("logs", "only a selector (-l) or a POD name is allowed"),
+        (0, false) => return usage_error("logs", USAGE),
+        (1, true) => return usage_error("logs", "only a selector (-l) or a POD name is allowed"),
         (2, _) => {
             if !container.is_empty() {
                 return fail("only one of -c or an inline [CONTAINER] arg is allowed");
             }
             container.clone_from(&cx.args()[1]);
         }
-        _ => return usage("logs", USAGE),
+        _ => return usage_error("logs", USAGE),
     }
     check(cx, &container)?;
     let everything = cx.bool("all-pods");
     let (found, prefix) = match target {
         Some(target) => (
-            pods::of(cx, target, everything)
+            pods::for_argument(cx, target, everything)
                 .await
                 .map_err(|e| not_found(cx, e))?,
             cx.bool("prefix") || everything,
@@ -169,18 +169,18 @@ fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
         .map_or(0, |d| d.as_secs_f64().ceil() as u64);
     // Of several Pods, only the last lines are shown unless told otherwise.
     let tail = match cx.flags.int("tail") {
-        -1 if by_selector && !cx.flags.given("tail") => "10".to_owned(),
+        -1 if by_selector && !cx.flags.is_given("tail") => "10".to_owned(),
         -1 => String::new(),
         n => n.to_string(),
     };
     Target::new(resources::PODS.path(kube_api::object::namespace(pod), name(pod)) + "/log")
-        .with_some("container", container)
-        .with_some("follow", flag("follow"))
-        .with_some(
+        .with_non_empty("container", container)
+        .with_non_empty("follow", flag("follow"))
+        .with_non_empty(
             "insecureSkipTLSVerifyBackend",
             flag("insecure-skip-tls-verify-backend"),
         )
-        .with_some(
+        .with_non_empty(
             "limitBytes",
             if cx.flags.int("limit-bytes") > 0 {
                 cx.text("limit-bytes")
@@ -188,8 +188,8 @@ fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
                 ""
             },
         )
-        .with_some("previous", flag("previous"))
-        .with_some(
+        .with_non_empty("previous", flag("previous"))
+        .with_non_empty(
             "sinceSeconds",
             &if since > 0 {
                 since.to_string()
@@ -197,9 +197,9 @@ fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
                 String::new()
             },
         )
-        .with_some("sinceTime", cx.text("since-time"))
-        .with_some("tailLines", &tail)
-        .with_some("timestamps", flag("timestamps"))
+        .with_non_empty("sinceTime", cx.text("since-time"))
+        .with_non_empty("tailLines", &tail)
+        .with_non_empty("timestamps", flag("timestamps"))
         .finish()
 }
 
@@ -219,7 +219,7 @@ async fn print(cx: &Cx, sources: Vec<Source>) -> Outcome {
     }
     for source in &sources {
         match copy(cx, source).await {
-            Err(e) if cx.bool("ignore-errors") => crate::cx::say(format!("error: {e}"))?,
+            Err(e) if cx.bool("ignore-errors") => crate::cx::write_line(format!("error: {e}"))?,
             done => done?,
         }
     }
@@ -233,7 +233,7 @@ async fn copy(cx: &Cx, source: &Source) -> Outcome {
         .await?;
     if source.prefix.is_empty() {
         while let Some(chunk) = lines.chunk().await? {
-            put_bytes(&chunk)?;
+            write_out_bytes(&chunk)?;
         }
         return Ok(());
     }
@@ -241,7 +241,7 @@ async fn copy(cx: &Cx, source: &Source) -> Outcome {
         let mut whole = source.prefix.clone().into_bytes();
         whole.extend_from_slice(&line);
         whole.push(b'\n');
-        put_bytes(&whole)?;
+        write_out_bytes(&whole)?;
     }
     Ok(())
 }

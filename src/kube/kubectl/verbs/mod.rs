@@ -48,7 +48,7 @@ use crate::command::Command;
 use crate::error::{Outcome, fail};
 use serde_json::Value;
 
-pub use diff::worse;
+pub use diff::as_diff_failure;
 
 /// The annotation in which `apply` keeps the configuration that it sent.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";

@@ -4,10 +4,10 @@
 
 use crate::client::STRATEGIC_PATCH;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use crate::print::{DryRun, dry_run, with_dry_run};
 use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
@@ -89,8 +89,12 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let mut pending = Vec::new();
     for node in &nodes {
-        match super::drain::node(cx, node, dry_run).await {
-            Ok(()) => say(format!("node/{} drained{}", node.name, suffix(dry_run)))?,
+        match super::drain::drain_node(cx, node, dry_run).await {
+            Ok(()) => write_line(format!(
+                "node/{} drained{}",
+                node.name,
+                dry_run_suffix(dry_run)
+            ))?,
             Err(e) => {
                 eprintln!(
                     "error: unable to drain node {} due to error: {e}, continuing command...",
@@ -119,7 +123,7 @@ async fn run(cx: &Cx) -> Outcome {
 }
 
 /// What the output says of a dry run.
-pub fn suffix(dry_run: DryRun) -> &'static str {
+pub fn dry_run_suffix(dry_run: DryRun) -> &'static str {
     match dry_run {
         DryRun::None => "",
         DryRun::Client => " (dry run)",
@@ -131,10 +135,10 @@ async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
     let res = &resources::NODES;
     let selector = cx.text("selector");
     if cx.args().is_empty() && selector.is_empty() {
-        return usage(cx.command, format!("USAGE: {} NODE [flags]", cx.command));
+        return usage_error(cx.command, format!("USAGE: {} NODE [flags]", cx.command));
     }
     if !cx.args().is_empty() && !selector.is_empty() {
-        return usage(
+        return usage_error(
             cx.command,
             "error: cannot specify both a node name and a --selector option",
         );
@@ -142,7 +146,7 @@ async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
     if kube_api::selector::LabelSelector::parse(cx.text("pod-selector")).is_err() {
         return fail("--pod-selector=<pod_selector> must be a valid label selector");
     }
-    discovery::ensure(cx, 4).await?;
+    discovery::ensure_cached(cx, 4).await?;
     if !selector.is_empty() {
         return source::list(cx, res, true).await;
     }
@@ -163,10 +167,10 @@ async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
 async fn cordon(cx: &Cx, node: &Item, on: bool, dry_run: DryRun) -> Outcome {
     let word = if on { "cordoned" } else { "uncordoned" };
     if flag(&node.object, "spec.unschedulable") == on {
-        return say(format!(
+        return write_line(format!(
             "node/{} already {word}{}",
             node.name,
-            suffix(dry_run)
+            dry_run_suffix(dry_run)
         ));
     }
     if dry_run != DryRun::Client {
@@ -184,5 +188,9 @@ async fn cordon(cx: &Cx, node: &Item, on: bool, dry_run: DryRun) -> Outcome {
                 ))
             })?;
     }
-    say(format!("node/{} {word}{}", node.name, suffix(dry_run)))
+    write_line(format!(
+        "node/{} {word}{}",
+        node.name,
+        dry_run_suffix(dry_run)
+    ))
 }

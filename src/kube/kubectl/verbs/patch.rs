@@ -7,9 +7,9 @@ use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
-use crate::record::record_there;
-use crate::source::{self, Item, Wanted};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
+use crate::record::record_on_server;
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::request::Target;
 use serde_json::Value;
@@ -82,7 +82,7 @@ async fn run(cx: &Cx) -> Outcome {
         true => text,
         false => go::json::compact(&patch),
     };
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     let local = cx.bool("local");
     if local && !cx.args().is_empty() {
@@ -91,7 +91,7 @@ async fn run(cx: &Cx) -> Outcome {
     let (items, mut errors) = source::resolve(
         cx,
         cx.args(),
-        Wanted {
+        ResolveOptions {
             by_selector: false,
             fetch: !local,
         },
@@ -101,7 +101,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("no objects passed to patch");
     }
     for item in items {
-        match one(
+        match patch_one(
             cx,
             &item,
             media_type,
@@ -123,7 +123,7 @@ async fn run(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
-async fn one(
+async fn patch_one(
     cx: &Cx,
     item: &Item,
     media_type: &str,
@@ -131,7 +131,7 @@ async fn one(
     dry_run: DryRun,
 ) -> Outcome<Value> {
     if dry_run == DryRun::Client {
-        return apply_here(item, media_type, patch);
+        return apply_locally(item, media_type, patch);
     }
     let mut path = item.path();
     if !cx.text("subresource").is_empty() {
@@ -152,12 +152,12 @@ async fn one(
         _ => error,
     })?;
     if dry_run == DryRun::None {
-        record_there(cx, item).await?;
+        record_on_server(cx, item).await?;
     }
     Ok(after)
 }
 
-fn apply_here(item: &Item, media_type: &str, patch: &Value) -> Outcome<Value> {
+fn apply_locally(item: &Item, media_type: &str, patch: &Value) -> Outcome<Value> {
     let failed = |e: kube_api::patch::PatchError| Error::Message(e.to_string());
     match media_type {
         JSON_PATCH => kube_api::patch::json_patch(&item.object, patch).map_err(failed),

@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/cmd/plugin` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use go::pflag::{Flag, Kind};
 use std::os::unix::{fs::PermissionsExt as _, process::CommandExt as _};
@@ -91,7 +91,7 @@ fn list(cx: &Cx) -> Outcome {
     if plugins.is_empty() {
         return fail("unable to find any kubectl plugins in your PATH");
     }
-    say("The following compatible plugins are available:\n")?;
+    write_line("The following compatible plugins are available:\n")?;
     let mut warnings = 0;
     let mut warn = |message: String| {
         eprintln!("  - warning: {message}");
@@ -99,7 +99,7 @@ fn list(cx: &Cx) -> Outcome {
     };
     for (index, (name, path)) in plugins.iter().enumerate() {
         let shown = path.display().to_string();
-        say(if cx.bool("name-only") { name } else { &shown })?;
+        write_line(if cx.bool("name-only") { name } else { &shown })?;
         if !is_executable(path) {
             warn(format!(
                 "{shown} identified as a kubectl plugin, but it is not executable"

@@ -4,7 +4,7 @@ use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Outcome, fail};
 use crate::source::{self, Item};
-use kube_api::object::{condition_true, list, text};
+use kube_api::object::{is_condition_true, list, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use kube_api::selector::selector_text;
@@ -53,11 +53,11 @@ pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Ve
 ///
 /// # Errors
 /// The word names nothing, or something that has no Pods.
-pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
+pub async fn for_argument(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
     let namespace = cx.namespace()?;
-    discovery::ensure(cx, 4).await?;
+    discovery::ensure_cached(cx, 4).await?;
     if word.is_empty() {
-        return fail(source::NOTHING_NAMED);
+        return fail(source::NO_OBJECTS_MESSAGE);
     }
     let Item {
         res, name, object, ..
@@ -125,9 +125,9 @@ fn rank(pod: &Value) -> (bool, bool, u8, bool, String) {
     };
     (
         text(pod, "spec.nodeName").is_empty(),
-        kube_api::object::deleting(pod),
+        kube_api::object::is_deleting(pod),
         phase,
-        !condition_true(pod, "Ready"),
+        !is_condition_true(pod, "Ready"),
         text(pod, "metadata.creationTimestamp").to_owned(),
     )
 }

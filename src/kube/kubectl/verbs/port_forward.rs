@@ -6,7 +6,7 @@ use super::{pods, remote};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, name, text};
 use serde_json::Value;
@@ -36,12 +36,12 @@ async fn run(cx: &Cx) -> Outcome {
         .split_first()
         .filter(|(_, ports)| !ports.is_empty())
     else {
-        return usage(
+        return usage_error(
             "port-forward",
             "TYPE/NAME and list of ports are required for port-forward",
         );
     };
-    let pod = pods::of(cx, target, false).await?.remove(0);
+    let pod = pods::for_argument(cx, target, false).await?.remove(0);
     let object = remote::fetch(cx, target).await?.object;
     let service = (object["kind"] == "Service").then_some(&object);
     let ports: Vec<String> = ports
@@ -57,7 +57,7 @@ async fn run(cx: &Cx) -> Outcome {
     let forwarder = Forwarder::new(&cx.flags.list("address"), &ports).or_else(fail)?;
     let link = remote::connect(cx, remote::target(&pod, "portforward"), PROTOCOL).await;
     forwarder
-        .run(link.map_err(|error| error.behind("error upgrading connection:"))?)
+        .run(link.map_err(|error| error.context("error upgrading connection:"))?)
         .await
         .or_else(fail)
 }

@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/proxy` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
@@ -80,7 +80,7 @@ async fn run(cx: &Cx) -> Outcome {
     let address = format!("{}:{port}", cx.text("address"));
     let listener = (TcpListener::bind(&address).await)
         .map_err(|e| Error::Message(format!("listen tcp {address}: bind: {}", go::errno(&e))))?;
-    say(format!("Starting to serve on {}", listener.local_addr()?))?;
+    write_line(format!("Starting to serve on {}", listener.local_addr()?))?;
     Server::default().listen(listener, None, handler).await;
     Ok(())
 }
@@ -111,7 +111,7 @@ async fn serve_socket(path: &str, handler: Handler) -> Outcome {
     umask(Mode::S_IRWXG | Mode::S_IRWXO);
     let listener = UnixListener::bind(path)
         .map_err(|e| Error::Message(format!("listen unix {path}: bind: {}", go::errno(&e))))?;
-    say(format!("Starting to serve on {path}"))?;
+    write_line(format!("Starting to serve on {path}"))?;
     loop {
         let ((stream, _), handler) = (listener.accept().await?, handler.clone());
         tokio::spawn(async move { Server::default().serve(Box::new(stream), handler).await });

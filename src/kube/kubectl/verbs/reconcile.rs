@@ -6,7 +6,7 @@ use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run};
+use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{self, list, text};
@@ -30,7 +30,7 @@ pub static RECONCILE: Command = Command {
 };
 
 async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {
@@ -39,16 +39,16 @@ async fn run(cx: &Cx) -> Outcome {
     if dry_run(cx)? == DryRun::Server {
         return fail("--dry-run=server for command reconcile is not supported yet");
     }
-    let (results, mut errors) = (Results::new(cx)?, Vec::new());
+    let (results, mut errors) = (ResultPrinter::new(cx)?, Vec::new());
     for item in source::from_files(cx).await? {
         if item.res.group == resources::ROLES.group {
-            errors.extend(one(cx, &item, &results).await.err());
+            errors.extend(reconcile_one(cx, &item, &results).await.err());
         }
     }
     Error::collect(errors)
 }
 
-async fn one(cx: &Cx, item: &Item, results: &Results<'_>) -> Outcome {
+async fn reconcile_one(cx: &Cx, item: &Item, results: &ResultPrinter<'_>) -> Outcome {
     let current = match cx.client()?.get(&item.path()).await {
         Err(e) if e.is_not_found() => Value::Null,
         other => other?,
@@ -97,7 +97,7 @@ fn missing(field: &str, held: &Value, wanted: &Value) -> Vec<Value> {
     match field {
         "rules" => cover::missing(held, wanted)
             .iter()
-            .map(cover::Right::to_rule)
+            .map(cover::Permission::to_rule)
             .collect(),
         _ => wanted
             .iter()

@@ -55,7 +55,7 @@ pub fn session(cx: &Cx, wants_tty: bool) -> Session {
     if stdin && wants_tty && !is_terminal && !cx.bool("quiet") {
         eprintln!("Unable to use a TTY - input is not a terminal or the right kind of file");
     }
-    Session::standard(stdin, stdin && wants_tty && is_terminal)
+    Session::from_stdio(stdin, stdin && wants_tty && is_terminal)
 }
 
 /// Opens a WebSocket with a subprotocol.
@@ -66,7 +66,7 @@ pub async fn connect(cx: &Cx, target: Target, protocol: &str) -> Outcome<Link> {
         .map(|(name, value)| (*name, value.as_str()));
     match cx.client()?.upgrade(&target.finish(), &headers).await {
         Ok((_, stream)) => Ok(Link::websocket(stream, Role::Client).await),
-        Err(error @ Error::Status(_)) => Err(error.behind("unable to upgrade connection:")),
+        Err(error @ Error::Status(_)) => Err(error.context("unable to upgrade connection:")),
         Err(error) => Err(error),
     }
 }

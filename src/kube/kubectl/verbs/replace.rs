@@ -9,7 +9,7 @@ use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run};
+use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::record::record;
 use crate::source::Item;
 use go::pflag::{Flag, Kind};
@@ -40,7 +40,7 @@ pub static REPLACE: Command = Command {
 /// # Errors
 /// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.text("raw").is_empty() {
@@ -51,7 +51,7 @@ async fn run(cx: &Cx) -> Outcome {
     if grace >= 0 && !force {
         return fail("--grace-period must have --force specified");
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     if force && dry_run != DryRun::None {
         return fail("--dry-run can not be used when --force is set");
@@ -65,10 +65,10 @@ async fn run(cx: &Cx) -> Outcome {
         if items.is_empty() {
             return fail("no objects passed to replace");
         }
-        return by_force(cx, &items, &results, grace).await;
+        return force_replace(cx, &items, &results, grace).await;
     }
     for item in &items {
-        match one(cx, item, dry_run).await {
+        match replace_one(cx, item, dry_run).await {
             Ok(object) => results.print(&item.res, &object, "replaced")?,
             Err(e) => errors.push(e.with_source("replacing", &item.source)),
         }
@@ -76,7 +76,7 @@ async fn run(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
-async fn one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
+async fn replace_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
     let mut object = item.object.clone();
     if cx.bool("save-config")
         || !kube_api::object::annotation(&object, super::LAST_APPLIED).is_empty()
@@ -101,7 +101,12 @@ async fn one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
     cx.client()?.put(&path, &object).await
 }
 
-async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) -> Outcome {
+async fn force_replace(
+    cx: &Cx,
+    items: &[Item],
+    results: &ResultPrinter<'_>,
+    grace: i64,
+) -> Outcome {
     let options = Options {
         // Here, --force doesn't mean immediate deletion.
         grace: if grace == 0 { 1 } else { grace },
@@ -111,9 +116,9 @@ async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) ->
     for item in items {
         match delete_one(cx, item, &options).await {
             Ok(uid) => {
-                super::delete::announce(cx, item, &options)?;
+                super::delete::print_deleted(cx, item, &options)?;
                 let limit = cx.flags.duration("timeout").filter(|l| !l.is_zero());
-                until::gone(cx, item, &uid, limit.unwrap_or(Duration::from_secs(300))).await?;
+                until::deleted(cx, item, &uid, limit.unwrap_or(Duration::from_secs(300))).await?;
             }
             Err(e) if e.is_not_found() => {}
             Err(e) => return Err(e),

@@ -9,10 +9,10 @@ use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::mapping::Res;
-use crate::print::{DryRun, Results, dry_run};
+use crate::mapping::SharedResource;
+use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::record::record;
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::resources;
@@ -114,7 +114,7 @@ fn pairs(text: &str) -> Outcome<Value> {
 }
 
 /// Applies `--overrides` to an object.
-fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
+fn with_overrides(cx: &Cx, res: &SharedResource, object: Value) -> Outcome<Value> {
     let text = cx.text("overrides");
     if text.is_empty() {
         return Ok(object);
@@ -133,13 +133,17 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
 }
 
 /// Creates a generated object, or does a dry run.
-pub(super) async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
+pub(super) async fn create_object(
+    cx: &Cx,
+    res: &SharedResource,
+    mut object: Value,
+) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
     if cx.bool("save-config") && dry_run != DryRun::Client {
         save_typed_config(&mut object);
     }
-    let item: Item = source::settle(cx, res, object.clone(), "")?;
+    let item: Item = source::resolve_namespace(cx, res, object.clone(), "")?;
     if dry_run == DryRun::Client {
         return Ok(if cx.namespace_enforced() {
             item.object
@@ -239,7 +243,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("--image is required");
     }
     let image = cx.text("image");
-    if !kube_api::image::well_formed(image) {
+    if !kube_api::image::is_well_formed(image) {
         return fail(format!(
             "invalid image name {}: invalid reference format",
             go::quote(image)
@@ -260,7 +264,7 @@ async fn run(cx: &Cx) -> Outcome {
             ));
         }
     };
-    let attached = cx.bool("attach") || !cx.flags.given("attach") && stdin;
+    let attached = cx.bool("attach") || !cx.flags.is_given("attach") && stdin;
     let dry_run = dry_run(cx)?;
     if cx.bool("rm") && !attached {
         return fail("--rm should only be used for attached containers");
@@ -270,12 +274,12 @@ async fn run(cx: &Cx) -> Outcome {
             "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, or --tty)",
         );
     }
-    let results = Results::new(cx)?;
-    discovery::ensure(cx, 1).await?;
+    let results = ResultPrinter::new(cx)?;
+    discovery::ensure_cached(cx, 1).await?;
     let pods = &resources::PODS;
-    let object = overridden(cx, pods, pod(cx, name, words, restart)?)?;
-    let created = make(cx, pods, object).await?;
-    let mut items = vec![source::fetched(pods, created.clone())];
+    let object = with_overrides(cx, pods, pod(cx, name, words, restart)?)?;
+    let created = create_object(cx, pods, object).await?;
+    let mut items = vec![source::from_list_entry(pods, created.clone())];
     if !attached {
         results.print(pods, &created, "created")?;
     }
@@ -288,14 +292,14 @@ async fn run(cx: &Cx) -> Outcome {
             "spec": {"ports": [{"port": port, "protocol": "TCP", "targetPort": port}], "selector": created["metadata"]["labels"]},
             "status": {"loadBalancer": {}},
         });
-        if cx.flags.given("labels") {
+        if cx.flags.is_given("labels") {
             service["metadata"]["labels"] = created["metadata"]["labels"].clone();
         }
-        let service = make(cx, services, service).await?;
+        let service = create_object(cx, services, service).await?;
         if !attached {
             results.print(services, &service, "created")?;
         }
-        items.push(source::fetched(services, service));
+        items.push(source::from_list_entry(services, service));
     }
     if attached {
         attach::follow(cx, &items).await?;
@@ -352,11 +356,11 @@ fn exposed(item: &Item) -> Outcome<Exposed> {
 /// # Errors
 /// The arguments are invalid or a request fails.
 async fn expose(cx: &Cx) -> Outcome {
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (items, errors) = source::resolve(
         cx,
         cx.args(),
-        Wanted {
+        ResolveOptions {
             by_selector: false,
             fetch: true,
         },
@@ -370,7 +374,7 @@ async fn expose(cx: &Cx) -> Outcome {
     let services = &resources::SERVICES;
     for item in items {
         let service = service_for(cx, &item)?;
-        let created = make(cx, services, overridden(cx, services, service)?).await?;
+        let created = create_object(cx, services, with_overrides(cx, services, service)?).await?;
         results.print(services, &created, "exposed")?;
     }
     Ok(())

@@ -7,9 +7,9 @@ use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
-use crate::record::record_there;
-use crate::source::{self, Item, Wanted};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
+use crate::record::record_on_server;
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::object::text;
 use kube_api::request::Target;
@@ -46,9 +46,9 @@ async fn run(cx: &Cx) -> Outcome {
             "The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0",
         );
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: true,
     };
@@ -62,7 +62,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("cannot use --resource-version with multiple resources");
     }
     for item in items {
-        match one(cx, &item, replicas, dry_run).await {
+        match scale_one(cx, &item, replicas, dry_run).await {
             Ok(object) => results.print(&item.res, &object, "scaled")?,
             Err(e) => errors.push(e),
         }
@@ -70,7 +70,7 @@ async fn run(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
-async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Value> {
+async fn scale_one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Value> {
     if !item.res.has_subresource("scale") {
         return Err(Error::Status(json!({
             "kind": "Status", "status": "Failure", "reason": "NotFound", "code": 404,
@@ -105,14 +105,14 @@ async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Va
         .patch(&path, crate::client::MERGE_PATCH, patch.to_string())
         .await?;
     if dry_run == DryRun::None {
-        record_there(cx, item).await?;
-        synced(cx, item, replicas).await?;
+        record_on_server(cx, item).await?;
+        wait_for_replicas(cx, item, replicas).await?;
     }
     Ok(scaled)
 }
 
 /// With `--timeout`, waits until the replica count is reached or the desired count changes.
-async fn synced(cx: &Cx, item: &Item, replicas: i64) -> Outcome {
+async fn wait_for_replicas(cx: &Cx, item: &Item, replicas: i64) -> Outcome {
     let limit = cx.flags.duration("timeout").unwrap_or_default();
     if limit.is_zero() {
         return Ok(());

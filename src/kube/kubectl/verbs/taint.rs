@@ -6,8 +6,8 @@ use crate::client::STRATEGIC_PATCH;
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
-use crate::print::{DryRun, Results, dry_run};
+use crate::flags::{self, usage_error};
+use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::source::{self, Item};
 use crate::{discovery, mapping};
 use go::pflag::{Flag, Kind};
@@ -57,8 +57,8 @@ async fn run(cx: &Cx) -> Outcome {
     if specs.is_empty() {
         return fail("at least one taint update is required");
     }
-    let change = parse_change(specs).or_else(|e| usage("taint", e))?;
-    discovery::ensure(cx, 2).await?;
+    let change = parse_change(specs).or_else(|e| usage_error("taint", e))?;
+    discovery::ensure_cached(cx, 2).await?;
     let res = mapping::by_name(cx, kind)
         .await
         .map_err(Error::unprefixed)?;
@@ -68,7 +68,7 @@ async fn run(cx: &Cx) -> Outcome {
         ));
     }
     check_conflicts(&change)?;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (mut nodes, mut errors) = (Vec::new(), Vec::new());
     match (cx.bool("all"), cx.text("selector")) {
         (false, "") if names.is_empty() => {

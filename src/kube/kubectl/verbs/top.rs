@@ -5,7 +5,7 @@
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 
@@ -75,7 +75,7 @@ pub static POD: Command = Command {
 async fn top(cx: &Cx) -> Outcome {
     if cx.args().len() > 1 {
         let kind = cx.command.trim_start_matches("top ");
-        return usage(cx.command, format!("{kind} [NAME | -l label]"));
+        return usage_error(cx.command, format!("{kind} [NAME | -l label]"));
     }
     if !matches!(cx.text("sort-by"), "" | "cpu" | "memory") {
         return fail("--sort-by accepts only cpu or memory");

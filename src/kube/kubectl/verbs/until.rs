@@ -103,7 +103,7 @@ pub fn timed_out() -> Error {
 ///
 /// # Errors
 /// As [`object`].
-pub async fn gone(cx: &Cx, item: &Item, uid: &str, limit: Duration) -> Outcome {
+pub async fn deleted(cx: &Cx, item: &Item, uid: &str, limit: Duration) -> Outcome {
     object(cx, item, limit, |state| {
         Ok(match state {
             None => Verdict::Done,

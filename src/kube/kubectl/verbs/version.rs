@@ -1,7 +1,7 @@
 //! `kubectl version`.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
@@ -58,16 +58,16 @@ async fn run(cx: &Cx) -> Outcome {
     }
     all += "\n}";
     match output {
-        "yaml" => say(go::yaml::to_string(
+        "yaml" => write_line(go::yaml::to_string(
             &serde_json::from_str(&all).unwrap_or_default(),
         ))?,
-        "json" => say(all)?,
+        "json" => write_line(all)?,
         _ => {
-            say(format!(
+            write_line(format!(
                 "Client Version: {version}\nKustomize Version: {kustomize}"
             ))?;
             if let Some(server) = known {
-                say(format!("Server Version: {}", text(server, "gitVersion")))?;
+                write_line(format!("Server Version: {}", text(server, "gitVersion")))?;
             }
         }
     }

@@ -7,10 +7,10 @@ use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::Results;
-use crate::source::{self, Item, Wanted};
+use crate::print::ResultPrinter;
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
-use kube_api::jsonpath::{JsonPath, relaxed};
+use kube_api::jsonpath::{JsonPath, expand_relaxed};
 use kube_api::object::{list, text};
 use serde_json::Value;
 use std::time::Duration;
@@ -82,13 +82,13 @@ impl Condition {
                 );
             }
             let value = value.map(|v| v.trim_matches(['\'', '"']).to_owned());
-            let path = JsonPath::parse(&relaxed(path)?)?.allow_missing_keys(true);
+            let path = JsonPath::parse(&expand_relaxed(path)?)?.allow_missing_keys(true);
             return Ok(Self::Path(Box::new(path), value));
         }
         fail(format!("unrecognized condition: {}", go::quote(text)))
     }
 
-    fn met(&self, object: &Value) -> Outcome<bool> {
+    fn is_met(&self, object: &Value) -> Outcome<bool> {
         match self {
             Self::Delete => Ok(false),
             Self::Create => Ok(true),
@@ -145,19 +145,19 @@ async fn run(cx: &Cx) -> Outcome {
     if conditions.is_empty() {
         return fail("unrecognized condition: []");
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let limit = match cx.flags.duration("timeout") {
         None => Duration::from_secs(7 * 24 * 3600),
         Some(limit) => limit,
     };
     let deadline = tokio::time::Instant::now() + limit;
     let (items, mut errors) = if conditions.iter().any(|c| matches!(c, Condition::Create)) {
-        created(cx, deadline).await?
+        wait_for_creation(cx, deadline).await?
     } else {
         source::resolve(
             cx,
             cx.args(),
-            Wanted {
+            ResolveOptions {
                 by_selector: true,
                 fetch: false,
             },
@@ -173,7 +173,8 @@ async fn run(cx: &Cx) -> Outcome {
     for item in &items {
         for condition in &conditions {
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-            if let Err(e) = one(cx, item, condition, left, &results, limit.is_zero()).await {
+            if let Err(e) = wait_for_one(cx, item, condition, left, &results, limit.is_zero()).await
+            {
                 errors.push(e);
                 break;
             }
@@ -183,12 +184,15 @@ async fn run(cx: &Cx) -> Outcome {
 }
 
 /// Waits until what the arguments name exists at all.
-async fn created(cx: &Cx, deadline: tokio::time::Instant) -> Outcome<(Vec<Item>, Vec<Error>)> {
+async fn wait_for_creation(
+    cx: &Cx,
+    deadline: tokio::time::Instant,
+) -> Outcome<(Vec<Item>, Vec<Error>)> {
     loop {
         let (items, errors) = source::resolve(
             cx,
             cx.args(),
-            Wanted {
+            ResolveOptions {
                 by_selector: true,
                 fetch: true,
             },
@@ -204,12 +208,12 @@ async fn created(cx: &Cx, deadline: tokio::time::Instant) -> Outcome<(Vec<Item>,
     }
 }
 
-async fn one(
+async fn wait_for_one(
     cx: &Cx,
     item: &Item,
     condition: &Condition,
     left: Duration,
-    results: &Results<'_>,
+    results: &ResultPrinter<'_>,
     once: bool,
 ) -> Outcome {
     if let Condition::Delete = condition {
@@ -226,12 +230,12 @@ async fn one(
                 item.res.plural, item.name
             ));
         }
-        until::gone(cx, item, text(&object, "metadata.uid"), left).await?;
+        until::deleted(cx, item, text(&object, "metadata.uid"), left).await?;
         return results.print(&item.res, &object, "condition met");
     }
     if once {
         let object = item.get(cx).await?;
-        if condition.met(&object)? {
+        if condition.is_met(&object)? {
             return results.print(&item.res, &object, "condition met");
         }
         return fail(format!(
@@ -246,7 +250,7 @@ async fn one(
         None => fail("\0"),
         Some(object) => {
             existed = true;
-            if condition.met(object)? {
+            if condition.is_met(object)? {
                 seen = object.clone();
                 Ok(Verdict::Done)
             } else {
@@ -258,7 +262,7 @@ async fn one(
         Ok(()) => results.print(&item.res, &seen, "condition met"),
         // The observer's two sentinels: the object was deleted, or never existed.
         Err(Error::Message(m)) if m.is_empty() || m == "\0" => {
-            Err(source::blame_namespace(cx, &item.namespace, not_found(item)).await)
+            Err(source::missing_namespace_error(cx, &item.namespace, not_found(item)).await)
         }
         Err(Error::Message(m)) if m.starts_with("timed out") => {
             fail(format!("{m} on {}/{}", item.res.plural, item.name))

@@ -1,7 +1,7 @@
 //! `kubectl get --watch`.
 
 use super::get::{AS_TABLE, Query, options, table};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Outcome, fail};
 use crate::print::Format;
 use crate::print::table::{self as tables};
@@ -105,7 +105,7 @@ fn objects(query: &Query, answer: &Value) -> Vec<Value> {
     if query.name.is_empty() {
         let items = list(answer, "items").iter();
         items
-            .map(|item| crate::source::fetched(&query.res, item.clone()).object)
+            .map(|item| crate::source::from_list_entry(&query.res, item.clone()).object)
             .collect()
     } else {
         vec![answer.clone()]
@@ -158,7 +158,7 @@ impl Printer<'_> {
             }
             out.push('\n');
         }
-        put(&out)
+        write_out(&out)
     }
 
     fn object(&mut self, object: &Value, event: &str) -> Outcome {
@@ -168,23 +168,23 @@ impl Printer<'_> {
             object.clone()
         };
         match self.format {
-            Format::Json if self.cx.bool("output-watch-events") => put(&format!(
+            Format::Json if self.cx.bool("output-watch-events") => write_out(&format!(
                 "{{\"type\":\"{event}\",\"object\":{}}}\n",
                 go::json::compact(object)
             )),
             Format::Yaml => {
                 let start = if self.headed { "---\n" } else { "" };
                 self.headed = true;
-                put(&format!("{start}{}", self.format.render(self.cx, &shown)?))
+                write_out(&format!("{start}{}", self.format.render(self.cx, &shown)?))
             }
             Format::Columns(columns) => {
                 let mut rows = String::new();
                 columns.header(self.cx.bool("no-headers") || self.headed, &mut rows);
                 self.headed = true;
                 columns.row(object, &mut rows)?;
-                put(&TABLE.format(&rows))
+                write_out(&TABLE.format(&rows))
             }
-            other => put(&other.render(self.cx, &shown)?),
+            other => write_out(&other.render(self.cx, &shown)?),
         }
     }
 }

@@ -55,7 +55,7 @@ pub struct Session {
 
 impl Session {
     /// A session on this process's standard streams.
-    pub fn standard(stdin: bool, tty: bool) -> Self {
+    pub fn from_stdio(stdin: bool, tty: bool) -> Self {
         Self {
             stdin: stdin.then(|| Box::new(io::stdin()) as _),
             stdout: Box::new(io::stdout()),

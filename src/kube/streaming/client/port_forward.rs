@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 
-use crate::link::{Link, drain, spawn};
+use crate::link::{Link, copy_and_shut_down, spawn};
 use crate::spdy;
 
 /// The WebSocket subprotocol.
@@ -200,7 +200,7 @@ async fn copy(mut socket: TcpStream, mut data: spdy::Stream) {
     let (mut source, mut sink) = socket.split();
     let first = select(
         data.writer.send_all(&mut source),
-        drain(&mut data.reader, &mut sink),
+        copy_and_shut_down(&mut data.reader, &mut sink),
     )
     .await;
     data.writer.close().await;

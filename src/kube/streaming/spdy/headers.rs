@@ -9,7 +9,7 @@ const ZLIB_HEADER: [u8; 6] = [0x78, 0xf9, 0xe3, 0xc6, 0xa7, 0xc2];
 const MAX_BLOCK_BYTES: usize = 64 << 10;
 
 /// An uncompressed deflate block.
-fn stored(data: &[u8]) -> Vec<u8> {
+fn stored_block(data: &[u8]) -> Vec<u8> {
     let length = data.len() as u16;
     [
         &[0][..],
@@ -37,9 +37,9 @@ impl Encoder {
         if !std::mem::replace(&mut self.started, true) {
             block.extend(ZLIB_HEADER);
         }
-        block.extend(plain.chunks(u16::MAX.into()).flat_map(stored));
+        block.extend(plain.chunks(u16::MAX.into()).flat_map(stored_block));
         // A sync flush.
-        block.extend(stored(&[]));
+        block.extend(stored_block(&[]));
         block
     }
 }
@@ -55,7 +55,7 @@ impl Decoder {
     pub(super) fn decode(&mut self, mut block: &[u8]) -> Option<Vec<(String, String)>> {
         if self.0.total_in() == 0 {
             // flate2's Rust backend can't preset a dictionary, but inflating it has the same effect.
-            self.inflate(&stored(&dictionary::bytes()))?;
+            self.inflate(&stored_block(&dictionary::bytes()))?;
             block = block.get(2..)?.strip_prefix(&ZLIB_HEADER[2..])?;
         }
         let plain = self.inflate(block)?;

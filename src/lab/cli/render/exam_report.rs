@@ -4,29 +4,34 @@ use std::fmt::Write;
 
 use grade::{ExamReport, exam_report::ItemReport, verdict::points};
 
-use super::{grades::verdict, tasks::LISTED_LABS};
+use super::{grades::verdict, tasks::MAX_LISTED_LABS};
 use crate::{
-    fit::{Part, fit, gist},
+    fit::{Part, excerpt, fit},
     page::Page,
 };
 
 /// Renders an exam's grade: one line per lab on a terminal, otherwise with all findings.
-pub fn paper(paper: &ExamReport, page: Page) -> String {
+pub fn render(exam_report: &ExamReport, page: Page) -> String {
     let labs = match page.rows {
-        Some(_) => table(paper, page),
-        None => paper.items.iter().map(|one| item(one, page)).collect(),
+        Some(_) => table(exam_report, page),
+        None => exam_report
+            .items
+            .iter()
+            .map(|one| item(one, page))
+            .collect(),
     };
     let mut competencies = String::from("By competency, weakest first:\n");
-    for one in &paper.competencies {
+    for one in &exam_report.competencies {
         let _ = writeln!(competencies, "  {:>3} %  {}", one.percent(), one.competency);
     }
-    let mut end = result(paper, page);
+    let mut end = result(exam_report, page);
     if page.rows.is_none() {
-        let (pack, seed, provenance) = (&paper.pack, paper.seed, &paper.provenance);
+        let (pack, seed, provenance) =
+            (&exam_report.pack, exam_report.seed, &exam_report.provenance);
         let _ = write!(end, "\nExam {pack}, seed {seed} ({provenance}).");
     }
     // Prefer a lab that was started, because it has findings to show.
-    let weak = || paper.items.iter().filter(|item| is_weak(item));
+    let weak = || exam_report.items.iter().filter(|item| is_weak(item));
     let begun = weak().find(|item| item.report.is_some());
     if let Some(first) = begun.or_else(|| weak().next()) {
         let words = match page.rows {
@@ -40,19 +45,19 @@ pub fn paper(paper: &ExamReport, page: Page) -> String {
             Some(_) => format!(
                 "Details: `kubedrill exam {} --report={}`. To practise that lab with hints and \
                  a review: `kubedrill start {1}`.",
-                paper.pack, first.lab
+                exam_report.pack, first.lab
             ),
         };
-        let _ = write!(end, "\n{}", page.hang("", "", &words));
+        let _ = write!(end, "\n{}", page.wrap_hanging("", "", &words));
     }
     let parts = vec![
-        Part::whole(labs),
-        Part::cut(competencies, "  …"),
-        Part::whole(end),
+        Part::fixed(labs),
+        Part::flexible(competencies, "  …"),
+        Part::fixed(end),
     ];
     // Let a long list of labs scroll away instead of displacing the competencies.
-    match paper.items.len() > LISTED_LABS {
-        true => fit(parts, page.whole()),
+    match exam_report.items.len() > MAX_LISTED_LABS {
+        true => fit(parts, page.unlimited()),
         false => fit(parts, page),
     }
 }
@@ -62,12 +67,15 @@ fn is_weak(item: &ItemReport) -> bool {
 }
 
 /// One line per lab, with the tasks that were lost.
-fn table(paper: &ExamReport, page: Page) -> String {
-    let width = paper.items.iter().map(|item| item.lab.chars().count());
+fn table(exam_report: &ExamReport, page: Page) -> String {
+    let width = exam_report
+        .items
+        .iter()
+        .map(|item| item.lab.chars().count());
     let width = width.max().unwrap_or(0);
     let mut text = String::new();
-    for item in &paper.items {
-        let lost = item.report.as_ref().map(grade::Report::lost);
+    for item in &exam_report.items {
+        let lost = item.report.as_ref().map(grade::Report::unsolved);
         let state = match lost.as_deref() {
             None => "not started".to_owned(),
             Some([]) => page.paint.green("solved"),
@@ -78,7 +86,7 @@ fn table(paper: &ExamReport, page: Page) -> String {
         let left = page.columns.unwrap_or(usize::MAX);
         let left = left.saturating_sub(line.chars().count());
         let state = match state.starts_with("lost") {
-            true => gist(&state, left),
+            true => excerpt(&state, left),
             false => state,
         };
         let _ = writeln!(text, "{line}{state}");
@@ -98,16 +106,16 @@ pub fn item(item: &ItemReport, page: Page) -> String {
     for task in item.report.iter().flat_map(|report| &report.tasks) {
         let _ = writeln!(text, "  {}  {}", verdict(task, paint), task.id);
         for finding in task.findings() {
-            let _ = writeln!(text, "{}", page.hang("    ", "    ", &finding));
+            let _ = writeln!(text, "{}", page.wrap_hanging("    ", "    ", &finding));
         }
     }
     if let Some(report) = &item.report {
-        let _ = writeln!(text, "{}.", page.hang("  ", "  ", &report.origin()));
+        let _ = writeln!(text, "{}.", page.wrap_hanging("  ", "  ", &report.origin()));
         if !report.remark.is_empty() {
             let _ = writeln!(
                 text,
                 "{}.",
-                page.hang("  Note: ", "        ", &report.remark)
+                page.wrap_hanging("  Note: ", "        ", &report.remark)
             );
         }
     }
@@ -115,22 +123,22 @@ pub fn item(item: &ItemReport, page: Page) -> String {
 }
 
 /// The verdict, the score and the time used.
-fn result(paper: &ExamReport, page: Page) -> String {
+fn result(exam_report: &ExamReport, page: Page) -> String {
     let score = format!(
         "{} of 100 %, pass mark {} %; {} of {} minutes used",
-        points(paper.earned_hundredths),
-        paper.pass_percent,
-        paper.used_seconds / 60,
-        paper.minutes
+        points(exam_report.earned_hundredths),
+        exam_report.pass_percent,
+        exam_report.used_seconds / 60,
+        exam_report.minutes
     );
-    match (paper.passed, paper.unknown()) {
+    match (exam_report.passed, exam_report.is_inconclusive()) {
         (true, _) => page.paint.green(&format!("Passed: {score}")),
         (false, true) => {
             let words = format!(
                 "Not passed: {score}. Some tasks could not be checked and count neither for nor \
                  against you."
             );
-            page.paint.yellow(&page.hang("", "", &words))
+            page.paint.yellow(&page.wrap_hanging("", "", &words))
         }
         (false, false) => page.paint.bold(&format!("Not passed: {score}")),
     }
@@ -153,7 +161,7 @@ mod tests {
             columns: Some(80),
             rows: Some(24),
         };
-        let text = paper(&grade, page);
+        let text = render(&grade, page);
         for item in &pack.items {
             assert!(text.contains(&item.competency), "{text}");
         }

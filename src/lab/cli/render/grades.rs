@@ -29,42 +29,42 @@ impl Graded<'_> {
         if page.rows.is_none() {
             return report(self.report, Some(self.lab), page) + &self.next_steps();
         }
-        let open = self.first_open();
+        let open = self.first_unsolved();
         let rest = |words: String| page.paint.dim(&words);
         let details = match open {
-            Some(task) => Part::cut(
-                self.trouble(task),
+            Some(task) => Part::flexible(
+                self.failed_checks(task),
                 rest(format!("    … `check {}` shows the rest.", task.id)),
             ),
-            None => Part::cut(
+            None => Part::flexible(
                 page.text("", &self.lab.review),
                 rest("… `task review` shows the rest.".into()),
             ),
         };
         let parts = vec![
-            Part::whole(self.table()),
+            Part::fixed(self.table()),
             details,
-            Part::whole(self.unseen(open)),
-            Part::whole(format!("{}{}", self.score(), self.pointers(open))),
-            Part::whole(self.next_steps().trim_start()),
+            Part::fixed(self.other_task_errors(open)),
+            Part::fixed(format!("{}{}", self.score(), self.detail_commands(open))),
+            Part::fixed(self.next_steps().trim_start()),
         ];
         fit(parts, page)
     }
 
     /// Like [`Self::summary`], for a student who has left the lab and already seen its review.
-    pub fn farewell(&self) -> String {
+    pub fn exit_summary(&self) -> String {
         if self.page.rows.is_none() {
             return report(self.report, Some(self.lab), self.page)
-                + &lead_on(self.report, self.lab, self.page);
+                + &suggest_next_lab(self.report, self.lab, self.page);
         }
-        let open = self.first_open();
-        let details = open.map_or_else(String::new, |open| self.trouble(open));
+        let open = self.first_unsolved();
+        let details = open.map_or_else(String::new, |open| self.failed_checks(open));
         let parts = vec![
-            Part::whole(self.table()),
-            Part::cut(details, self.page.paint.dim("    …")),
-            Part::whole(self.unseen(open)),
-            Part::whole(self.score()),
-            Part::whole(lead_on(self.report, self.lab, self.page).trim_start()),
+            Part::fixed(self.table()),
+            Part::flexible(details, self.page.paint.dim("    …")),
+            Part::fixed(self.other_task_errors(open)),
+            Part::fixed(self.score()),
+            Part::fixed(suggest_next_lab(self.report, self.lab, self.page).trim_start()),
         ];
         fit(parts, self.page)
     }
@@ -73,7 +73,7 @@ impl Graded<'_> {
     pub fn task(&self, task: &TaskReport) -> String {
         let asked = self.lab.tasks.iter().find(|one| one.id == task.id);
         let paint = self.page.paint;
-        let mut about = score_of(task);
+        let mut about = task_score(task);
         if task.hint_cost_percent > 0 {
             let _ = write!(about, ", hints cost {} %", task.hint_cost_percent);
         }
@@ -89,14 +89,14 @@ impl Graded<'_> {
 
     /// What to do after solving the lab. It starts with `exit`, since nodes can't start labs.
     fn next_steps(&self) -> String {
-        match lead_on(self.report, self.lab, self.page).trim() {
+        match suggest_next_lab(self.report, self.lab, self.page).trim() {
             "" => String::new(),
             words => format!("\nLeave this lab with `exit` first.\n{words}\n"),
         }
     }
 
     /// Why a task other than `shown` could not be checked; empty if all could.
-    fn unseen(&self, shown: Option<&TaskReport>) -> String {
+    fn other_task_errors(&self, shown: Option<&TaskReport>) -> String {
         let tasks = self.report.tasks.iter();
         let others = tasks.filter(|task| shown.is_none_or(|shown| shown.id != task.id));
         let mut checks = others.flat_map(|task| &task.checks);
@@ -106,12 +106,13 @@ impl Graded<'_> {
         });
         let first = self.page.paint.yellow("??");
         words.map_or_else(String::new, |words| {
-            self.page.hang(&format!("{first}  "), "    ", &words)
+            self.page
+                .wrap_hanging(&format!("{first}  "), "    ", &words)
         })
     }
 
     /// The task to explain: the first that failed, or else the first that could not be checked.
-    fn first_open(&self) -> Option<&TaskReport> {
+    fn first_unsolved(&self) -> Option<&TaskReport> {
         let tasks = &self.report.tasks;
         let failed = tasks.iter().find(|task| task.failed());
         failed.or_else(|| tasks.iter().find(|task| !task.solved()))
@@ -129,7 +130,7 @@ impl Graded<'_> {
     }
 
     /// The commands that give more detail; empty once everything is solved.
-    fn pointers(&self, open: Option<&TaskReport>) -> String {
+    fn detail_commands(&self, open: Option<&TaskReport>) -> String {
         let Some(open) = open else {
             return String::new();
         };
@@ -144,7 +145,7 @@ impl Graded<'_> {
         let tasks = &self.report.tasks;
         let widest = |texts: &mut dyn Iterator<Item = usize>| texts.max().unwrap_or(0);
         let ids = widest(&mut tasks.iter().map(|task| task.id.chars().count()));
-        let scores = widest(&mut tasks.iter().map(|task| score_of(task).len()));
+        let scores = widest(&mut tasks.iter().map(|task| task_score(task).len()));
         let mut text = String::new();
         for (at, task) in tasks.iter().enumerate() {
             let paint = self.page.paint;
@@ -169,7 +170,7 @@ impl Graded<'_> {
                 "{:>2}  {:<ids$}  {:<scores$}  {}{}",
                 at + 1,
                 task.id,
-                score_of(task),
+                task_score(task),
                 state(task, paint),
                 paint.dim(&more)
             );
@@ -178,7 +179,7 @@ impl Graded<'_> {
     }
 
     /// The checks of `task` that didn't pass.
-    fn trouble(&self, task: &TaskReport) -> String {
+    fn failed_checks(&self, task: &TaskReport) -> String {
         let asked = self.lab.tasks.iter().find(|one| one.id == task.id);
         let checks = task.checks.iter().enumerate();
         let open = checks.filter(|(_, check)| !matches!(check.outcome, Outcome::Passed { .. }));
@@ -198,12 +199,12 @@ fn state(task: &TaskReport, paint: Paint) -> String {
     }
 }
 
-fn score_of(task: &TaskReport) -> String {
+fn task_score(task: &TaskReport) -> String {
     format!("{} of {}", points(task.earned_hundredths), task.points)
 }
 
 /// Suggests the next lab; empty until this one is solved.
-pub fn lead_on(report: &Report, lab: &LabView, page: Page) -> String {
+pub fn suggest_next_lab(report: &Report, lab: &LabView, page: Page) -> String {
     if !report.solved() {
         return String::new();
     }
@@ -217,7 +218,7 @@ pub fn lead_on(report: &Report, lab: &LabView, page: Page) -> String {
     let parts: Vec<String> = next.into_iter().chain(others).collect();
     match parts.is_empty() {
         true => String::new(),
-        false => format!("\n{}\n", page.hang("", "", &parts.join(" "))),
+        false => format!("\n{}\n", page.wrap_hanging("", "", &parts.join(" "))),
     }
 }
 
@@ -230,12 +231,12 @@ pub fn score(report: &Report, page: Page) -> String {
     );
     if report.solved() {
         page.paint.green(&format!("Solved: {score}"))
-    } else if report.unknown() {
+    } else if report.is_inconclusive() {
         let words = format!(
             "{score} so far. Items marked ?? could not be checked and count neither for nor \
              against you. Fix the cause, then `check` again."
         );
-        page.paint.yellow(&page.hang("", "", &words))
+        page.paint.yellow(&page.wrap_hanging("", "", &words))
     } else {
         page.paint.bold(&format!("Not yet: {score}"))
     }
@@ -248,7 +249,7 @@ pub fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
         let asked = lab.and_then(|lab| lab.tasks.iter().find(|one| one.id == task.id));
         text += &task_report(task, asked, page);
     }
-    let origin = page.hang("", "", &format!("{}.", report.origin()));
+    let origin = page.wrap_hanging("", "", &format!("{}.", report.origin()));
     let _ = writeln!(
         text,
         "\n{}\n{}",
@@ -312,26 +313,29 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             let node = node.and_then(|task| task.check_nodes.get(at));
             let node = node.map_or(String::new(), |node| format!("{node}: "));
             let words = format!("{node}{}: {found}", check.name);
-            page.hang("    ok    ", &deep, &words)
+            page.wrap_hanging("    ok    ", &deep, &words)
         }
         Outcome::Failed {
             found,
             expected,
             location,
         } => {
-            let mut lines =
-                vec![page.hang(&format!("    {}  ", paint.red("FAIL")), &deep, &check.name)];
+            let mut lines = vec![page.wrap_hanging(
+                &format!("    {}  ", paint.red("FAIL")),
+                &deep,
+                &check.name,
+            )];
             let location = location.replace(NODE_PROGRAM, "");
             for (what, words) in [
                 ("found:    ", found.as_str()),
                 ("expected: ", expected),
                 ("where:    ", &location),
             ] {
-                lines.push(page.hang(&format!("{deep}{what}"), &deep.repeat(2), words));
+                lines.push(page.wrap_hanging(&format!("{deep}{what}"), &deep.repeat(2), words));
             }
             lines.join("\n")
         }
-        Outcome::Error { reason, location } => page.hang(
+        Outcome::Error { reason, location } => page.wrap_hanging(
             &format!("    {}    ", paint.yellow("??")),
             &deep,
             &format!("{}: could not check {location}: {reason}", check.name),
@@ -400,9 +404,9 @@ mod tests {
     }
 
     #[test]
-    fn the_result_of_every_lab_is_in_view() {
-        let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        for dir in crate::find::labs_in(&shelf) {
+    fn every_labs_result_fits_the_screen() {
+        let labs_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
+        for dir in crate::find::labs_in(&labs_dir) {
             let lab = grade::load(&dir, 1).expect("a lab");
             for solved in 0..=lab.tasks.len() {
                 let report = grade(&lab, solved);
@@ -447,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn why_a_task_could_not_be_looked_at_is_told_beside_another_one() {
+    fn a_check_error_is_shown_next_to_another_tasks_failure() {
         let lab = load("ha-restore");
         let mut report = grade(&lab, 0);
         for check in &mut report.tasks[2].checks {
@@ -459,7 +463,7 @@ mod tests {
             progress: &Progress::default(),
             page: SMALL,
         };
-        for text in [graded.summary(), graded.farewell()] {
+        for text in [graded.summary(), graded.exit_summary()] {
             let told = text.matches("\n??  could not check: no answer\n");
             assert_eq!(told.count(), 1, "{text}");
         }
@@ -479,7 +483,7 @@ mod tests {
             let leave = "\nLeave this lab with `exit` first.\nNext: `kubedrill start ";
             let text = graded.summary();
             assert!(text.contains(leave), "{text}");
-            assert!(!graded.farewell().contains("Leave this lab"), "{text}");
+            assert!(!graded.exit_summary().contains("Leave this lab"), "{text}");
         }
     }
 
@@ -492,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_what_a_learner_would_type() {
+    fn locations_omit_the_internal_program_prefix() {
         let outcome = Outcome::failed(format!("`{NODE_PROGRAM}etcdctl get a` on x"), "no", "yes");
         let check = CheckReport {
             name: "a".into(),

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_among_hints_stay_in_one_piece() {
+    fn commands_in_hints_are_not_reflowed() {
         for (text, is_one) in [
             ("sudo apt install etcd-client\n", true),
             ("nohup etcd --name solo >/var/log/etcd.log 2>&1 &", true),

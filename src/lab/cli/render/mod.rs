@@ -6,10 +6,10 @@ mod hints;
 mod response;
 mod tasks;
 
-pub use exam_report::{item, paper};
-pub use grades::{Graded, lead_on, report, score};
+pub use exam_report::{item, render};
+pub use grades::{Graded, report, score, suggest_next_lab};
 pub use response::response;
-pub use tasks::Asked;
+pub use tasks::LabScreen;
 
 use crate::error::Error;
 

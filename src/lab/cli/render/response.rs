@@ -6,7 +6,7 @@ use engine::{
 };
 use grade::TaskReport;
 
-use super::{Asked, Graded, hints};
+use super::{Graded, LabScreen, hints};
 use crate::page::Page;
 
 /// What a command prints, and how it ends.
@@ -56,7 +56,7 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
             exam,
             selection,
         } => {
-            let asked = Asked {
+            let asked = LabScreen {
                 lab: &lab,
                 progress,
                 clock: exam.as_ref(),
@@ -68,7 +68,7 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
                     .tasks
                     .get(at)
                     .map_or(String::new(), |one| asked.task(one)),
-                Selection::All => asked.everything(),
+                Selection::All => asked.full_text(),
             }
         }
         Response::Review(review) => page.text("", &review) + "\n",

@@ -10,15 +10,15 @@ use engine::{
 use grade::verdict::points;
 
 use crate::{
-    fit::{Part, fit, gist},
+    fit::{Part, excerpt, fit},
     page::Page,
 };
 
 /// The most labs of an exam that leave room for other things on a screen, at one per line.
-pub const LISTED_LABS: usize = 9;
+pub const MAX_LISTED_LABS: usize = 9;
 
 /// A lab as presented to the student.
-pub struct Asked<'a> {
+pub struct LabScreen<'a> {
     pub lab: &'a LabView,
     pub progress: Progress,
     /// `None` outside an exam.
@@ -26,22 +26,22 @@ pub struct Asked<'a> {
     pub page: Page,
 }
 
-impl Asked<'_> {
+impl LabScreen<'_> {
     /// The opening screen: the introduction, the first unsolved task, and the names of the rest.
-    pub fn opening(&self) -> String {
+    pub fn opening_screen(&self) -> String {
         if self.page.rows.is_none() {
-            return self.everything();
+            return self.full_text();
         }
-        let first = self.open_tasks().next();
+        let first = self.unsolved_tasks().next();
         let task = first.map_or_else(String::new, |task| self.task(task));
         let id = first.map_or("", |task| task.id.as_str());
         let rest = |word: &str| self.page.paint.dim(&format!("… `{word}` shows the rest."));
         fit(
             vec![
-                Part::whole(format!("{}{}", self.heading(), self.so_far())),
-                Part::cut(self.intro(), rest("task")),
-                Part::cut(task, format!("   {}", rest(&format!("task {id}")))),
-                Part::whole(format!("{}{}", self.next_tasks(), self.words())),
+                Part::fixed(format!("{}{}", self.heading(), self.earlier_progress())),
+                Part::flexible(self.intro(), rest("task")),
+                Part::flexible(task, format!("   {}", rest(&format!("task {id}")))),
+                Part::fixed(format!("{}{}", self.next_tasks(), self.command_hints())),
             ],
             self.page,
         )
@@ -50,7 +50,7 @@ impl Asked<'_> {
     /// The introduction, and a line for each task and each lab of an exam.
     pub fn overview(&self) -> String {
         if self.page.rows.is_none() {
-            return self.everything();
+            return self.full_text();
         }
         let rest = self.page.paint.dim("… `task all` shows the rest.");
         let words = match self.clock {
@@ -62,28 +62,28 @@ impl Asked<'_> {
         };
         fit(
             vec![
-                Part::whole(self.heading()),
-                Part::cut(self.intro(), rest),
-                Part::whole(self.table()),
-                Part::whole(self.labs_in_brief()),
-                Part::whole(self.page.paint.dim(&self.page.text("", words))),
+                Part::fixed(self.heading()),
+                Part::flexible(self.intro(), rest),
+                Part::fixed(self.table()),
+                Part::fixed(self.labs_in_brief()),
+                Part::fixed(self.page.paint.dim(&self.page.text("", words))),
             ],
             self.page,
         )
     }
 
     /// The whole assignment and the available commands, never truncated.
-    pub fn everything(&self) -> String {
-        format!("{}\n{}\n", self.assignment(), self.words())
+    pub fn full_text(&self) -> String {
+        format!("{}\n{}\n", self.assignment(), self.command_hints())
     }
 
     /// The whole assignment, without the list of commands.
     pub fn assignment(&self) -> String {
-        let mut parts = vec![Part::whole(self.heading()), Part::whole(self.intro())];
+        let mut parts = vec![Part::fixed(self.heading()), Part::fixed(self.intro())];
         let tasks = self.lab.tasks.iter().map(|task| self.task(task));
-        parts.extend(tasks.map(Part::whole));
-        parts.push(Part::whole(self.labs()));
-        fit(parts, self.page.whole())
+        parts.extend(tasks.map(Part::fixed));
+        parts.push(Part::fixed(self.labs()));
+        fit(parts, self.page.unlimited())
     }
 
     /// One task in full.
@@ -136,15 +136,15 @@ impl Asked<'_> {
     }
 
     /// The tasks that were unsolved at the last check.
-    fn open_tasks(&self) -> impl Iterator<Item = &TaskView> {
+    fn unsolved_tasks(&self) -> impl Iterator<Item = &TaskView> {
         let tasks = self.lab.tasks.iter();
         tasks.filter(|task| !self.progress.solved_after.contains_key(&task.id))
     }
 
     /// A line about the progress made in an earlier run; empty if no task is solved.
-    fn so_far(&self) -> String {
+    fn earlier_progress(&self) -> String {
         let all = self.lab.tasks.len();
-        let solved = all - self.open_tasks().count();
+        let solved = all - self.unsolved_tasks().count();
         if solved == 0 {
             return String::new();
         }
@@ -154,16 +154,20 @@ impl Asked<'_> {
 
     /// A line that names the unsolved tasks after the first; empty if there are none.
     fn next_tasks(&self) -> String {
-        let names = self.open_tasks().skip(1);
+        let names = self.unsolved_tasks().skip(1);
         let names: Vec<String> = names.map(|task| format!("`{}`", task.id)).collect();
         match names.is_empty() {
             true => String::new(),
-            false => self.page.hang("Then: ", "      ", &names.join(", ")) + "\n",
+            false => {
+                self.page
+                    .wrap_hanging("Then: ", "      ", &names.join(", "))
+                    + "\n"
+            }
         }
     }
 
     /// What to type next.
-    fn words(&self) -> String {
+    fn command_hints(&self) -> String {
         let words = match self.clock {
             None => "`task` lists all tasks, `hint` helps, `check` grades, `exit` leaves.",
             Some(_) => {
@@ -198,7 +202,7 @@ impl Asked<'_> {
             );
             let left = self.page.columns.unwrap_or(80);
             let left = left.saturating_sub(line.chars().count());
-            let gist = self.page.paint.dim(&gist(&task.text, left));
+            let gist = self.page.paint.dim(&excerpt(&task.text, left));
             let _ = writeln!(text, "{}", format!("{line}{gist}").trim_end());
         }
         text
@@ -209,14 +213,17 @@ impl Asked<'_> {
         let mut text = String::new();
         let labs = self.clock.map_or(&[][..], |clock| &clock.labs[..]);
         for (at, place) in labs.iter().enumerate() {
-            let _ = writeln!(text, "{}", self.lab_of_exam(at, place));
+            let _ = writeln!(text, "{}", self.exam_lab_line(at, place));
         }
         text
     }
 
     /// The same, but a long exam gets only the numbers of the labs that are left.
     fn labs_in_brief(&self) -> String {
-        let Some(clock) = self.clock.filter(|clock| clock.labs.len() > LISTED_LABS) else {
+        let Some(clock) = self
+            .clock
+            .filter(|clock| clock.labs.len() > MAX_LISTED_LABS)
+        else {
             return self.labs();
         };
         let mut words = String::new();
@@ -232,10 +239,10 @@ impl Asked<'_> {
             }
         }
         self.page
-            .hang("", "", &(words + "`task all` lists all labs."))
+            .wrap_hanging("", "", &(words + "`task all` lists all labs."))
     }
 
-    fn lab_of_exam(&self, at: usize, place: &LabEntry) -> String {
+    fn exam_lab_line(&self, at: usize, place: &LabEntry) -> String {
         let state = match place.state {
             LabState::Here => "here",
             LabState::Done => "done",
@@ -245,7 +252,7 @@ impl Asked<'_> {
         let line = format!("{:>3}  {:>2} %  {state:<7}  ", at + 1, place.weight);
         let left = self.page.columns.unwrap_or(usize::MAX);
         let left = left.saturating_sub(line.chars().count());
-        let line = format!("{line}{}", gist(&place.title, left));
+        let line = format!("{line}{}", excerpt(&place.title, left));
         match place.state {
             LabState::Here => self.page.paint.bold(&line),
             LabState::Done => self.page.paint.dim(&line),
@@ -274,8 +281,8 @@ mod tests {
     use crate::{fit::rows, paint::Paint};
 
     fn labs() -> Vec<LabView> {
-        let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        let dirs = crate::find::labs_in(&shelf).into_iter();
+        let labs_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
+        let dirs = crate::find::labs_in(&labs_dir).into_iter();
         // Several seeds, to get both long and short values.
         let load = |dir: PathBuf| {
             [1, 2, 3].map(|seed| LabView::new(&grade::load(&dir, seed).expect("a lab")))
@@ -323,15 +330,15 @@ mod tests {
     }
 
     #[test]
-    fn the_first_screen_of_every_lab_is_in_view() {
+    fn every_labs_opening_screen_fits_the_terminal() {
         let all = labs();
         assert!(all.len() > 60);
-        let (short, long) = (clock(LISTED_LABS), clock(20));
+        let (short, long) = (clock(MAX_LISTED_LABS), clock(20));
         for (lab, clock) in all
             .iter()
             .flat_map(|lab| [(lab, None), (lab, Some(&short)), (lab, Some(&long))])
         {
-            let asked = |page| Asked {
+            let asked = |page| LabScreen {
                 lab,
                 progress: Progress::default(),
                 clock,
@@ -339,7 +346,7 @@ mod tests {
             };
             let name = format!("{} {}", lab.id, clock.is_some());
             let page = page(80, 24);
-            let (opening, overview) = (asked(page).opening(), asked(page).overview());
+            let (opening, overview) = (asked(page).opening_screen(), asked(page).overview());
             expect_in_view(&name, &opening, page);
             expect_in_view(&name, &overview, page);
             // The first task is shown in full, along with what to type next.
@@ -358,10 +365,10 @@ mod tests {
             for task in &lab.tasks {
                 assert!(overview.contains(&format!("  {} ", task.id)), "{overview}");
             }
-            let is_long = clock.is_some_and(|clock| clock.labs.len() > LISTED_LABS);
+            let is_long = clock.is_some_and(|clock| clock.labs.len() > MAX_LISTED_LABS);
             assert_eq!(overview.contains("Skipped: 3. To come: 4, 5, "), is_long);
             // Without a terminal, everything is shown.
-            let whole = asked(page.whole()).opening();
+            let whole = asked(page.unlimited()).opening_screen();
             assert!(
                 lab.tasks
                     .iter()
@@ -371,26 +378,26 @@ mod tests {
     }
 
     #[test]
-    fn a_first_task_longer_than_the_screen_is_cut_with_a_pointer() {
+    fn a_long_first_task_is_truncated_with_a_notice() {
         let mut lab = labs().remove(0);
         lab.tasks[0].text = "One more line of words.\n\n".repeat(30);
-        let asked = Asked {
+        let asked = LabScreen {
             lab: &lab,
             progress: Progress::default(),
             clock: None,
             page: page(80, 24),
         };
-        let opening = asked.opening();
+        let opening = asked.opening_screen();
         expect_in_view("long", &opening, asked.page);
         let pointer = format!("… `task {}` shows the rest.", lab.tasks[0].id);
         assert!(opening.contains(&pointer), "{opening}");
     }
 
     #[test]
-    fn who_comes_back_sees_the_first_open_task() {
+    fn a_resumed_lab_shows_the_first_unsolved_task() {
         let labs = labs();
         let lab = labs.iter().find(|lab| lab.id == "ha-restore").expect("it");
-        let asked = Asked {
+        let asked = LabScreen {
             lab,
             progress: Progress {
                 solved_after: [("restore".to_owned(), Duration::ZERO)].into(),
@@ -400,7 +407,7 @@ mod tests {
             clock: None,
             page: page(80, 24),
         };
-        let opening = asked.opening();
+        let opening = asked.opening_screen();
         expect_in_view("ha-restore", &opening, asked.page);
         for words in [
             "\nSo far: 1 of 3 tasks solved, 4 of 10 points.\n",
@@ -413,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_left_is_told_in_minutes() {
+    fn the_time_left_is_shown_in_minutes() {
         let lab = labs().remove(0);
         let planned = lab.minutes;
         for (seconds, text) in [
@@ -435,11 +442,11 @@ mod tests {
     fn tasks_of_several_nodes_name_none() {
         let labs = labs();
         let lab = labs.iter().find(|lab| lab.id == "ha-restore").expect("it");
-        let asked = Asked {
+        let asked = LabScreen {
             lab,
             progress: Progress::default(),
             clock: None,
-            page: page(80, 24).whole(),
+            page: page(80, 24).unlimited(),
         };
         let task = lab.tasks.iter().find(|task| task.spans_nodes).expect("one");
         assert!(!asked.task(task).contains(", on controlplane)"));

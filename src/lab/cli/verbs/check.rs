@@ -2,7 +2,7 @@
 
 use engine::control::Request;
 
-use super::which::{meant, running};
+use super::which::{resolve, running};
 use crate::{
     args::{Check, Format, Task},
     client,
@@ -10,8 +10,8 @@ use crate::{
 };
 
 pub fn run(args: &Check) -> Result<u8, Error> {
-    let (lab, task) = meant(args.lab.as_deref(), args.task.as_deref())?;
-    client::ask_running(
+    let (lab, task) = resolve(args.lab.as_deref(), args.task.as_deref())?;
+    client::send_to_session(
         &running(lab)?,
         &Request::Check(task),
         args.format == Format::Json,
@@ -19,11 +19,11 @@ pub fn run(args: &Check) -> Result<u8, Error> {
 }
 
 pub fn task(args: &Task) -> Result<u8, Error> {
-    let (lab, task) = meant(args.lab.as_deref(), args.task.as_deref())?;
+    let (lab, task) = resolve(args.lab.as_deref(), args.task.as_deref())?;
     send(lab, &Request::Task(task))
 }
 
 /// Sends a request to a running lab, and prints the response as text.
 pub fn send(lab: Option<&str>, request: &Request) -> Result<u8, Error> {
-    client::ask_running(&running(lab)?, request, false)
+    client::send_to_session(&running(lab)?, request, false)
 }

@@ -14,7 +14,7 @@ use crate::{
 
 /// The result of one check.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mark {
+enum CheckResult {
     Ok,
     /// Some labs or commands won't work.
     Limited,
@@ -24,58 +24,66 @@ enum Mark {
 
 pub fn run() -> Result<u8, Error> {
     let mut all_run = true;
-    let mut say = |mark: Mark, what: &str, words: &str| {
+    let mut say = |mark: CheckResult, what: &str, words: &str| {
         let word = match mark {
-            Mark::Ok => "ok",
-            Mark::Limited => "limited",
-            Mark::Missing => "missing",
+            CheckResult::Ok => "ok",
+            CheckResult::Limited => "limited",
+            CheckResult::Missing => "missing",
         };
-        all_run &= mark != Mark::Missing;
+        all_run &= mark != CheckResult::Missing;
         let before = format!("{word:<8} {what}: ");
         let rest = " ".repeat(before.len());
-        println!("{}", Page::for_stdout().hang(&before, &rest, words));
+        println!("{}", Page::for_stdout().wrap_hanging(&before, &rest, words));
     };
     match sandbox::preflight() {
         Ok(()) => {
-            say(Mark::Ok, "namespaces", "you can create them");
+            say(CheckResult::Ok, "namespaces", "you can create them");
             let (mark, words) = kernel_features();
             say(mark, "kernel", &words);
         }
-        Err(error) => say(Mark::Missing, "namespaces", &error.to_string()),
+        Err(error) => say(CheckResult::Missing, "namespaces", &error.to_string()),
     }
     if sandbox::maps_users() {
-        say(Mark::Ok, "users", "labs can have users other than root");
+        say(
+            CheckResult::Ok,
+            "users",
+            "labs can have users other than root",
+        );
     } else {
         let words = format!(
             "only root is available in labs{}: install `newuidmap` (package uidmap) and give \
              yourself a range in /etc/subuid and /etc/subgid",
-            need_users()?
+            extra_users_clause()?
         );
-        say(Mark::Limited, "users", &words);
+        say(CheckResult::Limited, "users", &words);
     }
     let (mark, words) = limits();
     say(mark, "limits", words);
     let home = Home::of_sessions()?;
     let needs = Requirements::of(Cluster::default());
     match home.fits().and_then(|()| home.has_room(needs)) {
-        Ok(()) => say(Mark::Ok, "space", &format!("labs are stored in {home}")),
-        Err(lack) => say(Mark::Missing, "space", &lack.to_string()),
+        Ok(()) => say(
+            CheckResult::Ok,
+            "space",
+            &format!("labs are stored in {home}"),
+        ),
+        Err(lack) => say(CheckResult::Missing, "space", &lack.to_string()),
     }
     let bash = tools::missed_by_labs();
     let missing = tools::missed_by_learners();
     if !bash.programs.is_empty() {
         let words = format!("labs require {}", bash.advice());
-        say(Mark::Missing, "tools", &words);
+        say(CheckResult::Missing, "tools", &words);
     } else if missing.programs.is_empty() {
         say(
-            Mark::Ok,
+            CheckResult::Ok,
             "tools",
             "an editor and the usual tools are available",
         );
     } else {
         let words = "nodes use the tools on this machine, which is missing";
         say(
-            Mark::Limited,
+            CheckResult::Limited,
             "tools",
             &format!("{words} {}", missing.advice()),
         );
@@ -83,38 +91,38 @@ pub fn run() -> Result<u8, Error> {
     Ok(if all_run { status::DONE } else { status::HOST })
 }
 
-fn kernel_features() -> (Mark, String) {
+fn kernel_features() -> (CheckResult, String) {
     let is_netfilter = |option: &str| option.starts_with("CONFIG_NF");
     match &sandbox::check_kernel_features() {
         Ok(()) => (
-            Mark::Ok,
+            CheckResult::Ok,
             "it has bridges, veth, overlayfs and nftables".into(),
         ),
         Err(error @ sandbox::Preflight::KernelFeatures { options })
             if options.split(", ").all(is_netfilter) =>
         {
             (
-                Mark::Limited,
+                CheckResult::Limited,
                 format!("labs that use Services can't run: {error}"),
             )
         }
-        Err(error) => (Mark::Missing, error.to_string()),
+        Err(error) => (CheckResult::Missing, error.to_string()),
     }
 }
 
-fn limits() -> (Mark, &'static str) {
+fn limits() -> (CheckResult, &'static str) {
     match sandbox::probe_cgroups() {
         (true, true) => (
-            Mark::Ok,
+            CheckResult::Ok,
             "cgroups enforce the CPU and memory limits of Pods",
         ),
         (true, false) => (
-            Mark::Limited,
+            CheckResult::Limited,
             "CPU limits of Pods have no effect, because systemd doesn't delegate the controller \
              `cpu`; every lab still works",
         ),
         (false, _) => (
-            Mark::Limited,
+            CheckResult::Limited,
             "without a cgroup from systemd, CPU limits of Pods have no effect, and memory limits \
              are enforced by polling; every lab still works",
         ),
@@ -123,7 +131,7 @@ fn limits() -> (Mark, &'static str) {
 
 /// A clause about what requires users other than root, such as `, so 8 labs can't run`; empty if
 /// nothing does.
-fn need_users() -> Result<String, Error> {
+fn extra_users_clause() -> Result<String, Error> {
     let rows = rows()?;
     let lacking = |kind| {
         let rows = rows.iter();

@@ -20,16 +20,16 @@ use engine::{
 use grade::{ExamReport, Report};
 use lab_format::{Name, Pack};
 
-use super::start::{ago, goes_on};
+use super::start::{ago, ask_to_resume};
 use crate::{
     args::{Exam, Format},
     error::{self, Error, status},
-    events::{announce, with_progress},
+    events::{print_event, with_progress},
     find, input, interrupt,
     page::Page,
     progress_line::ProgressLine,
-    question,
-    render::{self, Asked},
+    prompt,
+    render::{self, LabScreen},
     script_output::ScriptOutput,
 };
 
@@ -49,7 +49,7 @@ struct Candidate {
 
 /// How a lab of the exam was left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Left {
+enum LabExit {
     Word(Leave),
     /// The clock has run out.
     Time,
@@ -77,10 +77,10 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    let exam = match earlier(args, &pack, &room, interactive)? {
+    let exam = match unfinished_exam(args, &pack, &room, interactive)? {
         Some(state) => ExamRun::resume(pack, state)?,
         None => {
-            let given = given(args, &pack)?;
+            let given = variable_overrides(args, &pack)?;
             ExamRun::begin(
                 pack,
                 seed_or_random(args.seed)?,
@@ -94,7 +94,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
          deletes it",
         exam.pack.id
     );
-    interrupt::arm(&room, move || Some(goes_on.clone()))?;
+    interrupt::install_handlers(&room, move || Some(goes_on.clone()))?;
     let script = (!interactive).then(input::Script::from_stdin).transpose();
     let script = script.map_err(|source| Error::Io {
         what: "read",
@@ -108,11 +108,11 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         format: args.format,
     };
     candidate.welcome();
-    candidate.sit()
+    candidate.run_labs()
 }
 
 /// The unfinished exam to resume, if any. Asks the user unless a flag decides.
-fn earlier(
+fn unfinished_exam(
     args: &Exam,
     pack: &Pack,
     room: &Session,
@@ -139,13 +139,13 @@ fn earlier(
         )));
     }
     let what = format!("the exam `{}`", pack.id);
-    let resumes = args.resume || goes_on(&what, &state.started_at)?;
+    let resumes = args.resume || ask_to_resume(&what, &state.started_at)?;
     Ok(resumes.then_some(state))
 }
 
 /// The values of `--set LAB.NAME=VALUE`.
-fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
-    let mut given: lab_format::pack::Given = BTreeMap::new();
+fn variable_overrides(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Overrides, Error> {
+    let mut given: lab_format::pack::Overrides = BTreeMap::new();
     for (name, value) in &args.given {
         let place = name.split_once('.').and_then(|(lab, name)| {
             Some((&pack.items.iter().find(|item| item.lab == lab)?.lab, name))
@@ -172,7 +172,7 @@ impl Candidate {
             pack.pass,
             self.exam.seed()
         );
-        eprintln!("{}", Page::for_stdout().hang("", "", &heading));
+        eprintln!("{}", Page::for_stdout().wrap_hanging("", "", &heading));
         if !pack.intro.trim().is_empty() {
             eprintln!("\n{}", Page::for_stdout().text("", &pack.intro));
         }
@@ -180,38 +180,38 @@ impl Candidate {
     }
 
     /// Runs the labs in turn, then grades the exam.
-    fn sit(&mut self) -> Result<u8, Error> {
+    fn run_labs(&mut self) -> Result<u8, Error> {
         while let Some(lab) = self.exam.unfinished().first().cloned() {
             if self.exam.time_left().is_zero() {
                 eprintln!("Time is up.");
                 break;
             }
-            let left = match self.work_on(&lab) {
+            let left = match self.run_lab(&lab) {
                 Ok((left, report)) => {
                     self.exam.record(&lab, report);
                     left
                 }
-                Err(error) if self.interactive => self.put_off(&lab, &error),
+                Err(error) if self.interactive => self.handle_failed_lab(&lab, &error),
                 Err(error) => return Err(error),
             };
             let goes_on = self.exam.leave(match left {
-                Left::Word(leave) => Some(leave),
-                Left::Time | Left::Exit => None,
+                LabExit::Word(leave) => Some(leave),
+                LabExit::Time | LabExit::Exit => None,
             })?;
             // Without a terminal, the end of the input ends the exam.
-            if left == Left::Exit && self.interactive {
-                return Ok(self.take_a_break());
+            if left == LabExit::Exit && self.interactive {
+                return Ok(self.pause());
             }
             if !goes_on {
                 break;
             }
         }
-        self.grade_what_is_open()?;
+        self.grade_remaining()?;
         self.finish()
     }
 
     /// Reports that a lab failed to run and asks the student how to continue.
-    fn put_off(&self, lab: &str, error: &Error) -> Left {
+    fn handle_failed_lab(&self, lab: &str, error: &Error) -> LabExit {
         eprintln!();
         error::show(error);
         let (other, words) = match self.exam.unfinished().len() {
@@ -228,22 +228,22 @@ impl Candidate {
             "The lab `{lab}` is not available right now. The exam continues with {} left: {words}",
             minutes(self.exam.time_left())
         );
-        match question::ask(&question, &[other, ('f', "finish")]) {
+        match prompt::ask(&question, &[other, ('f', "finish")]) {
             // Skipping the only remaining lab retries it.
-            Some(0) => Left::Word(Leave::Skip),
-            Some(_) => Left::Word(Leave::Finish),
-            None => Left::Exit,
+            Some(0) => LabExit::Word(Leave::Skip),
+            Some(_) => LabExit::Word(Leave::Finish),
+            None => LabExit::Exit,
         }
     }
 
-    fn take_a_break(&self) -> u8 {
+    fn pause(&self) -> u8 {
         let words = format!(
             "The nodes are switched off, but the clock keeps running: {} left. `kubedrill exam \
              {1}` resumes this lab, `kubedrill stop {1}` deletes the exam.",
             minutes(self.exam.time_left()),
             self.exam.pack.id
         );
-        eprintln!("\n{}", Page::for_stdout().hang("", "", &words));
+        eprintln!("\n{}", Page::for_stdout().wrap_hanging("", "", &words));
         status::NOT_SOLVED
     }
 
@@ -252,19 +252,19 @@ impl Candidate {
     }
 
     /// Runs one lab until the student leaves it, then grades it.
-    fn work_on(&mut self, lab: &Name) -> Result<(Left, Report), Error> {
+    fn run_lab(&mut self, lab: &Name) -> Result<(LabExit, Report), Error> {
         let running_lab = self.boot(lab)?;
         let clock = self.exam.enter(lab)?;
-        let asked = Asked {
+        let asked = LabScreen {
             lab: &LabView::new(&running_lab.lab),
             progress: running_lab.progress()?,
             clock: Some(&clock.view()),
             page: Page::for_stdout(),
         };
         if self.format == Format::Json || !self.interactive {
-            eprintln!("{}", asked.everything());
+            eprintln!("{}", asked.full_text());
         } else {
-            print!("\n{}", asked.opening());
+            print!("\n{}", asked.opening_screen());
         }
         let control = LabControl::exam(clock);
         let mut shell = None;
@@ -273,14 +273,14 @@ impl Candidate {
                 return Err(Error::Failed("the exam has no clock".into()));
             };
             // Only now does the socket exist, which a script may use at once.
-            let (child, left) = self.attend(&running_lab, clock, &mut shell)?;
-            if left == Left::Time {
+            let (child, left) = self.run_shells(&running_lab, clock, &mut shell)?;
+            if left == LabExit::Time {
                 eprintln!("\r\nTime is up.\r");
             }
             // The exam command blocks until the nodes stop, so its shell changes nothing meanwhile.
-            let report = graded(&running_lab)?;
+            let report = grade_lab(&running_lab)?;
             running_lab.sandbox.stop()?;
-            child.wait().map_err(trouble)?;
+            child.wait().map_err(wait_error)?;
             Ok((left, report))
         });
         if let (Err(_), Some(child)) = (&result, &mut shell) {
@@ -294,22 +294,22 @@ impl Candidate {
     }
 
     /// Runs the student's shell, and a new one after each reboot, until they leave the lab.
-    fn attend<'a>(
+    fn run_shells<'a>(
         &self,
         running_lab: &RunningLab,
         clock: &ExamHandle,
         shell: &'a mut Option<Child>,
-    ) -> Result<(&'a mut Child, Left), Error> {
+    ) -> Result<(&'a mut Child, LabExit), Error> {
         let mut boots = reboot::boots(&running_lab.sandbox)?;
         let (child, mut output) = self.shell(running_lab)?;
         let child = shell.insert(child);
         loop {
             let left = wait(child, clock)?;
             output.drain();
-            if left != Left::Exit || !reboot::reopens(running_lab, &boots, &announce)? {
+            if left != LabExit::Exit || !reboot::reopens(running_lab, &boots, &print_event)? {
                 // When time is up, the shell is still usable, so the grade can't wait.
-                if left != Left::Time {
-                    reboot::settle(running_lab, &boots, &announce)?;
+                if left != LabExit::Time {
+                    reboot::settle(running_lab, &boots, &print_event)?;
                 }
                 return Ok((child, left));
             }
@@ -340,10 +340,13 @@ impl Candidate {
     }
 
     /// Grades the labs that an interruption or a failure left ungraded.
-    fn grade_what_is_open(&mut self) -> Result<(), Error> {
+    fn grade_remaining(&mut self) -> Result<(), Error> {
         let mut labs = self.exam.ungraded();
         while let Some(lab) = labs.pop() {
-            match self.boot(&lab).and_then(|running_lab| graded(&running_lab)) {
+            match self
+                .boot(&lab)
+                .and_then(|running_lab| grade_lab(&running_lab))
+            {
                 Ok(report) => self.exam.record(&lab, report),
                 Err(error) if self.interactive => {
                     error::show(&error);
@@ -351,7 +354,7 @@ impl Candidate {
                         "The lab `{lab}` can't be graded: [t]ry again, or [f]inish the exam \
                          without it? [T/f]"
                     );
-                    match question::ask(&question, &[('t', "try again"), ('f', "finish")]) {
+                    match prompt::ask(&question, &[('t', "try again"), ('f', "finish")]) {
                         Some(0) => labs.push(lab),
                         Some(_) => {}
                         None => return Err(error),
@@ -365,23 +368,27 @@ impl Candidate {
 
     /// Saves and prints the final report, then deletes the exam's session.
     fn finish(&mut self) -> Result<u8, Error> {
-        let (paper, kept) = self.exam.finish()?;
+        let (exam_report, kept) = self.exam.finish()?;
         let words = format!(
             "The report is saved in {}; `kubedrill exam {} --report` shows it again.",
             kept.display(),
             self.exam.pack.id
         );
         let page = Page::for_stdout();
-        let words = page.hang("", "", &words);
-        print_paper(&paper, self.format, page.less(words.lines().count() + 1))?;
+        let words = page.wrap_hanging("", "", &words);
+        print_report(
+            &exam_report,
+            self.format,
+            page.reserve_rows(words.lines().count() + 1),
+        )?;
         eprintln!("\n{words}");
-        if let Err(error) = self.exam.record_attempt(&paper) {
+        if let Err(error) = self.exam.record_attempt(&exam_report) {
             eprintln!("kubedrill: {error}");
         }
         self.exam.session.remove()?;
-        Ok(if paper.passed {
+        Ok(if exam_report.passed {
             status::DONE
-        } else if paper.unknown() {
+        } else if exam_report.is_inconclusive() {
             status::COULD_NOT_CHECK
         } else {
             status::NOT_SOLVED
@@ -390,20 +397,20 @@ impl Candidate {
 }
 
 /// Grades a lab of the exam without showing the names of its checks, which would give hints.
-fn graded(running_lab: &RunningLab) -> Result<Report, Error> {
+fn grade_lab(running_lab: &RunningLab) -> Result<Report, Error> {
     let line = ProgressLine::on_stderr("checking");
-    line.at("your work in this lab");
+    line.set_step("your work in this lab");
     running_lab.check(&|_| ())
 }
 
-fn print_paper(paper: &ExamReport, format: Format, page: Page) -> Result<(), Error> {
+fn print_report(exam_report: &ExamReport, format: Format, page: Page) -> Result<(), Error> {
     match format {
         Format::Json => {
-            let text = serde_json::to_string_pretty(paper)
+            let text = serde_json::to_string_pretty(exam_report)
                 .map_err(|error| Error::Failed(error.to_string()))?;
             println!("{text}");
         }
-        Format::Text => print!("{}", render::paper(paper, page)),
+        Format::Text => print!("{}", render::render(exam_report, page)),
     }
     Ok(())
 }
@@ -412,24 +419,26 @@ fn print_paper(paper: &ExamReport, format: Format, page: Page) -> Result<(), Err
 /// exist any more.
 fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     let name = Name::from_file_stem(Path::new(&args.pack))?;
-    let mut paper = exam::kept_report(&host::home()?, &name)?;
+    let mut exam_report = exam::kept_report(&host::home()?, &name)?;
     let page = Page::for_stdout();
     if lab.is_empty() {
-        print_paper(&paper, args.format, page)?;
+        print_report(&exam_report, args.format, page)?;
         return Ok(status::DONE);
     }
-    let names: Vec<String> = paper
+    let names: Vec<String> = exam_report
         .items
         .iter()
         .map(|item| item.lab.to_string())
         .collect();
-    paper.items.retain(|item| item.lab == lab);
-    match (paper.items.first(), args.format) {
+    exam_report.items.retain(|item| item.lab == lab);
+    match (exam_report.items.first(), args.format) {
         (None, _) => Err(Error::Usage(format!(
             "the exam had no lab `{lab}`; choose from {}",
             names.join(", ")
         ))),
-        (Some(_), Format::Json) => print_paper(&paper, Format::Json, page).map(|()| status::DONE),
+        (Some(_), Format::Json) => {
+            print_report(&exam_report, Format::Json, page).map(|()| status::DONE)
+        }
         (Some(item), Format::Text) => {
             print!("{}", render::item(item, page));
             Ok(status::DONE)
@@ -437,7 +446,7 @@ fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     }
 }
 
-fn trouble(source: io::Error) -> Error {
+fn wait_error(source: io::Error) -> Error {
     Error::Io {
         what: "wait for",
         path: "the shell".into(),
@@ -446,17 +455,17 @@ fn trouble(source: io::Error) -> Error {
 }
 
 /// Waits until the student leaves the lab or time runs out.
-fn wait(child: &mut Child, clock: &ExamHandle) -> Result<Left, Error> {
+fn wait(child: &mut Child, clock: &ExamHandle) -> Result<LabExit, Error> {
     loop {
         // An exam command takes precedence over the shell exiting.
         if let Some(word) = clock.left() {
-            return Ok(Left::Word(word));
+            return Ok(LabExit::Word(word));
         }
-        if child.try_wait().map_err(trouble)?.is_some() {
-            return Ok(clock.left().map_or(Left::Exit, Left::Word));
+        if child.try_wait().map_err(wait_error)?.is_some() {
+            return Ok(clock.left().map_or(LabExit::Exit, LabExit::Word));
         }
         if clock.time_left().is_zero() {
-            return Ok(Left::Time);
+            return Ok(LabExit::Time);
         }
         std::thread::sleep(Duration::from_millis(20));
     }

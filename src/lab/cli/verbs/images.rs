@@ -32,9 +32,9 @@ pub fn run(command: args::Image) -> Result<u8, Error> {
         args::Image::List { built_in: true } => {
             for (names, limitation) in image::recipes() {
                 let page = Page::for_stdout();
-                println!("{}", page.hang("", "", &names.join(", ")));
+                println!("{}", page.wrap_hanging("", "", &names.join(", ")));
                 if let Some(limitation) = limitation {
-                    println!("{}", page.hang("    ", "    ", limitation));
+                    println!("{}", page.wrap_hanging("    ", "    ", limitation));
                 }
             }
         }

@@ -6,7 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use grade::verdict::visible;
+use grade::verdict::escape_controls;
 use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, model::Script};
 use serde::Serialize;
 use serde_json::json;
@@ -22,7 +22,7 @@ use crate::{
 const SEEDS: u64 = 20;
 
 /// The maximum line length in an indented block: 80 columns minus a task's indent.
-const WIDEST: usize = 77;
+const MAX_BLOCK_WIDTH: usize = 77;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -34,7 +34,7 @@ enum Level {
 }
 
 impl Level {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Error => "error",
             Self::Warning => "warning",
@@ -64,15 +64,15 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
             }
         }
         let path = find::path(wanted);
-        if let Err(LoadError::Mistakes(mistakes)) = Order::load(&path) {
-            findings.extend(mistakes.iter().map(|found| mistake(found, "")));
+        if let Err(LoadError::Invalid(mistakes)) = Order::load(&path) {
+            findings.extend(mistakes.iter().map(|found| to_finding(found, "")));
         }
         for pack in packs.into_iter().chain(find::packs_in(&path)) {
             lint_pack(&pack, &mut findings)?;
         }
     }
     let text = match args.format {
-        LintFormat::Text => for_people(&findings, labs),
+        LintFormat::Text => render_text(&findings, labs),
         LintFormat::Json => pretty(&json!(findings))?,
         LintFormat::Github => findings.iter().map(annotation).collect(),
         LintFormat::Sarif => pretty(&sarif(&findings))?,
@@ -93,8 +93,8 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
 fn lint_pack(file: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
     match grade::load_pack(file) {
         Ok(_) => Ok(()),
-        Err(LoadError::Mistakes(mistakes)) => {
-            findings.extend(mistakes.iter().map(|found| mistake(found, "")));
+        Err(LoadError::Invalid(mistakes)) => {
+            findings.extend(mistakes.iter().map(|found| to_finding(found, "")));
             Ok(())
         }
         Err(error) => Err(error.into()),
@@ -102,7 +102,7 @@ fn lint_pack(file: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
 }
 
 /// Converts a diagnostic to a finding, with `when` appended to its message.
-fn mistake(found: &Diagnostic, when: &str) -> Finding {
+fn to_finding(found: &Diagnostic, when: &str) -> Finding {
     Finding {
         rule: found.code.to_owned(),
         level: Level::Error,
@@ -125,21 +125,21 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
                             source,
                         }
                     })?;
-                let mut found = Found {
+                let mut found = Findings {
                     file: file.clone(),
                     text,
                     findings: Vec::new(),
                 };
-                look(&lab, &mut found)?;
+                lint_contents(&lab, &mut found)?;
                 findings.append(&mut found.findings);
             }
             Ok(_) => {}
-            Err(LoadError::Mistakes(mistakes)) => {
+            Err(LoadError::Invalid(mistakes)) => {
                 let when = match seed {
                     0 => String::new(),
                     _ => format!(" (with seed {seed})"),
                 };
-                findings.extend(mistakes.iter().map(|found| mistake(found, &when)));
+                findings.extend(mistakes.iter().map(|found| to_finding(found, &when)));
                 // Further seeds would repeat the same errors.
                 break;
             }
@@ -150,13 +150,13 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
 }
 
 /// The findings of one file.
-struct Found {
+struct Findings {
     file: String,
     text: String,
     findings: Vec<Finding>,
 }
 
-impl Found {
+impl Findings {
     /// Adds a finding at the first line that contains `mark`, or else at line 1.
     fn add(&mut self, rule: &str, level: Level, mark: &str, message: String) {
         let at = self.text.lines().position(|line| line.contains(mark));
@@ -174,7 +174,7 @@ impl Found {
     }
 }
 
-fn look(lab: &Lab, found: &mut Found) -> Result<(), Error> {
+fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     if lab.solutions.is_empty() {
         let message = "no [[solution]]: nothing shows that the lab can be solved".into();
         found.add("no-solution", Level::Error, "[lab]", message);
@@ -201,12 +201,12 @@ fn look(lab: &Lab, found: &mut Found) -> Result<(), Error> {
         );
     }
     for competency in &lab.competencies {
-        if let Some(message) = lab_format::pack::misnamed(competency) {
+        if let Some(message) = lab_format::pack::competency_warning(competency) {
             found.warn("unknown-competency", competency, message);
         }
     }
-    look_at_variables(lab, found);
-    look_at_tasks(lab, found);
+    lint_variables(lab, found);
+    lint_tasks(lab, found);
     for wrong in &lab.wrong {
         if wrong.says.is_empty() {
             found.warn(
@@ -226,7 +226,7 @@ fn look(lab: &Lab, found: &mut Found) -> Result<(), Error> {
     Ok(())
 }
 
-fn look_at_variables(lab: &Lab, found: &mut Found) {
+fn lint_variables(lab: &Lab, found: &mut Findings) {
     let scripts = lab.solutions.iter().map(|script| &script.text);
     let wrong = lab.wrong.iter().map(|wrong| &wrong.script.text);
     let texts: Vec<&String> = scripts.chain(wrong).collect();
@@ -244,7 +244,7 @@ fn look_at_variables(lab: &Lab, found: &mut Found) {
     }
 }
 
-fn look_at_tasks(lab: &Lab, found: &mut Found) {
+fn lint_tasks(lab: &Lab, found: &mut Findings) {
     for task in &lab.tasks {
         let mark = format!("id = \"{}\"", task.id);
         if task.hints.is_empty() {
@@ -277,7 +277,8 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
             );
         }
         // Paragraphs are reflowed, but indented blocks are printed verbatim.
-        let is_wide = |line: &&str| line.starts_with("    ") && line.chars().count() > WIDEST;
+        let is_wide =
+            |line: &&str| line.starts_with("    ") && line.chars().count() > MAX_BLOCK_WIDTH;
         if let Some(line) = task.text.lines().find(is_wide) {
             found.warn(
                 "wide-block",
@@ -303,26 +304,26 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
 }
 
 /// Checks a script's syntax with `bash -n`.
-fn check_script(lab: &Lab, script: &Script, found: &mut Found) -> Result<(), Error> {
+fn check_script(lab: &Lab, script: &Script, found: &mut Findings) -> Result<(), Error> {
     let path = lab.dir.join(&script.file);
-    let trouble = |source| Error::Io {
+    let to_error = |source| Error::Io {
         what: "run",
         path: "bash".into(),
         source,
     };
-    let text = lab_format::standard::read(&lab.dir, &path).map_err(trouble)?;
+    let text = lab_format::standard::read(&lab.dir, &path).map_err(to_error)?;
     let mut bash = Command::new("bash")
         .arg("-n")
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn()
-        .map_err(trouble)?;
+        .map_err(to_error)?;
     if let Some(mut stdin) = bash.stdin.take() {
         // bash stops reading at the first error.
         let _ = stdin.write_all(text.as_bytes());
     }
-    let output = bash.wait_with_output().map_err(trouble)?;
+    let output = bash.wait_with_output().map_err(to_error)?;
     if output.status.success() {
         return Ok(());
     }
@@ -343,13 +344,13 @@ fn check_script(lab: &Lab, script: &Script, found: &mut Found) -> Result<(), Err
     Ok(())
 }
 
-fn for_people(findings: &[Finding], labs: usize) -> String {
+fn render_text(findings: &[Finding], labs: usize) -> String {
     let mut text = String::new();
     for found in findings {
-        let level = found.level.word();
+        let level = found.level.as_str();
         text += &format!(
             "{}:{}: {level}: {} [{}]\n",
-            visible(&found.file),
+            escape_controls(&found.file),
             found.line,
             found.message,
             found.rule
@@ -369,7 +370,7 @@ fn for_people(findings: &[Finding], labs: usize) -> String {
 fn annotation(found: &Finding) -> String {
     format!(
         "::{} file={},line={},title={}::{}\n",
-        found.level.word(),
+        found.level.as_str(),
         workflow_property(&found.file),
         found.line,
         workflow_property(&found.rule),
@@ -390,7 +391,7 @@ fn sarif(findings: &[Finding]) -> serde_json::Value {
         .map(|found| {
             json!({
                 "ruleId": found.rule,
-                "level": found.level.word(),
+                "level": found.level.as_str(),
                 "message": { "text": found.message },
                 "locations": [{
                     "physicalLocation": {

@@ -8,7 +8,7 @@ use engine::{
     progress::{self, Attempt, Best, History, Kind},
     session::{Grade, Session},
 };
-use grade::verdict::{points, visible};
+use grade::verdict::{escape_controls, points};
 use lab_format::{Name, Order, Summaries, Summary};
 use serde::Serialize;
 
@@ -66,16 +66,16 @@ pub const EXAM: &str = "exam";
 fn table(rows: &[Row], order: &Order, page: Page) -> String {
     let width = rows.iter().map(|row| row.lab.len()).max();
     let width = width.unwrap_or(0).max(4);
-    let states = rows.iter().map(|row| row.shown().len()).max();
+    let states = rows.iter().map(|row| row.state_text().len()).max();
     let states = states.unwrap_or(0).max(5);
     let line = |name: &str, minutes: &str, state: &str, title: &str| {
         let before = format!("{name:<width$}  {minutes:<7}  {state:<states$}  ");
-        let line = page.hang(&before, &" ".repeat(before.len()), title);
+        let line = page.wrap_hanging(&before, &" ".repeat(before.len()), title);
         format!("{}\n", line.trim_end())
     };
     let print = |row: &Row| {
         let minutes = row.minutes.map_or(String::new(), |all| all.to_string());
-        line(&row.lab, &minutes, &row.shown(), &row.title)
+        line(&row.lab, &minutes, &row.state_text(), &row.title)
     };
     let mut left: Vec<&Row> = rows.iter().filter(|row| row.kind == LAB).collect();
     let mut text = line("LAB", "MINUTES", "STATE", "TITLE");
@@ -86,7 +86,7 @@ fn table(rows: &[Row], order: &Order, page: Page) -> String {
             .filter_map(|lab| left.iter().position(|row| *lab == *row.lab))
             .collect();
         if !found.is_empty() {
-            let heading = page.paint.bold(&capital(&group.about));
+            let heading = page.paint.bold(&capitalize(&group.about));
             text += &format!("\n{heading}\n");
             for at in &found {
                 text += &print(left[*at]);
@@ -108,7 +108,7 @@ fn table(rows: &[Row], order: &Order, page: Page) -> String {
     text
 }
 
-fn capital(text: &str) -> String {
+fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or(String::new(), |first| {
         first.to_uppercase().chain(letters).collect()
@@ -126,7 +126,7 @@ pub fn result(best: &Best) -> String {
 
 impl Row {
     /// The text of the STATE column. For a lab, a result replaces `interrupted`.
-    pub fn shown(&self) -> String {
+    pub fn state_text(&self) -> String {
         let best = self
             .best
             .as_ref()
@@ -153,7 +153,7 @@ impl Row {
         };
         Self {
             kind,
-            lab: visible(name.to_string_lossy()),
+            lab: escape_controls(name.to_string_lossy()),
             title: summary.map_or(unreadable.into(), |one| one.title.clone()),
             minutes: summary.map(|one| one.minutes),
             points: summary.filter(|_| kind == LAB).map(|one| one.points),
@@ -167,7 +167,7 @@ impl Row {
         }
     }
 
-    fn with(self, history: Option<History>) -> Self {
+    fn with_history(self, history: Option<History>) -> Self {
         let Some(History { best, attempts }) = history else {
             return self;
         };
@@ -195,7 +195,7 @@ fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -
     };
     row.seed = state.as_ref().map(|state| state.seed);
     row.started_at = state.map(|state| state.started_at);
-    row.with(progress::history(home, Kind::Exam, file))
+    row.with_history(progress::history(home, Kind::Exam, file))
 }
 
 /// One row per lab and exam, including sessions of labs outside the search path.
@@ -214,7 +214,7 @@ pub fn rows() -> Result<Vec<Row>, Error> {
         let history = progress::history(&home, Kind::Lab, &dir);
         rows.push(Row {
             has_users,
-            ..row.with(history)
+            ..row.with_history(history)
         });
     }
     for session in Session::all(&home)? {
@@ -223,12 +223,12 @@ pub fn rows() -> Result<Vec<Row>, Error> {
         let at = known.unwrap_or_else(|| {
             let title = record.as_ref().map_or("(damaged)", |record| &record.title);
             let row = Row::new(LAB, OsStr::new(session.name.as_str()), None);
-            let title = visible(title);
+            let title = escape_controls(title);
             let source = record.as_ref().map(|record| &record.lab_dir);
             let history = source.and_then(|source| progress::history(&home, Kind::Lab, source));
             rows.push(Row {
                 title,
-                ..row.with(history)
+                ..row.with_history(history)
             });
             rows.len() - 1
         });
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn labs_stand_in_their_order_and_say_what_they_came_to() {
+    fn labs_are_listed_in_order_with_their_results() {
         let best = |earned_hundredths, solved| {
             Some(Best {
                 points: 10,

@@ -55,7 +55,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
 }
 
 /// The session for a lab's name or directory. It need not exist.
-fn named(home: &Path, wanted: &str) -> Result<Session, Error> {
+fn session_for(home: &Path, wanted: &str) -> Result<Session, Error> {
     let name = wanted.parse().or_else(|invalid| {
         let dir = find::lab(wanted).map_err(|_| invalid)?;
         Name::from_dir(&dir)
@@ -72,7 +72,7 @@ fn session(
 ) -> Result<Session, Error> {
     let home = host::home()?;
     if let Some(name) = wanted {
-        let session = named(&home, name)?;
+        let session = session_for(&home, name)?;
         session.load()?;
         return Ok(session);
     }

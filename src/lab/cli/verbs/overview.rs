@@ -15,13 +15,13 @@ use crate::{
     args::Format,
     error::{Error, status},
     find,
-    fit::{Part, fit, gist},
+    fit::{Part, excerpt, fit},
     page::Page,
 };
 
 /// The totals for a group of labs.
 #[derive(Debug, Default, Serialize)]
-struct Tally {
+struct Totals {
     about: String,
     labs: usize,
     solved: usize,
@@ -30,8 +30,8 @@ struct Tally {
     earned_hundredths: u32,
 }
 
-impl Tally {
-    fn of<'a>(about: &str, rows: impl Iterator<Item = &'a Row>) -> Self {
+impl Totals {
+    fn from_rows<'a>(about: &str, rows: impl Iterator<Item = &'a Row>) -> Self {
         let mut tally = Self {
             about: about.to_owned(),
             ..Self::default()
@@ -52,7 +52,7 @@ impl Tally {
 
 /// The suggested next step.
 #[derive(Debug, Serialize)]
-struct Next {
+struct NextStep {
     /// The command to type; empty if nothing is left to do.
     command: String,
     why: String,
@@ -60,13 +60,13 @@ struct Next {
 
 #[derive(Debug, Serialize)]
 struct Overview {
-    all: Tally,
-    groups: Vec<Tally>,
+    all: Totals,
+    groups: Vec<Totals>,
     /// Running labs and exams.
     running: Vec<String>,
     /// Labs and exams that can be resumed.
     interrupted: Vec<String>,
-    next: Next,
+    next: NextStep,
 }
 
 pub fn run(format: Format) -> Result<u8, Error> {
@@ -80,7 +80,7 @@ pub fn run(format: Format) -> Result<u8, Error> {
                 .map_err(|error| Error::Failed(error.to_string()))?;
             println!("{text}");
         }
-        Format::Text => print!("{}", for_people(&overview, &rows, Page::for_stdout())),
+        Format::Text => print!("{}", render_text(&overview, &rows, Page::for_stdout())),
     }
     Ok(status::DONE)
 }
@@ -96,16 +96,16 @@ fn overview(rows: &[Row], order: &Order) -> Overview {
             .partition(|row| group.labs.iter().any(|lab| *lab == *row.lab));
         left = others;
         let inside: Vec<&Row> = inside;
-        groups.push(Tally::of(&group.about, inside.into_iter()));
+        groups.push(Totals::from_rows(&group.about, inside.into_iter()));
     }
-    groups.push(Tally::of("others", left.into_iter()));
+    groups.push(Totals::from_rows("others", left.into_iter()));
     groups.retain(|group| group.labs > 0);
     let named = |state: &str| {
         let rows = rows.iter().filter(|row| row.state == state);
         rows.map(|row| row.lab.clone()).collect()
     };
     Overview {
-        all: Tally::of("all", labs()),
+        all: Totals::from_rows("all", labs()),
         groups,
         running: named("running"),
         interrupted: named("interrupted"),
@@ -118,7 +118,7 @@ fn is_solved(row: &Row) -> bool {
 }
 
 /// Suggests an unfinished exam, a running lab, an interrupted one or a new one, in this order.
-fn next(rows: &[Row], order: &Order) -> Next {
+fn next(rows: &[Row], order: &Order) -> NextStep {
     let about = |row: &Row| match row.minutes {
         Some(minutes) => format!("{}, about {minutes} minutes", row.title),
         None => row.title.clone(),
@@ -130,9 +130,9 @@ fn next(rows: &[Row], order: &Order) -> Next {
     let exam = in_state(EXAM, "running");
     // An interrupted exam comes first because its clock is running.
     if let (None, Some(row)) = (exam, in_state(EXAM, "interrupted")) {
-        return Next {
+        return NextStep {
             command: format!("kubedrill exam {}", row.lab),
-            why: format!("Continues the exam: {}", clock(row)),
+            why: format!("Continues the exam: {}", exam_time_left(row)),
         };
     }
     if let Some(row) = exam.or_else(|| in_state(LAB, "running")) {
@@ -140,7 +140,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
             true => format!(" --lab {}", row.lab),
             false => String::new(),
         };
-        return Next {
+        return NextStep {
             command: format!("kubedrill shell{which}"),
             why: format!("Opens another shell in {}, which is running", row.lab),
         };
@@ -148,7 +148,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
     let is_left = |row: &&Row| row.kind == LAB && row.state == "interrupted" && !is_solved(row);
     let left = rows.iter().filter(is_left);
     if let Some(row) = left.max_by_key(|row| &row.started_at) {
-        return Next {
+        return NextStep {
             command: format!("kubedrill start {}", row.lab),
             why: format!("Continues where you left off: {}", about(row)),
         };
@@ -161,22 +161,22 @@ fn next(rows: &[Row], order: &Order) -> Next {
     let mut others = rows.iter().filter(|row| row.kind == LAB);
     let is_open = |row: &&Row| !is_solved(row) && row.has_users;
     if let Some(row) = labs.find(is_open).or_else(|| others.find(is_open)) {
-        return Next {
+        return NextStep {
             command: format!("kubedrill start {}", row.lab),
             why: about(row),
         };
     }
     let mut exams = rows.iter().filter(|row| row.kind == EXAM);
     match exams.find(is_open) {
-        Some(row) => Next {
+        Some(row) => NextStep {
             command: format!("kubedrill exam {}", row.lab),
             why: about(row),
         },
-        None if rows.iter().any(|row| !is_solved(row)) => Next {
+        None if rows.iter().any(|row| !is_solved(row)) => NextStep {
             command: "kubedrill doctor".into(),
             why: "Shows what this machine needs for the remaining labs".into(),
         },
-        None => Next {
+        None => NextStep {
             command: String::new(),
             why: "You have solved everything. `kubedrill start LAB --again` repeats a lab with \
                  new values."
@@ -186,7 +186,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
 }
 
 /// Describes the time left in an interrupted exam.
-fn clock(row: &Row) -> String {
+fn exam_time_left(row: &Row) -> String {
     let begun = row
         .started_at
         .as_deref()
@@ -203,9 +203,9 @@ fn clock(row: &Row) -> String {
 }
 
 /// How many unfinished labs and exams are listed individually.
-const SHOWN: usize = 3;
+const MAX_LISTED: usize = 3;
 
-fn for_people(overview: &Overview, rows: &[Row], page: Page) -> String {
+fn render_text(overview: &Overview, rows: &[Row], page: Page) -> String {
     let paint = page.paint;
     let all = &overview.all;
     let head = match all.solved {
@@ -234,7 +234,7 @@ fn for_people(overview: &Overview, rows: &[Row], page: Page) -> String {
     });
     let exams = rows.iter().filter(|row| row.kind == EXAM);
     let exams = exams.map(|row| {
-        let shown = row.shown();
+        let shown = row.state_text();
         let shown = if shown.is_empty() {
             "not taken yet"
         } else {
@@ -243,27 +243,27 @@ fn for_people(overview: &Overview, rows: &[Row], page: Page) -> String {
         format!("  exam {:<1$}  {shown}\n", row.lab, width.saturating_sub(5))
     });
     let next = match overview.next.command.as_str() {
-        "" => page.hang("", "", &overview.next.why),
+        "" => page.wrap_hanging("", "", &overview.next.why),
         command => {
             let first = format!("Next: {}", paint.bold(&format!("`{command}`")));
-            let why = page.hang("      ", "      ", &format!("{}.", overview.next.why));
+            let why = page.wrap_hanging("      ", "      ", &format!("{}.", overview.next.why));
             format!("{first}\n{why}")
         }
     };
     let words = "`kubedrill list` shows all labs, `kubedrill --help` all commands.";
     let parts = vec![
-        Part::whole(paint.bold(&head)),
-        Part::cut(groups.collect::<String>(), "  …"),
-        Part::cut(exams.collect::<String>(), "  …"),
-        Part::whole(begun(rows, page)),
-        Part::whole(next),
-        Part::whole(paint.dim(&page.hang("", "", words))),
+        Part::fixed(paint.bold(&head)),
+        Part::flexible(groups.collect::<String>(), "  …"),
+        Part::flexible(exams.collect::<String>(), "  …"),
+        Part::fixed(unfinished_lines(rows, page)),
+        Part::fixed(next),
+        Part::fixed(paint.dim(&page.wrap_hanging("", "", words))),
     ];
     fit(parts, page)
 }
 
 /// One line for each running or unfinished lab and exam.
-fn begun(rows: &[Row], page: Page) -> String {
+fn unfinished_lines(rows: &[Row], page: Page) -> String {
     let is_open = |row: &&Row| match row.state {
         "interrupted" => row.kind == EXAM || !is_solved(row),
         state => !state.is_empty(),
@@ -272,23 +272,25 @@ fn begun(rows: &[Row], page: Page) -> String {
     // Exams first, since their clocks are running; then running labs; then the newest.
     begun.sort_by_key(|row| Reverse((row.kind == EXAM, row.state, &row.started_at)));
     let mut text = String::new();
-    for row in begun.iter().take(SHOWN) {
+    for row in begun.iter().take(MAX_LISTED) {
         let since = row.started_at.as_deref().map_or(String::new(), ago);
         let line = match row.state {
-            "interrupted" if row.kind == EXAM => format!("Exam `{}`: {}.", row.lab, clock(row)),
+            "interrupted" if row.kind == EXAM => {
+                format!("Exam `{}`: {}.", row.lab, exam_time_left(row))
+            }
             "running" if row.kind == EXAM => {
                 format!("The exam `{}` is running, started {since}.", row.lab)
             }
             "running" => format!("{} is running, started {since}.", row.lab),
             _ => format!("{} is unfinished, started {since}.", row.lab),
         };
-        text += &gist(&line, page.columns.unwrap_or(usize::MAX));
+        text += &excerpt(&line, page.columns.unwrap_or(usize::MAX));
         text.push('\n');
     }
-    if begun.len() > SHOWN {
+    if begun.len() > MAX_LISTED {
         text += &format!(
             "… and {} more; see `kubedrill list`.\n",
-            begun.len() - SHOWN
+            begun.len() - MAX_LISTED
         );
     }
     text
@@ -335,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_next_depends_on_what_was_begun() {
+    fn the_next_step_depends_on_unfinished_labs() {
         let lab = |name, state, solved| row(LAB, name, state, solved);
         let exam = |state, solved| row(EXAM, "x", state, solved);
         let without_users = |row| Row {
@@ -400,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn where_one_stands_is_in_view() {
+    fn the_overview_fits_the_screen() {
         let names = ["one", "two", "three", "four", "five", "six", "seven"];
         let mut rows: Vec<Row> = names.iter().map(|name| row(LAB, name, "", None)).collect();
         rows.extend(
@@ -415,7 +417,7 @@ mod tests {
             columns: Some(80),
             rows: Some(24),
         };
-        let text = for_people(&overview(&rows, &order(&names)), &rows, page);
+        let text = render_text(&overview(&rows, &order(&names)), &rows, page);
         assert!(text.lines().count() < 24, "{text}");
         assert!(
             text.lines().all(|line| line.chars().count() <= 80),
@@ -427,7 +429,7 @@ mod tests {
         ] {
             assert!(text.contains(words), "{text}");
         }
-        let whole = for_people(&overview(&rows, &order(&names)), &rows, page.whole());
+        let whole = render_text(&overview(&rows, &order(&names)), &rows, page.unlimited());
         assert!(
             whole.contains("about seven") && whole.contains("others"),
             "{whole}"

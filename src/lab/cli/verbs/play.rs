@@ -22,12 +22,12 @@ use crate::{
     find, interrupt,
     page::Page,
     paint::Paint,
-    render::{self, Asked},
+    render::{self, LabScreen},
     script_output::Filtered,
 };
 
 /// Marks the end of a command's output. Commands don't print this byte.
-const MARK: u8 = 0x1e;
+const END_MARKER: u8 = 0x1e;
 
 pub fn run(args: &Play) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
@@ -51,24 +51,24 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         )));
     }
     // A demonstration is never resumed.
-    interrupt::arm(&session, || None)?;
+    interrupt::install_handlers(&session, || None)?;
     let running_lab = with_progress("starting", |on_event| {
         RunningLab::prepare(lab, session.clone(), args.engine.overrides(), on_event)
     })?;
     let page = Page::for_stdout();
     let paint = page.paint;
-    let asked = Asked {
+    let asked = LabScreen {
         lab: &LabView::new(&running_lab.lab),
         progress: Progress::default(),
         clock: None,
-        page: page.whole(),
+        page: page.unlimited(),
     };
-    let mut screen = Screen::new(args.fast);
+    let mut screen = Pager::new(args.fast);
     let heading = paint.bold(&format!("Solution {}: {title}", args.solution));
     let begin = format!("{}\n{heading}\n\n", asked.assignment());
     let played = screen
         .show(begin.as_bytes())
-        .and_then(|()| perform(&running_lab, &steps, &mut screen, paint));
+        .and_then(|()| run_steps(&running_lab, &steps, &mut screen, paint));
     played.map_err(|source| Error::Io {
         what: "run the solution on",
         path: running_lab.lab.home_node().into(),
@@ -78,7 +78,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     let text = render::report(
         &report,
         Some(&LabView::with_grade(&running_lab.lab, &report)),
-        page.whole(),
+        page.unlimited(),
     );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
@@ -88,10 +88,10 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     Ok(grade_status(&report))
 }
 
-fn perform(
+fn run_steps(
     running_lab: &RunningLab,
     steps: &[Step],
-    screen: &mut Screen,
+    screen: &mut Pager,
     paint: Paint,
 ) -> io::Result<()> {
     let home = running_lab.lab.home_node();
@@ -124,7 +124,7 @@ fn perform(
 }
 
 /// A simple pager that pauses before output scrolls off the screen.
-struct Screen {
+struct Pager {
     out: Filtered<io::Stdout>,
     /// Whether commands are typed letter by letter.
     types: bool,
@@ -137,14 +137,14 @@ struct Screen {
     columns: usize,
 }
 
-impl Screen {
+impl Pager {
     fn new(fast: bool) -> Self {
         let page = Page::for_stdout();
         let is_watched = !fast && io::stdin().is_terminal();
         Self {
             out: Filtered::new(io::stdout()),
             types: !fast && page.paint.on,
-            room: page.room().filter(|_| is_watched),
+            room: page.available_rows().filter(|_| is_watched),
             lines: 0,
             column: 0,
             columns: page.columns.unwrap_or(80),
@@ -212,7 +212,7 @@ fn run_step(
     input: &mut ChildStdin,
     output: &mut ChildStdout,
     command: &str,
-    screen: &mut Screen,
+    screen: &mut Pager,
 ) -> io::Result<()> {
     // The command must not eat the shell's own input.
     writeln!(input, "{{ {command}\n}} </dev/null; printf '\\036'")?;
@@ -223,7 +223,7 @@ fn run_step(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let text = &buffer[..count];
-        if let Some(end) = text.iter().position(|byte| *byte == MARK) {
+        if let Some(end) = text.iter().position(|byte| *byte == END_MARKER) {
             return screen.show(&text[..end]);
         }
         screen.show(text)?;

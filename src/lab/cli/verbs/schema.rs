@@ -4,18 +4,18 @@ use engine::submissions::Graded;
 use grade::{ExamReport, Report};
 
 use crate::{
-    args::{Described, Schema},
+    args::{Schema, SchemaKind},
     error::{Error, status},
 };
 
 pub fn run(args: &Schema) -> Result<u8, Error> {
     let schema = match args.what {
-        Described::Lab => grade::FORMAT.schema().clone(),
-        Described::Pack => lab_format::pack::schema(),
-        Described::Report => schemars::schema_for!(Report).to_value(),
-        Described::Exam => schemars::schema_for!(ExamReport).to_value(),
-        Described::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
-        Described::Reference => {
+        SchemaKind::Lab => grade::FORMAT.schema().clone(),
+        SchemaKind::Pack => lab_format::pack::schema(),
+        SchemaKind::Report => schemars::schema_for!(Report).to_value(),
+        SchemaKind::Exam => schemars::schema_for!(ExamReport).to_value(),
+        SchemaKind::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
+        SchemaKind::Reference => {
             print!("{}", lab_format::reference::page(&grade::FORMAT));
             return Ok(status::DONE);
         }

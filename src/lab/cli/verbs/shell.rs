@@ -5,11 +5,11 @@ use std::io::{self, IsTerminal};
 use engine::{Event, NodeChange, reboot};
 use sandbox::{Exec, NodeState, Sandbox};
 
-use super::which::{meant, running};
+use super::which::{resolve, running};
 use crate::{
     args::Shell,
     error::{Error, status},
-    events::announce,
+    events::print_event,
     input::Script,
     page::Page,
     script_output::ScriptOutput,
@@ -22,7 +22,7 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
     // A lab's name alone means its first node.
     let (wanted, wanted_node) = match &args.lab {
         Some(lab) => (Some(lab.as_str()), args.node.clone()),
-        None => meant(args.node.as_deref(), None)?,
+        None => resolve(args.node.as_deref(), None)?,
     };
     let session = running(wanted)?;
     let Some(sandbox) = Sandbox::attach(&session.sandbox_dir())? else {
@@ -45,11 +45,11 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    attend(&sandbox, &node, &session.name)
+    run_shell(&sandbox, &node, &session.name)
 }
 
 /// Runs the shell. At a terminal, opens a new one after each reboot.
-fn attend(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
+fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
     let interactive = io::stdin().is_terminal();
     let ended = loop {
         let boots = reboot::boots(sandbox)?;
@@ -71,9 +71,9 @@ fn attend(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
         }
         let ended = shell.status().map_err(failed)?;
         output.drain();
-        match reboot::follow(sandbox, &boots, node, &announce) {
+        match reboot::follow(sandbox, &boots, node, &print_event) {
             Some(NodeState::Up) if interactive => {
-                announce(Event::Node(node.into(), NodeChange::Up))
+                print_event(Event::Node(node.into(), NodeChange::Up))
             }
             Some(_) => return Ok(status::DONE),
             None => break ended,
@@ -84,7 +84,7 @@ fn attend(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
     if code.is_none_or(|code| code == KILLED) {
         let words =
             format!("The node was switched off: the lab `{lab}` was exited, stopped or reset.");
-        eprintln!("\n{}", Page::for_stderr().hang("", "", &words));
+        eprintln!("\n{}", Page::for_stderr().wrap_hanging("", "", &words));
     }
     Ok(code.unwrap_or(status::FAILED))
 }

@@ -26,11 +26,11 @@ use sandbox::Sandbox;
 use crate::{
     args::{Format, Start},
     error::{self, Error},
-    events::{announce, with_progress},
+    events::{print_event, with_progress},
     find, input, interrupt,
     page::Page,
-    print, question,
-    render::{self, Asked, Graded},
+    print, prompt,
+    render::{self, Graded, LabScreen},
     script_output::{Filtered, ScriptOutput},
 };
 
@@ -39,7 +39,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
     let session = Session::at(&host::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
     let watched = session.clone();
-    interrupt::arm(&session, move || {
+    interrupt::install_handlers(&session, move || {
         watched.load().is_ok_and(|record| record.ready).then(|| {
             format!(
                 "`kubedrill start {0}` resumes the lab, `kubedrill stop {0}` deletes it",
@@ -54,7 +54,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
     }
     let mut running_lab = if wants_resume(&args, &session, interactive)? {
         require_same_lab(&session, &dir)?;
-        RunningLab::resume(session.clone(), &announce)?
+        RunningLab::resume(session.clone(), &print_event)?
     } else {
         let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
@@ -64,12 +64,12 @@ pub fn run(args: Start) -> Result<u8, Error> {
         })?
     };
     if !interactive {
-        return batch(&running_lab, &args);
+        return run_script(&running_lab, &args);
     }
     let control = loop {
         greet(&running_lab)?;
         let control = LabControl::default();
-        attend(&running_lab, &control)?;
+        run_shell(&running_lab, &control)?;
         if control.stop.load(Ordering::SeqCst) {
             drop(running_lab);
             // The cursor is still on the prompt's line.
@@ -81,7 +81,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         }
         running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
     };
-    farewell(&running_lab, &control)
+    grade_on_exit(&running_lab, &control)
 }
 
 /// The directory of the saved run `name`, whose lab need not be on the search path.
@@ -125,7 +125,7 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
     }
     let record = session.load()?;
     if interactive {
-        return goes_on(&format!("`{}`", session.name), &record.started_at);
+        return ask_to_resume(&format!("`{}`", session.name), &record.started_at);
     }
     if args.discard {
         return Ok(false);
@@ -140,12 +140,12 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
 }
 
 /// Asks the user whether to resume (true) or start over.
-pub(super) fn goes_on(what: &str, started_at: &str) -> Result<bool, Error> {
+pub(super) fn ask_to_resume(what: &str, started_at: &str) -> Result<bool, Error> {
     let question = format!(
         "You started {what} {}. [r]esume it, or [s]tart over? [R/s] ",
         ago(started_at)
     );
-    match question::ask(&question, &[('r', "resume"), ('s', "start over")]) {
+    match prompt::ask(&question, &[('r', "resume"), ('s', "start over")]) {
         Some(chosen) => Ok(chosen == 0),
         None => Err(Error::Usage("no answer; use --resume or --again".into())),
     }
@@ -174,18 +174,18 @@ fn greet(running_lab: &RunningLab) -> Result<(), Error> {
         running_lab.lab.home_node(),
         running_lab.lab.seed
     );
-    let asked = Asked {
+    let asked = LabScreen {
         lab: &LabView::new(&running_lab.lab),
         progress: running_lab.progress()?,
         clock: None,
         page: Page::for_stdout(),
     };
-    print!("{}", asked.opening());
+    print!("{}", asked.opening_screen());
     Ok(())
 }
 
 /// Runs the student's shell and serves its lab commands.
-fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
+fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
     serving(running_lab, control, || {
         loop {
             let boots = reboot::boots(&running_lab.sandbox)?;
@@ -199,8 +199,8 @@ fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
             if control.any() {
                 return Ok(());
             }
-            if !reboot::reopens(running_lab, &boots, &announce)? {
-                return reboot::settle(running_lab, &boots, &announce);
+            if !reboot::reopens(running_lab, &boots, &print_event)? {
+                return reboot::settle(running_lab, &boots, &print_event);
             }
         }
     })
@@ -208,20 +208,20 @@ fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
 
 /// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
 fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<(), Error> {
-    let trouble = |source| Error::Io {
+    let to_error = |source| Error::Io {
         what: "wait for",
         path: "the shell".into(),
         source,
     };
     loop {
-        if child.try_wait().map_err(trouble)?.is_some() {
+        if child.try_wait().map_err(to_error)?.is_some() {
             return Ok(());
         }
         if control.any() {
             // An interactive shell ignores SIGTERM. Stopping its node ends it and restores the
             // terminal.
             sandbox.stop()?;
-            child.wait().map_err(trouble)?;
+            child.wait().map_err(to_error)?;
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(50));
@@ -229,7 +229,7 @@ fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<()
 }
 
 /// Grades the lab on exit. Omits the details if the last `check` showed the same.
-fn farewell(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error> {
+fn grade_on_exit(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error> {
     let report = with_progress("checking", |on_event| running_lab.check(on_event));
     let words = format!(
         "The nodes are switched off. `kubedrill start {0}` picks up where you left off, \
@@ -237,7 +237,7 @@ fn farewell(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error>
         running_lab.session.name
     );
     let page = Page::for_stdout();
-    let words = page.hang("", "", &words);
+    let words = page.wrap_hanging("", "", &words);
     let report = match report {
         Ok(report) => report,
         Err(error) => {
@@ -247,14 +247,14 @@ fn farewell(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error>
             return Ok(error.status());
         }
     };
-    let progress = remember(running_lab, &report);
+    let progress = save_grade(running_lab, &report);
     let lab = LabView::with_grade(&running_lab.lab, &report);
     if control.was_shown(&report) {
         println!(
             "No change since your last `check`. {}",
             render::score(&report, page)
         );
-        print!("{}", render::lead_on(&report, &lab, page));
+        print!("{}", render::suggest_next_lab(&report, &lab, page));
     } else {
         // Print the review first, so that the grade stays on screen.
         if report.solved() && page.rows.is_some() {
@@ -264,16 +264,16 @@ fn farewell(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error>
             report: &report,
             lab: &lab,
             progress: &progress,
-            page: page.less(words.lines().count() + 1),
+            page: page.reserve_rows(words.lines().count() + 1),
         };
-        print!("{}", graded.farewell());
+        print!("{}", graded.exit_summary());
     }
     eprintln!("\n{words}");
     Ok(grade_status(&report))
 }
 
 /// Saves a grade. A failure is only reported, so that the grade is still shown.
-fn remember(running_lab: &RunningLab, report: &Report) -> Progress {
+fn save_grade(running_lab: &RunningLab, report: &Report) -> Progress {
     running_lab.remember(report).unwrap_or_else(|error| {
         error::show(&error);
         Progress::default()
@@ -281,7 +281,7 @@ fn remember(running_lab: &RunningLab, report: &Report) -> Progress {
 }
 
 /// Runs standard input as a script, then prints the grade.
-fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
+fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     eprintln!("Ready after {:.2} s.", running_lab.took.as_secs_f64());
     let mut command = running_lab
         .sandbox
@@ -321,7 +321,7 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         Some(exceeded) if exceeded.ends_the_nodes() => {
             running_lab.sandbox.stop()?;
             eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
-            grade::lost(&running_lab.lab, &exceeded.to_string())
+            grade::limit_exceeded(&running_lab.lab, &exceeded.to_string())
         }
         Some(exceeded) => {
             eprintln!("Limit exceeded: {exceeded}. Grading the current state.");
@@ -335,7 +335,7 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
                 &running_lab.sandbox,
                 &boots,
                 running_lab.lab.home_node(),
-                &announce,
+                &print_event,
             )
             .is_some()
             {
@@ -343,11 +343,11 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
             } else if !ended.success() {
                 eprintln!("The script failed ({ended}).");
             }
-            reboot::settle(running_lab, &boots, &announce)?;
+            reboot::settle(running_lab, &boots, &print_event)?;
             running_lab.check(&|_| ())?
         }
     };
-    remember(running_lab, &report);
+    save_grade(running_lab, &report);
     let text = match args.format {
         Format::Json => render::json(&report)?,
         // Print the full report, since there is no shell in which to ask for more.
@@ -376,7 +376,7 @@ mod tests {
     use super::ago;
 
     #[test]
-    fn tells_how_long_ago_in_one_unit() {
+    fn elapsed_time_is_shown_in_one_unit() {
         let before = |seconds: i64| {
             let moment = jiff::Timestamp::now() - jiff::SignedDuration::from_secs(seconds);
             ago(&moment.to_string())

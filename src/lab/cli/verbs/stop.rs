@@ -23,7 +23,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
     let session = match &args.lab {
         // A damaged session must be removable too, so its record is not read.
         Some(name) => {
-            let session = super::named(&host::home()?, name)?;
+            let session = super::session_for(&host::home()?, name)?;
             let exam = Session::for_exam(&host::home()?, &session.name);
             if !session.dir().exists() && exam.dir().exists() {
                 return remove_exam(&exam);
@@ -37,7 +37,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
     };
     let (is_running, record) = (session.is_running(), session.load().ok());
     if is_running {
-        client::ask_running(&session, &Request::Stop, false)?;
+        client::send_to_session(&session, &Request::Stop, false)?;
         let begun = Instant::now();
         while session.is_running() {
             if begun.elapsed() > TIMEOUT {
@@ -51,7 +51,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
         return remove(&session);
     }
     if is_running {
-        tell_gone(&session, record)?;
+        print_deleted(&session, record)?;
     }
     Ok(status::DONE)
 }
@@ -76,12 +76,12 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
 pub fn remove(session: &Session) -> Result<u8, Error> {
     let record = session.load().ok();
     session.lock_and_remove()?;
-    tell_gone(session, record)?;
+    print_deleted(session, record)?;
     Ok(status::DONE)
 }
 
 /// Reports that a lab was deleted, and mentions its best result.
-fn tell_gone(session: &Session, record: Option<Record>) -> Result<(), Error> {
+fn print_deleted(session: &Session, record: Option<Record>) -> Result<(), Error> {
     let home = host::home()?;
     let record = record.filter(|record| record.lab == session.name);
     let best = record.and_then(|record| progress::best(&home, Kind::Lab, &record.lab_dir));

@@ -6,7 +6,7 @@ use engine::{
     limits::Limits,
     submissions::{self, BatchEvent, BatchRequest, Graded},
 };
-use grade::verdict::{points, visible};
+use grade::verdict::{escape_controls, points};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 use crate::{
@@ -36,7 +36,10 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
     };
     let graded = submissions::run(&request, &|event| match event {
         BatchEvent::Reused { submission, file } => {
-            eprintln!("{submission}: reusing {}", visible(file.to_string_lossy()));
+            eprintln!(
+                "{submission}: reusing {}",
+                escape_controls(file.to_string_lossy())
+            );
         }
         BatchEvent::Outdated { submission, what } => {
             eprintln!("{submission}: grading again, because {what} changed");
@@ -64,7 +67,7 @@ fn summary(graded: &Graded) -> String {
                 points(report.earned_hundredths),
                 report.points
             );
-            let lost = report.lost();
+            let lost = report.unsolved();
             if !lost.is_empty() {
                 text += &format!(", unsolved: {}", lost.join(", "));
             }
@@ -81,7 +84,7 @@ fn print(graded: &[Graded], format: GradeFormat) -> Result<(), Error> {
         GradeFormat::Json => render::json(&graded)?,
         GradeFormat::Junit => junit(graded)?,
         GradeFormat::Github => graded.iter().map(annotations).collect(),
-        GradeFormat::Text => graded.iter().map(for_people).collect(),
+        GradeFormat::Text => graded.iter().map(render_text).collect(),
     };
     match format {
         GradeFormat::Github => print::workflow_commands(&text),
@@ -90,16 +93,16 @@ fn print(graded: &[Graded], format: GradeFormat) -> Result<(), Error> {
     Ok(())
 }
 
-fn for_people(graded: &Graded) -> String {
+fn render_text(graded: &Graded) -> String {
     let report = graded
         .report
         .as_ref()
-        .map(|report| render::report(report, None, Page::for_stdout().whole()))
+        .map(|report| render::report(report, None, Page::for_stdout().unlimited()))
         .unwrap_or_else(|| origin(graded));
     // The output matters only if the lab wasn't solved.
     let output = match graded.status() {
         status::DONE => String::new(),
-        _ => said(graded, "\n  | "),
+        _ => output_tail(graded, "\n  | "),
     };
     format!(
         "{}: {}\n{report}{}{output}\n",
@@ -138,7 +141,7 @@ fn properties(graded: &Graded) -> [(&'static str, String); 6] {
 }
 
 /// The end of a submission's output, each line preceded by `before`; empty if there was none.
-fn said(graded: &Graded, before: &str) -> String {
+fn output_tail(graded: &Graded, before: &str) -> String {
     match graded.output.is_empty() {
         true => String::new(),
         false => format!(
@@ -217,7 +220,7 @@ fn annotations(graded: &Graded) -> String {
     let lost = report.tasks.iter().filter(|task| !task.solved());
     let said = match graded.output.is_empty() {
         true => String::new(),
-        false => format!("\n{}", said(graded, "\n").trim_end()),
+        false => format!("\n{}", output_tail(graded, "\n").trim_end()),
     };
     let notice = line("notice", &summary(graded), about.trim_end());
     let lost = lost.map(|task| {
@@ -295,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn each_case_says_whose_it_is_how_long_it_took_and_what_was_printed() {
+    fn junit_cases_have_submission_duration_and_output() {
         let mut late = graded();
         late.submission = "late.sh".into();
         late.output = "one\n\\u{1b}[2Jtwo".into();
@@ -312,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_seen_is_no_failure() {
+    fn a_check_error_is_not_reported_as_a_failure() {
         let text = junit(&[graded()]).expect("XML");
         assert!(
             text.contains(r#"tests="3" skipped="0" failures="1" errors="1""#),

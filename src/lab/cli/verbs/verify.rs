@@ -28,7 +28,7 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         print!("{}", render::json(&results)?);
     } else {
         println!("{} passed, {failed} failed", results.len() - failed);
-        tell_incomplete(&results, &optional);
+        print_incomplete(&results, &optional);
     }
     Ok(match failed {
         0 => status::DONE,
@@ -79,7 +79,7 @@ fn show(proof: &CaseResult, format: Format) {
 }
 
 /// Prints how many incomplete solutions lost points, and lists the optional commands.
-fn tell_incomplete(proofs: &[CaseResult], optional: &[Optional]) {
+fn print_incomplete(proofs: &[CaseResult], optional: &[Optional]) {
     let tried: Vec<&CaseResult> = proofs
         .iter()
         .filter(|proof| proof.scenario.contains(LEFT_OUT))

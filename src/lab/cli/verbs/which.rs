@@ -6,7 +6,7 @@ use crate::{error::Error, find};
 
 /// Resolves the arguments to a lab and a task. A single argument is a task unless it names a lab, a
 /// session or a running exam.
-pub(super) fn meant<'a>(
+pub(super) fn resolve<'a>(
     first: Option<&'a str>,
     second: Option<&str>,
 ) -> Result<(Option<&'a str>, Option<String>), Error> {
@@ -15,7 +15,7 @@ pub(super) fn meant<'a>(
         Some(first) => {
             let is_started =
                 |lab: Session| lab.exists() || Session::for_exam(&home, &lab.name).is_running();
-            super::named(&home, first).is_ok_and(is_started) || find::lab(first).is_ok()
+            super::session_for(&home, first).is_ok_and(is_started) || find::lab(first).is_ok()
         }
         None => true,
     };
@@ -26,7 +26,7 @@ pub(super) fn meant<'a>(
 }
 
 /// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
-fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
+fn exam_lab(wanted: Option<&str>) -> Result<Option<Session>, Error> {
     for room in Session::all_exams(&host::home()?)? {
         let labs = room.labs()?;
         let mut fitting = labs
@@ -43,6 +43,6 @@ fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
 pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
     match super::running(wanted) {
         Ok(session) => Ok(session),
-        Err(error) => lab_of_an_exam(wanted)?.ok_or(error),
+        Err(error) => exam_lab(wanted)?.ok_or(error),
     }
 }

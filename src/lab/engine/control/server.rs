@@ -66,7 +66,7 @@ impl LabControl {
     /// Whether `report` has nothing new compared with the last `check`.
     pub fn was_shown(&self, report: &Report) -> bool {
         let told = self.told.lock();
-        told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.says_as_much(report)))
+        told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.is_equivalent(report)))
     }
 
     /// Whether a reset or a stop was requested.

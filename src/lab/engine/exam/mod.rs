@@ -12,7 +12,7 @@ use grade::{ExamReport, Provenance, Report};
 pub use handle::{
     CommandOutcome, ExamCommand, ExamHandle, ExamView, LabEntry, LabState, Leave, minutes,
 };
-use lab_format::{Name, Pack, pack::Given};
+use lab_format::{Name, Pack, pack::Overrides};
 pub use state::{ExamState, kept_report};
 
 use crate::{
@@ -39,7 +39,7 @@ impl ExamRun {
     pub fn begin(
         pack: Pack,
         seed: u64,
-        given: Given,
+        given: Overrides,
         overrides: BinaryOverrides,
     ) -> Result<Self, Error> {
         let home = Home::of_sessions()?;

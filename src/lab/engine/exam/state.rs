@@ -13,8 +13,9 @@ use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Durati
 
 use grade::{ExamReport, Provenance, Report};
 use lab_format::{
-    Name, Pack, keep,
-    pack::{Given, Item},
+    Name, Pack,
+    pack::{Item, Overrides},
+    state_file,
 };
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +35,7 @@ pub struct ExamState {
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,
     /// Variables set with `--set`.
-    pub given: Given,
+    pub given: Overrides,
     pub engine: BinaryOverrides,
     /// The unfinished labs, the current one first.
     pub queue: Vec<Name>,
@@ -62,7 +63,7 @@ pub fn keep_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
         serde_json::to_vec_pretty(paper).map_err(|error| Error::Failed(error.to_string()))?;
     let dir = path.parent().unwrap_or(at);
     fs::create_dir_all(dir)
-        .and_then(|()| keep::replace(&path, &text))
+        .and_then(|()| state_file::replace(&path, &text))
         .map_err(|source| Error::Io {
             what: "write",
             path: path.clone(),
@@ -77,7 +78,7 @@ pub fn keep_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
 /// There is none, or it is damaged.
 pub fn kept_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
     let path = report_file(at, pack);
-    let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
+    let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(Error::Usage(format!(
@@ -98,7 +99,7 @@ fn file(room: &Session) -> PathBuf {
 }
 
 impl ExamState {
-    pub fn new(pack: &Pack, seed: u64, given: Given, engine: BinaryOverrides) -> Self {
+    pub fn new(pack: &Pack, seed: u64, given: Overrides, engine: BinaryOverrides) -> Self {
         Self {
             title: pack.title.clone(),
             provenance: Provenance::new(&pack.file, &pack.sha256),
@@ -122,7 +123,7 @@ impl ExamState {
             return Ok(None);
         }
         let path = file(room);
-        let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
+        let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(source) => {
@@ -143,7 +144,7 @@ impl ExamState {
         let path = file(room);
         let text =
             serde_json::to_vec_pretty(self).map_err(|error| Error::Failed(error.to_string()))?;
-        keep::replace(&path, &text).map_err(|source| Error::Io {
+        state_file::replace(&path, &text).map_err(|source| Error::Io {
             what: "write",
             path,
             source,

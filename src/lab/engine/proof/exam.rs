@@ -91,7 +91,7 @@ fn objection(paper: &ExamReport, percent: u32) -> String {
     for item in &paper.items {
         match &item.report {
             None => return format!("the lab `{}` was not started", item.lab),
-            Some(report) if report.unknown() => {
+            Some(report) if report.is_inconclusive() => {
                 return format!("part of `{}` could not be checked", item.lab);
             }
             Some(_) => {}

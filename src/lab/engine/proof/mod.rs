@@ -219,7 +219,7 @@ fn objection(scenario: &Scenario, report: &Report) -> String {
     };
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);
-        if task.unknown() {
+        if task.is_inconclusive() {
             return format!("`{}` could not be checked: {}", task.id, words(report));
         }
         if must_lose && !task.failed() {

@@ -32,7 +32,7 @@ pub fn free_uid(passwd: &str, group: &str) -> u32 {
 /// # Errors
 /// Certificates can't be made.
 pub fn prepare(node: &mut NodeSpec, pki: &ClusterPki, uid: u32) -> Result<(), Error> {
-    node.applets
+    node.programs
         .extend(["etcd", "etcdctl", "etcdutl"].map(str::to_owned));
     if uid != 0 {
         node.users.push(Account {

@@ -45,7 +45,7 @@ const RUNTIME: &str = "unix:///var/run/containerd/containerd.sock";
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
 
 /// The commands that kubedrill provides on every node.
-const APPLETS: &[&str] = &[
+const PROGRAMS: &[&str] = &[
     "service",
     "systemctl",
     "journalctl",
@@ -85,7 +85,7 @@ const APPLETS: &[&str] = &[
 ];
 
 /// The additional commands on Kubernetes nodes.
-const KUBERNETES_APPLETS: [&str; 6] = [
+const KUBERNETES_PROGRAMS: [&str; 6] = [
     "etcdctl", "etcdutl", "kubectl", "kubelet", "kubeadm", "crictl",
 ];
 
@@ -217,7 +217,7 @@ fn plain_node(
     address: Ipv4Addr,
 ) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
-    node.applets = APPLETS.iter().map(ToString::to_string).collect();
+    node.programs = PROGRAMS.iter().map(ToString::to_string).collect();
     node.binaries = engine
         .binaries
         .iter()
@@ -275,7 +275,7 @@ fn kubernetes_node(
     address: Ipv4Addr,
 ) -> NodeSpec {
     let mut node = plain_node(session, engine, name, address);
-    node.applets.extend(KUBERNETES_APPLETS.map(str::to_owned));
+    node.programs.extend(KUBERNETES_PROGRAMS.map(str::to_owned));
     node.files
         .push(File::new(NODE_FILE, format!("{version}\n")));
     node.units = vec!["kubelet.service".into()];

@@ -36,7 +36,7 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {
         .map(|(node, index)| (pod_subnet(index), node.address))
         .collect();
     for (node, (subnet, _)) in nodes.iter_mut().zip(&routes) {
-        node.applets.push("containerd".into());
+        node.programs.push("containerd".into());
         node.units.push("containerd.service".into());
         node.files.extend([
             File::new(

@@ -12,8 +12,8 @@ use std::{
     },
 };
 
-use grade::{Provenance, Report, verdict::visible};
-use lab_format::{Lab, keep, standard};
+use grade::{Provenance, Report, verdict::escape_controls};
+use lab_format::{Lab, standard, state_file};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -165,11 +165,11 @@ fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Error
 
 /// Reads a submission. A link could lead to a solution or to a private file, so none is followed.
 fn read(path: &Path) -> Result<Submission, Error> {
-    let name = visible(path.to_string_lossy());
+    let name = escape_controls(path.to_string_lossy());
     let link = path.ancestors().skip(1).find(|dir| dir.is_symlink());
     let contents = match link {
-        Some(link) => Contents::BehindLink(visible(link.to_string_lossy())),
-        None => match keep::read(path, MAX_SUBMISSION_BYTES) {
+        Some(link) => Contents::BehindLink(escape_controls(link.to_string_lossy())),
+        None => match state_file::read(path, MAX_SUBMISSION_BYTES) {
             Ok(script) => Contents::Script(script),
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 Contents::Rejected(error.to_string())
@@ -252,7 +252,7 @@ impl Batch<'_> {
         on_event(BatchEvent::Graded(&graded));
         if let Some(file) = file {
             let text = serde_json::to_vec_pretty(&graded).map_err(io::Error::from);
-            text.and_then(|text| keep::replace(&file, &text))
+            text.and_then(|text| state_file::replace(&file, &text))
                 .map_err(io("write", &file))?;
         }
         Ok(graded)
@@ -320,7 +320,7 @@ fn last_lines(transcript: &str) -> String {
     let own = |line: &&str| !line.starts_with("Ready after ");
     let lines: Vec<&str> = transcript.trim_end().lines().filter(own).collect();
     let last = lines.len().saturating_sub(LAST_LINES);
-    let cut = |line: &&str| visible(line.chars().take(LONGEST_LINE).collect::<String>());
+    let cut = |line: &&str| escape_controls(line.chars().take(LONGEST_LINE).collect::<String>());
     let lines: Vec<String> = lines[last..].iter().map(cut).collect();
     lines.join("\n").trim().to_owned()
 }

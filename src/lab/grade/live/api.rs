@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     TIMEOUT,
-    exec::{self, Executed},
+    exec::{self, ExecOutput},
     tls,
 };
 use crate::request::Certificates;
@@ -23,10 +23,10 @@ pub enum Found {
 }
 
 /// The size limit for responses. A student may have replaced the server with anything.
-const BODY_BYTES: usize = 16 << 20;
+const MAX_BODY_BYTES: usize = 16 << 20;
 
 /// How much of an error response is shown.
-const REFUSAL_CHARS: usize = 500;
+const MAX_ERROR_CHARS: usize = 500;
 
 /// A client of one of the lab's API servers.
 #[derive(Clone)]
@@ -50,11 +50,11 @@ impl Api {
     /// # Errors
     /// The API does not answer, or answers with anything but the object or 404.
     pub async fn get(&self, path: &str) -> Result<Found, String> {
-        let (status, body) = self.ask(Method::GET, path, Bytes::new()).await?;
+        let (status, body) = self.send_request(Method::GET, path, Bytes::new()).await?;
         match status {
             StatusCode::OK => parse(&body).map(|object| Found::Object(Box::new(object))),
             StatusCode::NOT_FOUND => Ok(Found::Missing),
-            other => Err(refusal(other, &body)),
+            other => Err(error_response(other, &body)),
         }
     }
 
@@ -63,9 +63,9 @@ impl Api {
     /// # Errors
     /// The API does not answer, or refuses.
     pub async fn text(&self, path: &str) -> Result<String, String> {
-        match self.ask(Method::GET, path, Bytes::new()).await? {
+        match self.send_request(Method::GET, path, Bytes::new()).await? {
             (StatusCode::OK, body) => Ok(String::from_utf8_lossy(&body).into_owned()),
-            (other, body) => Err(refusal(other, &body)),
+            (other, body) => Err(error_response(other, &body)),
         }
     }
 
@@ -73,7 +73,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer or refuses, or the command doesn't end in time.
-    pub async fn exec(&self, path: &str) -> Result<Executed, String> {
+    pub async fn exec(&self, path: &str) -> Result<ExecOutput, String> {
         let dialer = tls::dialer(&self.config, self.address, 6443);
         let client = Client::new(Config::new(dialer, "kubedrill"));
         tokio::time::timeout(TIMEOUT, exec::run(&client, path))
@@ -87,7 +87,7 @@ impl Api {
     }
 
     /// The client of the API server at another address.
-    pub fn at(&self, address: Ipv4Addr) -> Self {
+    pub fn with_address(&self, address: Ipv4Addr) -> Self {
         Self {
             config: self.config.clone(),
             address,
@@ -99,9 +99,12 @@ impl Api {
     /// # Errors
     /// It does not answer, or says that it is not.
     pub async fn ready(&self) -> Result<(), String> {
-        match self.ask(Method::GET, "/readyz", Bytes::new()).await? {
+        match self
+            .send_request(Method::GET, "/readyz", Bytes::new())
+            .await?
+        {
             (StatusCode::OK, _) => Ok(()),
-            (other, body) => Err(refusal(other, &body)),
+            (other, body) => Err(error_response(other, &body)),
         }
     }
 
@@ -111,13 +114,13 @@ impl Api {
     /// The API does not answer, or not with the object.
     pub async fn review(&self, path: &str, review: &Value) -> Result<Value, String> {
         let body = Bytes::from(review.to_string());
-        match self.ask(Method::POST, path, body).await? {
+        match self.send_request(Method::POST, path, body).await? {
             (StatusCode::OK | StatusCode::CREATED, body) => parse(&body),
-            (other, body) => Err(refusal(other, &body)),
+            (other, body) => Err(error_response(other, &body)),
         }
     }
 
-    async fn ask(
+    async fn send_request(
         &self,
         method: Method,
         path: &str,
@@ -152,11 +155,11 @@ async fn exchange(
         other => other.to_string(),
     })?;
     let status = response.status();
-    match net::http::read(response.into_body(), BODY_BYTES).await {
+    match net::http::read(response.into_body(), MAX_BODY_BYTES).await {
         Ok(body) => Ok((status, body)),
         Err(error) if error.kind == ErrorKind::TooLarge => Err(format!(
             "the API server sent more than {} MiB",
-            BODY_BYTES >> 20
+            MAX_BODY_BYTES >> 20
         )),
         Err(error) => Err(error.to_string()),
     }
@@ -166,7 +169,7 @@ fn parse(body: &[u8]) -> Result<Value, String> {
     serde_json::from_slice(body).map_err(|error| format!("the API server sent no JSON: {error}"))
 }
 
-fn refusal(status: StatusCode, body: &[u8]) -> String {
+fn error_response(status: StatusCode, body: &[u8]) -> String {
     format!("the API server answered {status}: {}", message(body))
 }
 
@@ -177,7 +180,7 @@ fn message(body: &[u8]) -> String {
         .and_then(|status| Some(status.get("message")?.as_str()?.to_owned()))
         .unwrap_or_else(|| String::from_utf8_lossy(body).trim().to_owned())
         .chars()
-        .take(REFUSAL_CHARS)
+        .take(MAX_ERROR_CHARS)
         .collect()
 }
 
@@ -188,7 +191,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_server_that_sends_without_end_is_left() {
+    async fn an_endless_response_is_abandoned() {
         // Unlike TCP, a Unix socket has small buffers, so what is sent is what is read.
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("socket").display().to_string();
@@ -213,6 +216,6 @@ mod tests {
             .map(|(status, _)| status);
         assert_eq!(said, Err("the API server sent more than 16 MiB".to_owned()));
         let sent = server.await.expect("no panic");
-        assert!(sent < BODY_BYTES + (1 << 20), "{sent} bytes were taken");
+        assert!(sent < MAX_BODY_BYTES + (1 << 20), "{sent} bytes were taken");
     }
 }

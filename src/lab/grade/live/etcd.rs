@@ -29,14 +29,14 @@ pub struct Identity {
 
 impl Identity {
     /// Whether this member is in the same cluster as `other`, and ahead of it.
-    pub fn is_further_than(&self, other: &Self) -> bool {
+    pub fn is_ahead_of(&self, other: &Self) -> bool {
         self.cluster_id == other.cluster_id
             && (self.raft_term, self.revision) > (other.raft_term, other.revision)
     }
 }
 
 /// The size limit for responses. A student may have replaced etcd with anything.
-const ANSWER_BYTES: usize = 256 << 20;
+const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// A client of the lab's etcd.
 pub struct Etcd {
@@ -89,14 +89,14 @@ impl Etcd {
         let status = MaintenanceClient::new(channel.clone())
             .status(StatusRequest {})
             .await
-            .map_err(words)?
+            .map_err(error_message)?
             .into_inner();
         let members = ClusterClient::new(channel)
             .member_list(MemberListRequest {
                 linearizable: false,
             })
             .await
-            .map_err(words)?
+            .map_err(error_message)?
             .into_inner()
             .members;
         let header = status.header.unwrap_or_default();
@@ -117,14 +117,14 @@ impl Etcd {
     pub async fn status(&self, address: Ipv4Addr) -> Result<StatusResponse, String> {
         let mut client = MaintenanceClient::new(self.channel(address).await?);
         let answer = client.status(StatusRequest {}).await;
-        let answer = answer.map_err(words)?;
+        let answer = answer.map_err(error_message)?;
         Ok(answer.into_inner())
     }
 
     async fn range(channel: Connection, request: RangeRequest) -> Result<RangeResponse, String> {
-        let mut client = KvClient::new(channel).max_decoding_message_size(ANSWER_BYTES);
+        let mut client = KvClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
         let answer = client.range(request).await;
-        let answer = answer.map_err(words)?;
+        let answer = answer.map_err(error_message)?;
         Ok(answer.into_inner())
     }
 
@@ -159,13 +159,13 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer, or has no leader.
-    pub async fn below(
+    pub async fn with_prefix(
         &self,
         address: Ipv4Addr,
         prefix: &str,
         with_values: bool,
     ) -> Result<Vec<KeyValue>, String> {
-        // An empty key stands for the first of all.
+        // An empty prefix starts at the first key.
         let first = if prefix.is_empty() { "\0" } else { prefix };
         let request = RangeRequest {
             key: first.as_bytes().to_vec().into(),
@@ -183,7 +183,7 @@ impl Etcd {
     ///
     /// # Errors
     /// The member neither served nor refused the client: it timed out, or the connection broke.
-    pub async fn lets_anyone_read(&self, address: Ipv4Addr) -> Result<bool, String> {
+    pub async fn allows_anonymous_reads(&self, address: Ipv4Addr) -> Result<bool, String> {
         let request = RangeRequest {
             key: b"/".to_vec().into(),
             range_end: b"0".to_vec().into(),
@@ -195,7 +195,7 @@ impl Etcd {
             Ok(channel) => match KvClient::new(channel).range(request).await {
                 Ok(_) => Ok(true),
                 Err(status) if is_denial(&status) => Ok(false),
-                Err(status) => Err(words(status)),
+                Err(status) => Err(error_message(status)),
             },
             Err(_) if tls::is_rejected(&tls::dialer(&self.anonymous, address, 2379)).await => {
                 Ok(false)
@@ -215,15 +215,15 @@ fn is_denial(status: &tonic::Status) -> bool {
 }
 
 /// The member's error message, or the cause behind a generic "transport error".
-pub(super) fn words(status: tonic::Status) -> String {
+pub(super) fn error_message(status: tonic::Status) -> String {
     match std::error::Error::source(&status) {
-        Some(cause) => innermost(cause),
+        Some(cause) => root_cause(cause),
         None => status.message().to_owned(),
     }
 }
 
 /// The root cause of an error. The outer errors only say that connecting failed.
-fn innermost(error: &dyn std::error::Error) -> String {
+fn root_cause(error: &dyn std::error::Error) -> String {
     let mut innermost = error;
     while let Some(cause) = innermost.source() {
         innermost = cause;
@@ -259,11 +259,11 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_connection_is_told_by_its_cause() {
+    fn a_lost_connection_reports_its_root_cause() {
         let said = tonic::Status::unavailable("etcdserver: no leader");
-        assert_eq!(words(said), "etcdserver: no leader");
+        assert_eq!(error_message(said), "etcdserver: no leader");
         let cut = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
         let lost = tonic::Status::from_error(Box::new(cut));
-        assert_eq!(words(lost), "connection reset");
+        assert_eq!(error_message(lost), "connection reset");
     }
 }

@@ -7,10 +7,10 @@ use streaming::client::command::{PROTOCOL, Session};
 use streaming::{Link, Role};
 
 /// How much of each output stream is kept.
-const OUTPUT_BYTES: usize = 1 << 16;
+const MAX_OUTPUT_BYTES: usize = 1 << 16;
 
 /// The result of a command.
-pub struct Executed {
+pub struct ExecOutput {
     /// The start of standard output and standard error, interleaved.
     pub output: String,
     /// Why it failed; `None` if it exited with 0.
@@ -38,7 +38,7 @@ impl io::Write for Capture {
     }
 }
 
-pub(super) async fn run(client: &Client, path: &str) -> Result<Executed, String> {
+pub(super) async fn run(client: &Client, path: &str) -> Result<ExecOutput, String> {
     let headers = streaming::client::handshake(PROTOCOL);
     let headers = headers
         .each_ref()
@@ -49,19 +49,19 @@ pub(super) async fn run(client: &Client, path: &str) -> Result<Executed, String>
     let capture = || {
         Box::new(Capture {
             chunks: sender.clone(),
-            room_bytes: OUTPUT_BYTES,
+            room_bytes: MAX_OUTPUT_BYTES,
         })
     };
     let mut session = Session {
         stdout: capture(),
         stderr: capture(),
-        ..Session::standard(false, false)
+        ..Session::from_stdio(false, false)
     };
     let ended = session
         .run(Link::websocket(stream, Role::Client).await)
         .await;
     let output: Vec<u8> = chunks.try_iter().flatten().collect();
-    Ok(Executed {
+    Ok(ExecOutput {
         output: String::from_utf8_lossy(&output).into_owned(),
         failure: ended.err().map(|error| error.to_string()),
     })

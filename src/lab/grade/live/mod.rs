@@ -10,7 +10,7 @@ use std::time::Duration;
 
 pub use api::{Api, Found};
 pub use etcd::{Etcd, Identity};
-pub use hash::refuses;
+pub use hash::refuses_connections;
 
 /// The time limit for a request. A slower server counts as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);

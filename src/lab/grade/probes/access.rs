@@ -132,7 +132,8 @@ fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
     if plural == "*" || plural.is_empty() {
         return;
     }
-    if lab_format::names::is_custom(resource) && Registry::builtin().by_name(plural).is_none() {
+    if lab_format::kube_names::is_custom(resource) && Registry::builtin().by_name(plural).is_none()
+    {
         return;
     }
     let (name, group) = resource.split_once('.').unwrap_or((resource, ""));

@@ -79,8 +79,8 @@ impl Probe for CertificateProbe {
             .map_err(|error| failed(format!("no certificate: {error}"), "a certificate"))?;
         let (_, certificate) = X509Certificate::from_der(&der)
             .map_err(|error| failed(format!("a damaged certificate: {error}"), "a certificate"))?;
-        signed_as_asked(context, self, &location, &certificate)?;
-        in_time(self, &location, &certificate)?;
+        check_issuer(context, self, &location, &certificate)?;
+        check_validity(self, &location, &certificate)?;
         let names = names(&certificate);
         if let Some(missing) = self.names.iter().find(|name| !names.contains(name)) {
             let found = match names.is_empty() {
@@ -104,7 +104,7 @@ impl Probe for CertificateProbe {
             ));
         }
         if !self.private_key.is_empty() {
-            key_fits(context, self, &text)?;
+            key_matches(context, self, &text)?;
         }
         Ok(Outcome::passed(format!(
             "a certificate for {}, valid until {}",
@@ -114,7 +114,7 @@ impl Probe for CertificateProbe {
     }
 }
 
-fn signed_as_asked(
+fn check_issuer(
     context: &ProbeContext<'_>,
     probe: &CertificateProbe,
     location: &str,
@@ -152,7 +152,7 @@ fn signed_as_asked(
     Err(Outcome::failed(location, found, expected))
 }
 
-fn in_time(
+fn check_validity(
     probe: &CertificateProbe,
     location: &str,
     certificate: &X509Certificate<'_>,
@@ -201,7 +201,7 @@ fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
 }
 
 /// A key belongs to a certificate if a TLS server could use both.
-fn key_fits(
+fn key_matches(
     context: &ProbeContext<'_>,
     probe: &CertificateProbe,
     certificate_pem: &str,

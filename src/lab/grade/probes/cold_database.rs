@@ -1,6 +1,6 @@
 //! The `cold_database` probe.
 
-use lab_format::{Cluster, Table, names::require_etcd_keys};
+use lab_format::{Cluster, Table, kube_names::require_etcd_keys};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -8,7 +8,7 @@ use super::data_dir;
 use crate::{
     keyspace,
     node::Entry,
-    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, keys_are_as_asked, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, check_keys, has_uid},
     verdict::Outcome,
 };
 
@@ -76,11 +76,11 @@ impl Probe for ColdDatabaseProbe {
         let copy = keyspace::read(&tx, &interest).map_err(failed)?;
         let own = copy
             .value(KUBE_SYSTEM)
-            .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
+            .is_some_and(|stored| has_uid(stored, &context.baseline.kube_system_uid));
         if !own {
             return Err(failed("a database from another cluster".into()));
         }
-        keys_are_as_asked(&location, &copy, &self.holds, &[])?;
+        check_keys(&location, &copy, &self.holds, &[])?;
         let member = data_dir::read(&context.node, &self.of, &[])?;
         if copy.revision < member.keyspace.revision {
             let found = format!(

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::{
     probe::{Probe, ProbeContext, Result},
-    run::Ran,
+    run::CommandOutput,
     verdict::Outcome,
 };
 
@@ -48,16 +48,16 @@ impl Probe for CommandProbe {
         let first = self.script.trim().lines().next().unwrap_or_default();
         let location = format!("`{first}` on {}", context.node.name);
         let (status, stdout, stderr) = match context.ran {
-            Some(Ran::Ended {
+            Some(CommandOutput::Exited {
                 status,
                 stdout,
                 stderr,
             }) => (*status, stdout, stderr),
-            Some(Ran::TooLong(seconds)) => {
+            Some(CommandOutput::TimedOut(seconds)) => {
                 let found = format!("it was still running after {seconds} s");
                 return Err(Outcome::failed(location, found, "it to finish"));
             }
-            Some(Ran::Not(reason)) => return Err(Outcome::error(location, reason)),
+            Some(CommandOutput::NotRun(reason)) => return Err(Outcome::error(location, reason)),
             None => return Err(Outcome::error(location, "it was not run")),
         };
         if status != self.status {

@@ -2,7 +2,7 @@
 
 use std::{path::Path, thread, time::Duration};
 
-use lab_format::{Cluster, Table, names::require_etcd_keys};
+use lab_format::{Cluster, Table, kube_names::require_etcd_keys};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -10,7 +10,7 @@ use super::{initial_cluster, manifest};
 use crate::{
     member::{self, Member},
     node::{Entry, Node},
-    probe::{Probe, ProbeContext, Result, SETTLE, keys_are_as_asked},
+    probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, check_keys},
     verdict::Outcome,
 };
 
@@ -19,7 +19,7 @@ const EXPECTED: &str = "an etcd data directory";
 /// How often a database that its member may be writing is read before giving up.
 const ATTEMPTS: u32 = 20;
 const UNCHANGED_ATTEMPTS: u32 = 4;
-const PAUSE: Duration = Duration::from_millis(30);
+const RETRY_DELAY: Duration = Duration::from_millis(30);
 
 /// Checks an etcd data directory by reading its files. The member doesn't have to be running.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -91,12 +91,12 @@ impl Probe for DataDirProbe {
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let interest: Vec<String> = self.holds.iter().chain(&self.lacks).cloned().collect();
-        let is_static_pod = match context.node.entry(manifest::ETCD)? {
+        let is_static_pod = match context.node.entry(manifest::ETCD_MANIFEST)? {
             Entry::Missing => false,
             Entry::File(..) | Entry::Other(_) => true,
         };
         if self.in_use && is_static_pod {
-            is_mounted(context, self)?;
+            check_mounted(context, self)?;
         }
         let Member {
             cluster_id: cluster,
@@ -106,18 +106,18 @@ impl Probe for DataDirProbe {
         } = read(&context.node, &self.path, &interest)?;
         let location = context.node.location(&self.path);
         if self.in_use {
-            is_open(context, self).await?;
+            check_open(context, self).await?;
         }
         if !self.owner.is_empty() {
-            belongs_to(context, self)?;
+            check_owner(context, self)?;
         }
         if !self.initial_cluster.is_empty()
             && let Err((found, expected)) =
-                initial_cluster::are(&members, &self.initial_cluster, &self.token)
+                initial_cluster::check_members(&members, &self.initial_cluster, &self.token)
         {
             return Err(Outcome::failed(location, found, expected));
         }
-        // A restore gives new ids, unless it was told the old names, URLs and token. Then
+        // A restore gives new ids, unless it was given the old names, URLs and token. Then
         // the log gives it away: it starts anew while the revisions go on, and no member
         // writes more revisions than it has log entries otherwise.
         let new_ids = cluster != context.baseline.etcd_cluster_id
@@ -135,7 +135,7 @@ impl Probe for DataDirProbe {
                 "a member created by `etcdutl snapshot restore`",
             ));
         }
-        keys_are_as_asked(&location, &keyspace, &self.holds, &self.lacks)?;
+        check_keys(&location, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
             "member {member:x} of cluster {cluster:x}, revision {}",
             keyspace.revision
@@ -149,7 +149,7 @@ impl Probe for DataDirProbe {
 /// An outcome that says why it can't be read.
 pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> {
     let db_path = database(path);
-    let mut trouble = String::new();
+    let mut last_error = String::new();
     let mut changed = Vec::new();
     for attempt in 0..ATTEMPTS {
         // Retrying is pointless if the file isn't changing.
@@ -175,20 +175,20 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
         match read {
             Ok(member) => return Ok(member),
             // The member may be reusing the very pages that are being read.
-            Err(error) => trouble = error,
+            Err(error) => last_error = error,
         }
-        thread::sleep(PAUSE);
+        thread::sleep(RETRY_DELAY);
     }
     changed.dedup();
     if changed.len() > 1 {
-        let reason = format!("etcd keeps changing it while it is being read: {trouble}");
+        let reason = format!("etcd keeps changing it while it is being read: {last_error}");
         return Err(Outcome::error(node.location(path), reason));
     }
-    Err(Outcome::failed(node.location(path), trouble, EXPECTED))
+    Err(Outcome::failed(node.location(path), last_error, EXPECTED))
 }
 
 /// An etcd process must have the database open. Waits briefly in case it is restarting.
-async fn is_open(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
+async fn check_open(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     let path = database(&probe.path);
     let location = context.node.location(&path);
     let look = async || {
@@ -207,11 +207,11 @@ async fn is_open(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()>
         let expected = format!("etcd to run on {}", probe.path);
         Err(Outcome::failed(&location, found, expected))
     };
-    context.retry_budget.until(SETTLE, look).await
+    context.retry_budget.retry(SETTLE_TIMEOUT, look).await
 }
 
 /// The directory and its database must be the user's.
-fn belongs_to(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
+fn check_owner(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     let wanted = probe.owner.as_str();
     let users = context
         .node
@@ -252,10 +252,10 @@ fn database(dir: &str) -> String {
 }
 
 /// The manifest must give the directory to etcd.
-fn is_mounted(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
+fn check_mounted(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     let data = manifest::etcd_data(&context.node)?;
     let Some(data_dir) = data.data_dir else {
-        // Without the flag nobody can tell from the manifest; the ids will.
+        // Without the flag, the manifest is inconclusive and the IDs decide.
         return Ok(());
     };
     let here = probe.path.trim_end_matches('/');

@@ -1,6 +1,6 @@
 //! A condition on a field of an object, for the probes `object` and `pods`.
 
-use kube_api::jsonpath::{JsonPath, JsonPathError, relaxed};
+use kube_api::jsonpath::{JsonPath, JsonPathError, expand_relaxed};
 use kube_api::quantity::Quantity;
 use lab_format::Table;
 use schemars::JsonSchema;
@@ -60,7 +60,7 @@ impl Field {
                 error(key, &format!("`{bound}` is not a quantity"), label);
             }
         }
-        if let Err(reason) = relaxed(path).and_then(|template| JsonPath::parse(&template)) {
+        if let Err(reason) = expand_relaxed(path).and_then(|template| JsonPath::parse(&template)) {
             let message = format!("`{path}` is not a valid JSONPath: {reason}");
             let label = "expected a path as for `kubectl get -o jsonpath`, such as .data.name";
             error("field", &message, label);
@@ -113,7 +113,7 @@ impl Field {
 /// # Errors
 /// `field` is not a valid JSONPath.
 pub fn value_at(object: &Value, field: &str) -> std::result::Result<String, JsonPathError> {
-    JsonPath::parse(&relaxed(field)?)?
+    JsonPath::parse(&expand_relaxed(field)?)?
         .allow_missing_keys(true)
         .render(object)
 }

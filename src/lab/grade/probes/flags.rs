@@ -12,8 +12,8 @@ pub fn value_of<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
     }
 }
 
-/// Whether the program takes `flag`: `--name=value` in either form, if no later word gives
-/// another value, or a word as it stands.
+/// Whether the arguments contain `flag`: `--name=value` in either form, unless a later argument
+/// overrides it, or any other argument verbatim.
 pub fn has(words: &[&str], flag: &str) -> bool {
     match flag.split_once('=') {
         Some((name, value)) if name.starts_with('-') => value_of(words, name) == Some(value),

@@ -78,7 +78,7 @@ mod tests {
     use super::term_after_handover;
 
     #[test]
-    fn a_handover_is_told_from_other_lines() {
+    fn a_handover_is_distinguished_from_other_log_lines() {
         for (message, term) in [
             (
                 "ab [term 2] received MsgTimeoutNow from cd and starts an election to get leadership.",

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
-    probe::{Probe, ProbeContext, Result, SETTLE},
+    probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,
 };
 
@@ -59,14 +59,14 @@ impl Probe for HealthProbe {
             Component::Etcd => etcd(context, self).await,
             Component::ApiServer => api(context).await,
         };
-        context.retry_budget.until(SETTLE, look).await
+        context.retry_budget.retry(SETTLE_TIMEOUT, look).await
     }
 }
 
 /// Checks the node's API server or, if it has none, the first control plane's.
 async fn api(context: &ProbeContext<'_>) -> Result {
     let own = Cluster::is_control_plane(context.node.name).then_some(context.address);
-    let api = own.map_or_else(|| context.api.clone(), |own| context.api.at(own));
+    let api = own.map_or_else(|| context.api.clone(), |own| context.api.with_address(own));
     let location = format!("https://{}:6443/readyz", api.address());
     match api.ready().await {
         Ok(()) => Ok(Outcome::passed("it is ready")),
@@ -116,7 +116,7 @@ async fn etcd(context: &ProbeContext<'_>, probe: &HealthProbe) -> Result {
             format!("a client without a certificate was neither served nor refused: {reason}");
         Outcome::error(&location, reason)
     };
-    let lets_anyone_read = async || context.etcd.lets_anyone_read(context.address).await;
+    let lets_anyone_read = async || context.etcd.allows_anonymous_reads(context.address).await;
     if probe.refuses_anonymous && lets_anyone_read().await.map_err(unknown)? {
         let found = "anyone can read without a certificate";
         let expected = "clients without a certificate to be rejected";

@@ -8,7 +8,7 @@ use super::{data_dir, snapshot};
 use crate::{
     keyspace::{Change, Keyspace},
     node::Entry,
-    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, has_uid},
     verdict::Outcome,
 };
 
@@ -59,7 +59,7 @@ impl Probe for HistoryProbe {
         }
         let mut last = None;
         for path in &self.within {
-            match within(context, self, path, &interest) {
+            match check_database_file(context, self, path, &interest) {
                 Ok(outcome) => return Ok(outcome),
                 // A path that could not be checked takes precedence over failures at the others.
                 Err(outcome) => match (&last, &outcome) {
@@ -72,7 +72,7 @@ impl Probe for HistoryProbe {
     }
 }
 
-fn within(
+fn check_database_file(
     context: &ProbeContext<'_>,
     probe: &HistoryProbe,
     path: &str,
@@ -93,7 +93,7 @@ fn within(
     };
     let own = keyspace
         .value(KUBE_SYSTEM)
-        .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
+        .is_some_and(|stored| has_uid(stored, &context.baseline.kube_system_uid));
     if !own {
         return Err(Outcome::failed(
             location,

@@ -11,7 +11,7 @@ use mvcc::{Member, member_id};
 type Mismatch = (String, String);
 
 /// Checks that the members are exactly those of `initial_cluster`, bootstrapped with `token`.
-pub fn are(
+pub fn check_members(
     members: &BTreeMap<u64, Member>,
     initial_cluster: &str,
     token: &str,
@@ -85,11 +85,11 @@ mod tests {
 
     fn verdict(members: &[Member], initial_cluster: &str) -> Result<(), Mismatch> {
         let members = members.iter().map(|one| (one.id, one.clone())).collect();
-        are(&members, initial_cluster, "t")
+        check_members(&members, initial_cluster, "t")
     }
 
     #[test]
-    fn founders_are_told_by_name_url_and_token() {
+    fn initial_members_are_identified_by_name_url_and_token() {
         let both = format!("a={A},b={B}");
         let (a, b) = (member("a", &[A], "t"), member("b", &[B], "t"));
         for (members, wanted, found) in [

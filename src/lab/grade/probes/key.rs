@@ -51,13 +51,15 @@ impl Probe for KeyProbe {
         let cannot_check =
             |reason: String| Outcome::error(&location, format!("etcd does not answer: {reason}"));
         if self.below {
-            return below(context, self).await;
+            return check_prefix(context, self).await;
         }
         let found = context.etcd.get(context.address, &self.key).await;
         let pair = match found.map_err(cannot_check)? {
             None if !self.exists => return Ok(Outcome::passed("there is no such key")),
             None => {
-                let elsewhere = namesakes(context, &self.key).await.map_err(cannot_check)?;
+                let elsewhere = similar_keys(context, &self.key)
+                    .await
+                    .map_err(cannot_check)?;
                 let found = match elsewhere.as_slice() {
                     [] => "there is no such key".to_owned(),
                     others => format!("there is no such key, but there is {}", others.join(", ")),
@@ -81,7 +83,7 @@ impl Probe for KeyProbe {
             ));
         }
         if !self.value.is_empty() && pair.value[..] != *self.value.as_bytes() {
-            let found = format!("the value {}", shown(&pair.value));
+            let found = format!("the value {}", format_value(&pair.value));
             let expected = format!("the value `{}`", self.value);
             return Err(Outcome::failed(location, found, expected));
         }
@@ -90,7 +92,7 @@ impl Probe for KeyProbe {
             let expected = format!("a key that was written {} times", self.written);
             return Err(Outcome::failed(location, found, expected));
         }
-        begins_as_asked(&self.starts_with, &self.key, &pair.value)?;
+        check_value_prefix(&self.starts_with, &self.key, &pair.value)?;
         Ok(Outcome::passed(format!(
             "the key exists, version {}, last written at revision {}",
             pair.version, pair.mod_revision
@@ -98,9 +100,12 @@ impl Probe for KeyProbe {
     }
 }
 
-async fn below(context: &ProbeContext<'_>, probe: &KeyProbe) -> Result {
+async fn check_prefix(context: &ProbeContext<'_>, probe: &KeyProbe) -> Result {
     let location = format!("etcd, keys under {}", probe.key);
-    let pairs = context.etcd.below(context.address, &probe.key, true).await;
+    let pairs = context
+        .etcd
+        .with_prefix(context.address, &probe.key, true)
+        .await;
     let pairs = pairs
         .map_err(|reason| Outcome::error(&location, format!("etcd does not answer: {reason}")))?;
     match (pairs.is_empty(), probe.exists) {
@@ -114,7 +119,7 @@ async fn below(context: &ProbeContext<'_>, probe: &KeyProbe) -> Result {
     }
     for pair in &pairs {
         let key = String::from_utf8_lossy(&pair.key);
-        begins_as_asked(&probe.starts_with, &key, &pair.value)?;
+        check_value_prefix(&probe.starts_with, &key, &pair.value)?;
     }
     Ok(Outcome::passed(format!(
         "all {} keys are correct",
@@ -122,26 +127,26 @@ async fn below(context: &ProbeContext<'_>, probe: &KeyProbe) -> Result {
     )))
 }
 
-fn begins_as_asked(wanted: &str, key: &str, value: &[u8]) -> Result<()> {
+fn check_value_prefix(wanted: &str, key: &str, value: &[u8]) -> Result<()> {
     if value.starts_with(wanted.as_bytes()) {
         return Ok(());
     }
     let found = format!(
         "a value that begins with {}",
-        shown(&value[..value.len().min(28)])
+        format_value(&value[..value.len().min(28)])
     );
     let expected = format!("one that begins with `{wanted}`");
     Err(Outcome::failed(format!("etcd, key {key}"), found, expected))
 }
 
 /// Other keys whose last part is the same, five at most.
-async fn namesakes(
+async fn similar_keys(
     context: &ProbeContext<'_>,
     key: &str,
 ) -> std::result::Result<Vec<String>, String> {
     let last = |key: &str| key.rsplit('/').next().unwrap_or(key).to_owned();
     let wanted = last(key);
-    let all = context.etcd.below(context.address, "", false).await?;
+    let all = context.etcd.with_prefix(context.address, "", false).await?;
     let mut found: Vec<String> = all
         .iter()
         .map(|pair| String::from_utf8_lossy(&pair.key).into_owned())
@@ -152,7 +157,7 @@ async fn namesakes(
 }
 
 /// Formats a value: in full if it is short text, otherwise its start and length.
-fn shown(value: &[u8]) -> String {
+fn format_value(value: &[u8]) -> String {
     match std::str::from_utf8(value) {
         Ok(text) if text.len() <= 60 && !text.contains(char::is_control) => format!("`{text}`"),
         _ => {

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Where a stacked member's manifest is.
-pub const ETCD: &str = "/etc/kubernetes/manifests/etcd.yaml";
+pub const ETCD_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
 
 /// Checks a static Pod's manifest.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -145,7 +145,7 @@ fn difference(before: &Value, now: &Value, path: &str) -> Option<String> {
             }
         }
         (Value::Array(before), Value::Array(now)) if before.len() == now.len() => {
-            let pairs = in_order(before).into_iter().zip(in_order(now));
+            let pairs = sorted(before).into_iter().zip(sorted(now));
             pairs.enumerate().find_map(|(number, (one, other))| {
                 difference(one, other, &format!("{path}[{number}]"))
             })
@@ -161,7 +161,7 @@ fn difference(before: &Value, now: &Value, path: &str) -> Option<String> {
 }
 
 /// Sorts entries by mount path and name. Entries with neither keep their order.
-fn in_order(list: &[Value]) -> Vec<&Value> {
+fn sorted(list: &[Value]) -> Vec<&Value> {
     let mut entries: Vec<&Value> = list.iter().collect();
     entries.sort_by_key(|entry| {
         let text = |key: &str| entry[key].as_str().unwrap_or_default();
@@ -196,7 +196,7 @@ pub struct EtcdData {
 /// # Errors
 /// The manifest is unreadable or invalid.
 pub fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
-    let pod = read(node, ETCD)?;
+    let pod = read(node, ETCD_MANIFEST)?;
     let data_dir = flags::value_of(&command(&pod), "--data-dir").map(str::to_owned);
     let host_path = data_dir.as_deref().and_then(|dir| mounted_at(&pod, dir));
     Ok(EtcdData {
@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn manifests_differ_by_what_they_mean() {
+    fn manifests_are_compared_semantically() {
         let before = json!({"a": {"command": ["e", "--x=1", "--y=2"], "n": 1}, "status": {}});
         for (now, found) in [
             (

@@ -8,14 +8,14 @@ use serde::Deserialize;
 use wire::etcdserverpb::Member;
 
 use crate::{
-    live::{Identity, refuses},
+    live::{Identity, refuses_connections},
     logs,
     probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
 /// How long to wait for members to start or catch up.
-const SETTLE: Duration = Duration::from_secs(5);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 const CLIENT_PORT: u16 = 2379;
 
@@ -96,40 +96,40 @@ impl Probe for MembersProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
-        let look = async || look_once(context, self).await;
-        context.retry_budget.until(SETTLE, look).await
+        let look = async || check_once(context, self).await;
+        context.retry_budget.retry(SETTLE_TIMEOUT, look).await
     }
 }
 
-async fn look_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result {
+async fn check_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result {
     let location = format!("https://{}:{CLIENT_PORT}", context.address);
-    let identity = ask(context, context.address, &location).await?;
+    let identity = query(context, context.address, &location).await?;
     let failed = |found: String, expected: String| Err(Outcome::failed(&location, found, expected));
     let (learners, voters): (Vec<&Member>, Vec<&Member>) =
         identity.members.iter().partition(|one| one.is_learner);
     if voters.len() != probe.count as usize {
         let found = format!(
             "{}: {}",
-            counted(voters.len(), "voting member"),
+            pluralize(voters.len(), "voting member"),
             names(&voters)
         );
-        return failed(found, counted(probe.count as usize, "voting member"));
+        return failed(found, pluralize(probe.count as usize, "voting member"));
     }
     if let Some(wanted) = probe.learners
         && learners.len() != wanted as usize
     {
         let found = match learners.len() {
             0 => "no learners".to_owned(),
-            number => format!("{}: {}", counted(number, "learner"), names(&learners)),
+            number => format!("{}: {}", pluralize(number, "learner"), names(&learners)),
         };
-        return failed(found, counted(wanted as usize, "learner"));
+        return failed(found, pluralize(wanted as usize, "learner"));
     }
     if let Some(name) = probe.names.iter().find(|name| !has(&voters, name)) {
         let found = format!("the members are {}", names(&voters));
         return failed(found, format!("a member called {name}"));
     }
-    are_those_asked_for(context, probe, &identity, &location)?;
-    have_learned(context, probe, &identity, &location)?;
+    check_membership(context, probe, &identity, &location)?;
+    check_joined_as_learners(context, probe, &identity, &location)?;
     if !probe.leader.is_empty() {
         let leads = voters.iter().find(|one| one.id == identity.leader);
         let found = leads.map_or("no leader".to_owned(), |one| {
@@ -142,11 +142,11 @@ async fn look_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result {
     let mut answered = vec![];
     if probe.healthy || probe.same_data {
         for member in &voters {
-            answered.push(answers(context, member, &identity, &location).await?);
+            answered.push(check_responds(context, member, &identity, &location).await?);
         }
     }
     if probe.same_data {
-        hold_the_same(context, &answered, &location).await?;
+        check_same_data(context, &answered, &location).await?;
     }
     Ok(Outcome::passed(match voters.as_slice() {
         [one] => format!("{} answers", one.name),
@@ -156,10 +156,10 @@ async fn look_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result {
 
 /// Queries a member. A refused connection fails the check, because etcd isn't running. A timeout
 /// could have other causes.
-async fn ask(context: &ProbeContext<'_>, address: Ipv4Addr, location: &str) -> Result<Identity> {
+async fn query(context: &ProbeContext<'_>, address: Ipv4Addr, location: &str) -> Result<Identity> {
     match context.etcd.identity(address).await {
         Ok(identity) => Ok(identity),
-        Err(_) if refuses(address, CLIENT_PORT).await => Err(Outcome::failed(
+        Err(_) if refuses_connections(address, CLIENT_PORT).await => Err(Outcome::failed(
             location,
             format!("nothing listens on {address}:{CLIENT_PORT} (connection refused)"),
             "a running etcd",
@@ -172,7 +172,7 @@ async fn ask(context: &ProbeContext<'_>, address: Ipv4Addr, location: &str) -> R
 }
 
 /// Compares the cluster and member IDs with the initial state.
-fn are_those_asked_for(
+fn check_membership(
     context: &ProbeContext<'_>,
     probe: &MembersProbe,
     identity: &Identity,
@@ -230,7 +230,7 @@ fn are_those_asked_for(
 }
 
 /// Members log who joins them, and as what (etcd 3.5.16, `server/etcdserver/server.go`).
-fn have_learned(
+fn check_joined_as_learners(
     context: &ProbeContext<'_>,
     probe: &MembersProbe,
     identity: &Identity,
@@ -257,7 +257,7 @@ fn have_learned(
 
 /// A member that `asked` knows must answer, as one of the same cluster and with the same
 /// leader.
-async fn answers(
+async fn check_responds(
     context: &ProbeContext<'_>,
     member: &Member,
     asked: &Identity,
@@ -298,7 +298,7 @@ async fn answers(
 }
 
 /// Compares the members' hashes at the latest revision that all have reached.
-async fn hold_the_same(
+async fn check_same_data(
     context: &ProbeContext<'_>,
     members: &[(String, Ipv4Addr, i64)],
     location: &str,
@@ -335,7 +335,7 @@ async fn hold_the_same(
     }
 }
 
-fn counted(count: usize, noun: &str) -> String {
+fn pluralize(count: usize, noun: &str) -> String {
     match count {
         1 => format!("1 {noun}"),
         _ => format!("{count} {noun}s"),

@@ -36,44 +36,44 @@ use crate::{
 };
 
 /// Every probe, in the order of the reference page.
-const PROBES: &[Kind] = &[
-    Kind::of::<snapshot::SnapshotProbe>(),
-    Kind::of::<data_dir::DataDirProbe>(),
-    Kind::of::<history::HistoryProbe>(),
-    Kind::of::<manifest::ManifestProbe>(),
-    Kind::of::<members::MembersProbe>(),
-    Kind::of::<handover::HandoverProbe>(),
-    Kind::of::<object::ObjectProbe>(),
-    Kind::of::<connect::ConnectProbe>(),
-    Kind::of::<pods::PodsProbe>(),
-    Kind::of::<file::FileProbe>(),
-    Kind::of::<key::KeyProbe>(),
-    Kind::of::<certificate::CertificateProbe>(),
-    Kind::of::<health::HealthProbe>(),
-    Kind::of::<process::ProcessProbe>(),
-    Kind::of::<unit::UnitProbe>(),
-    Kind::of::<command::CommandProbe>(),
-    Kind::of::<access::AccessProbe>(),
-    Kind::of::<restore_order::RestoreOrderProbe>(),
-    Kind::of::<cold_database::ColdDatabaseProbe>(),
-    Kind::of::<answer::AnswerProbe>(),
+const PROBES: &[DynProbe] = &[
+    DynProbe::new::<snapshot::SnapshotProbe>(),
+    DynProbe::new::<data_dir::DataDirProbe>(),
+    DynProbe::new::<history::HistoryProbe>(),
+    DynProbe::new::<manifest::ManifestProbe>(),
+    DynProbe::new::<members::MembersProbe>(),
+    DynProbe::new::<handover::HandoverProbe>(),
+    DynProbe::new::<object::ObjectProbe>(),
+    DynProbe::new::<connect::ConnectProbe>(),
+    DynProbe::new::<pods::PodsProbe>(),
+    DynProbe::new::<file::FileProbe>(),
+    DynProbe::new::<key::KeyProbe>(),
+    DynProbe::new::<certificate::CertificateProbe>(),
+    DynProbe::new::<health::HealthProbe>(),
+    DynProbe::new::<process::ProcessProbe>(),
+    DynProbe::new::<unit::UnitProbe>(),
+    DynProbe::new::<command::CommandProbe>(),
+    DynProbe::new::<access::AccessProbe>(),
+    DynProbe::new::<restore_order::RestoreOrderProbe>(),
+    DynProbe::new::<cold_database::ColdDatabaseProbe>(),
+    DynProbe::new::<answer::AnswerProbe>(),
 ];
 
-type Checking<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;
+type CheckFuture<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;
 
 /// A [`Probe`] with its type erased. Each function deserializes it from the keys of a check.
-struct Kind {
+struct DynProbe {
     syntax: ProbeSyntax,
     command: fn(&Value) -> Option<(Exec, u32)>,
-    check: for<'a> fn(&'a Value, &'a ProbeContext<'a>) -> Checking<'a>,
+    check: for<'a> fn(&'a Value, &'a ProbeContext<'a>) -> CheckFuture<'a>,
 }
 
-impl Kind {
-    const fn of<P: Probe + 'static>() -> Self {
+impl DynProbe {
+    const fn new<P: Probe + 'static>() -> Self {
         Self {
             syntax: ProbeSyntax {
                 key: P::KEY,
-                schema: schema::of::<P>,
+                schema: schema::for_type::<P>,
                 validate: |keys, table, cluster| {
                     let probe = P::deserialize(keys)?;
                     probe.validate(table, cluster);
@@ -93,7 +93,7 @@ impl Kind {
     }
 }
 
-fn find(check: &Check) -> Option<(&'static Kind, &Value)> {
+fn find(check: &Check) -> Option<(&'static DynProbe, &Value)> {
     PROBES
         .iter()
         .find_map(|kind| Some((kind, check.probe.get(kind.syntax.key)?)))

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube_api::object::list;
 use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource};
-use lab_format::{Cluster, Table, defaults, names::require_object};
+use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -13,7 +13,7 @@ use super::{field::Field, snapshot};
 use crate::{
     live::Found,
     node::Node,
-    probe::{Probe, ProbeContext, Result, SETTLE, stored_uid_is, uid},
+    probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, has_uid, uid},
     verdict::Outcome,
 };
 
@@ -100,7 +100,7 @@ impl Probe for ObjectProbe {
             }
             other => Ok(other),
         };
-        let found = context.retry_budget.until(SETTLE, get).await?;
+        let found = context.retry_budget.retry(SETTLE_TIMEOUT, get).await?;
         let object = match found.map_err(|reason| Outcome::error(&location, reason))? {
             Found::Missing if self.exists => {
                 return Err(Outcome::failed(
@@ -110,8 +110,8 @@ impl Probe for ObjectProbe {
                 ));
             }
             Found::Missing => {
-                let listed = lists_it(context, &resource.path(&self.namespace, ""), name).await;
-                let remark = cache_remark(kind, false, listed);
+                let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
+                let remark = stale_cache_note(kind, false, listed);
                 return Ok(Outcome::passed(format!("it does not exist{remark}")));
             }
             Found::Object(_) if !self.exists => {
@@ -121,14 +121,14 @@ impl Probe for ObjectProbe {
         };
         let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
-            is_the_one_in(context, self, &location, &key, &object)?;
+            check_matches_snapshot(context, self, &location, &key, &object)?;
         }
         self.field.check(&location, &object)?;
         if self.since_start {
             check_since_start(context, &self.field, &location, &key).await?;
         }
-        let listed = lists_it(context, &resource.path(&self.namespace, ""), name).await;
-        let remark = cache_remark(kind, true, listed);
+        let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
+        let remark = stale_cache_note(kind, true, listed);
         Ok(Outcome::passed(format!("it exists and is correct{remark}")))
     }
 }
@@ -148,7 +148,7 @@ async fn find_kind(
         .get(&CUSTOM_RESOURCE_DEFINITIONS.path("", kind))
         .await;
     let served = match found.map_err(|reason| Outcome::error(location, reason))? {
-        Found::Object(definition) => kube_api::resources::custom::served(&definition),
+        Found::Object(definition) => kube_api::resources::custom::served_versions(&definition),
         Found::Missing => Vec::new(),
     };
     served.into_iter().next().map(Arc::new).ok_or_else(|| {
@@ -158,7 +158,7 @@ async fn find_kind(
 }
 
 /// The kinds for which `kubectl get` shows a ready count.
-const HAVE_READY: [&str; 6] = [
+const KINDS_WITH_READY_COUNT: [&str; 6] = [
     "Pod",
     "Deployment",
     "ReplicaSet",
@@ -187,15 +187,15 @@ pub fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
     let kind = Registry::builtin()
         .by_name(word)
         .map(|one| one.kind.as_str());
-    let kind = kind.or(lab_format::names::is_custom(word).then_some("custom object"));
-    if let Some(kind) = kind.filter(|kind| !HAVE_READY.contains(kind)) {
+    let kind = kind.or(lab_format::kube_names::is_custom(word).then_some("custom object"));
+    if let Some(kind) = kind.filter(|kind| !KINDS_WITH_READY_COUNT.contains(kind)) {
         table.error(
             "ready",
             "lab::object",
             &format!("a {kind} has no ready count"),
             &format!(
                 "expected no `ready`; it applies to {}",
-                HAVE_READY.join(", ")
+                KINDS_WITH_READY_COUNT.join(", ")
             ),
         );
     }
@@ -203,7 +203,7 @@ pub fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
 
 /// Whether the object appears in its list; `None` if listing fails. This doesn't affect the
 /// verdict: a single object is read from etcd, but a list from the watch cache.
-async fn lists_it(context: &ProbeContext<'_>, collection: &str, name: &str) -> Option<bool> {
+async fn is_listed(context: &ProbeContext<'_>, collection: &str, name: &str) -> Option<bool> {
     let Ok(Found::Object(list)) = context.api.get(collection).await else {
         return None;
     };
@@ -212,7 +212,7 @@ async fn lists_it(context: &ProbeContext<'_>, collection: &str, name: &str) -> O
 }
 
 /// Explains why `kubectl get` disagrees with the grader, if it does.
-fn cache_remark(kind: &str, exists: bool, listed: Option<bool>) -> String {
+fn stale_cache_note(kind: &str, exists: bool, listed: Option<bool>) -> String {
     match (exists, listed) {
         (false, Some(true)) => format!(
             " in etcd (`kubectl get {kind}` still lists it: the API server's watch cache was filled \
@@ -290,7 +290,7 @@ async fn check_since_start(
 }
 
 /// The object must be the very one that a snapshot holds.
-fn is_the_one_in(
+fn check_matches_snapshot(
     context: &ProbeContext<'_>,
     probe: &ObjectProbe,
     location: &str,
@@ -317,7 +317,7 @@ fn is_the_one_in(
             format!("the object from {file}"),
         ));
     };
-    if !stored_uid_is(stored, &uid(object)) {
+    if !has_uid(stored, &uid(object)) {
         let found = format!(
             "not the object from {file} (UID {}): recreated by hand",
             uid(object)
@@ -367,7 +367,7 @@ fn ready(object: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{cache_remark, ready};
+    use super::{ready, stale_cache_note};
 
     #[test]
     fn the_ready_count_of_a_pod_includes_sidecars() {
@@ -386,16 +386,16 @@ mod tests {
     }
 
     #[test]
-    fn says_when_a_list_shows_another_world() {
-        assert!(cache_remark("deploy", false, Some(true)).contains("still lists it"));
-        assert!(cache_remark("deploy", true, Some(false)).contains("does not list it yet"));
+    fn a_stale_list_is_explained() {
+        assert!(stale_cache_note("deploy", false, Some(true)).contains("still lists it"));
+        assert!(stale_cache_note("deploy", true, Some(false)).contains("does not list it yet"));
         for agreeing in [
             (true, Some(true)),
             (false, Some(false)),
             (true, None),
             (false, None),
         ] {
-            assert_eq!(cache_remark("deploy", agreeing.0, agreeing.1), "");
+            assert_eq!(stale_cache_note("deploy", agreeing.0, agreeing.1), "");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The `pods` probe.
 
-use kube_api::object::{condition, condition_true, deleting, list, name, namespace, text};
+use kube_api::object::{condition, is_condition_true, is_deleting, list, name, namespace, text};
 use kube_api::resources::{PODS, Registry};
 use kube_api::{request::Target, selector::selector_text};
-use lab_format::{Cluster, Table, defaults, names::require_object};
+use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{command::last_line, field::Field, object};
 use crate::{
     live::Found,
-    probe::{Probe, ProbeContext, Result, SETTLE},
+    probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,
 };
 
@@ -82,7 +82,10 @@ impl Probe for PodsProbe {
             Ok(pods) => self.check_ready(&pods).map(|()| Ok(pods)),
             other => Ok(other),
         };
-        let pods = context.retry_budget.until(SETTLE, settled).await??;
+        let pods = context
+            .retry_budget
+            .retry(SETTLE_TIMEOUT, settled)
+            .await??;
         for pod in &pods {
             self.field.check(&location(pod), pod)?;
             if !self.logs.is_empty() {
@@ -99,7 +102,7 @@ impl Probe for PodsProbe {
 
 impl PodsProbe {
     fn check_ready(&self, pods: &[Value]) -> Result<()> {
-        let is_unready = |pod: &&Value| !condition_true(pod, "Ready");
+        let is_unready = |pod: &&Value| !is_condition_true(pod, "Ready");
         let unready: Vec<_> = pods.iter().filter(is_unready).collect();
         let ready = format!("{}/{}", pods.len() - unready.len(), pods.len());
         if self.ready.is_empty() || ready == self.ready {
@@ -193,7 +196,7 @@ pub async fn find(
             Err(reason) => return Err(Outcome::error(location, reason)),
         }
     };
-    pods.retain(|pod| !deleting(pod));
+    pods.retain(|pod| !is_deleting(pod));
     match pods.is_empty() {
         true => Err(Outcome::failed(
             location,

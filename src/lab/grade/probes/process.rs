@@ -55,7 +55,7 @@ impl Probe for ProcessProbe {
             }
             (Some(process), true) => process,
         };
-        let words = words(process);
+        let words = arguments(process);
         if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&words, flag)) {
             let name = flag.split('=').next().unwrap_or(flag);
             let found = flags::value_of(&words, name).map_or_else(
@@ -99,6 +99,6 @@ pub fn newest<'a>(all: &'a [NodeProcess], name: &str) -> Option<&'a NodeProcess>
 }
 
 /// The arguments of a process.
-pub fn words(process: &NodeProcess) -> Vec<&str> {
+pub fn arguments(process: &NodeProcess) -> Vec<&str> {
     process.argv.iter().map(String::as_str).collect()
 }

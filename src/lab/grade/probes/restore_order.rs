@@ -65,13 +65,13 @@ impl Probe for RestoreOrderProbe {
                 sandbox: context.node.sandbox,
                 name,
             };
-            seen.push(Seen::of(context, &node, self)?);
+            seen.push(Timeline::for_node(context, &node, self)?);
         }
         if seen.iter().all(|node| node.renewed.is_none()) {
             let reason = "it contains no control plane lease to tell the order from";
             return Err(Outcome::error(context.node.location(&self.before), reason));
         }
-        match objection(&seen) {
+        match violation(&seen) {
             Some((node, found)) => {
                 let location = format!("{node}:{}", self.restored);
                 Err(Outcome::failed(location, found, EXPECTED))
@@ -88,7 +88,7 @@ impl Probe for RestoreOrderProbe {
 
 /// The timeline of one node.
 #[derive(Debug, Clone)]
-struct Seen {
+struct Timeline {
     node: String,
     restored: SystemTime,
     /// The last renewal in the directory that etcd ran on before, and of which lease.
@@ -99,10 +99,14 @@ struct Seen {
     etcd: Option<SystemTime>,
 }
 
-impl Seen {
+impl Timeline {
     /// # Errors
     /// The node was not restored, or the grader can't see it.
-    fn of(context: &ProbeContext<'_>, node: &Node<'_>, probe: &RestoreOrderProbe) -> Result<Self> {
+    fn for_node(
+        context: &ProbeContext<'_>,
+        node: &Node<'_>,
+        probe: &RestoreOrderProbe,
+    ) -> Result<Self> {
         let restored = restored_at(node, &probe.restored)?;
         let location = node.location(&probe.restored);
         let mut leases = vec![
@@ -123,7 +127,7 @@ impl Seen {
             .map_err(|error| Outcome::error(location, error.to_string()))?;
         let started = |name| process::newest(&processes, name).map(|found| found.started_at);
         // What runs now may have been started again since.
-        let first = logs::etcd_lines(node, STARTING)?
+        let first = logs::etcd_lines(node, START_MESSAGE)?
             .iter()
             .filter_map(logged_at)
             .filter(|at| *at >= restored)
@@ -140,7 +144,7 @@ impl Seen {
 }
 
 /// The node where the order was wrong, and the evidence. `None` if it was right.
-fn objection(seen: &[Seen]) -> Option<(&str, String)> {
+fn violation(seen: &[Timeline]) -> Option<(&str, String)> {
     let first = seen.iter().min_by_key(|node| node.restored)?;
     let last = seen.iter().max_by_key(|node| node.restored)?;
     let renewed = seen.iter().filter_map(|node| node.renewed.as_ref()).max();
@@ -198,21 +202,21 @@ fn restored_at(node: &Node<'_>, path: &str) -> Result<SystemTime> {
 }
 
 /// What etcd logs first (etcd 3.5.16 `server/embed/etcd.go`).
-const STARTING: &str = "starting an etcd server";
+const START_MESSAGE: &str = "starting an etcd server";
 
 /// When etcd wrote a line.
 fn logged_at(line: &Value) -> Option<SystemTime> {
-    moment(line["ts"].as_str()?)
+    parse_time(line["ts"].as_str()?)
 }
 
 /// When a stored Lease was renewed.
 fn renewed_at(stored: &[u8]) -> Option<SystemTime> {
     let lease: Value = serde_json::from_slice(stored).ok()?;
-    moment(kube_api::object::text(&lease, "spec.renewTime"))
+    parse_time(kube_api::object::text(&lease, "spec.renewTime"))
 }
 
 /// A time as logs and Leases write it.
-fn moment(text: &str) -> Option<SystemTime> {
+fn parse_time(text: &str) -> Option<SystemTime> {
     let micros = kube_api::time::parse_micro(text)?;
     Some(UNIX_EPOCH + Duration::from_micros(u64::try_from(micros).ok()?))
 }
@@ -226,8 +230,8 @@ mod tests {
     }
 
     /// A node that was restored, and whose last lease, etcd and API server are of then.
-    fn node(name: &str, restored: u64, renewed: u64, etcd: u64, api_server: u64) -> Seen {
-        Seen {
+    fn node(name: &str, restored: u64, renewed: u64, etcd: u64, api_server: u64) -> Timeline {
+        Timeline {
             node: name.into(),
             restored: at(restored),
             renewed: Some((at(renewed), format!("lease-of-{name}"))),
@@ -236,12 +240,12 @@ mod tests {
         }
     }
 
-    fn said(seen: &[Seen]) -> String {
-        objection(seen).map_or_else(String::new, |(node, found)| format!("{node}: {found}"))
+    fn said(seen: &[Timeline]) -> String {
+        violation(seen).map_or_else(String::new, |(node, found)| format!("{node}: {found}"))
     }
 
     #[test]
-    fn one_node_is_judged_by_its_leases_and_by_when_what_runs_was_started() {
+    fn one_node_is_judged_by_leases_and_process_start_times() {
         for (seen, says) in [
             (node("a", 20, 10, 30, 40), ""),
             (

@@ -7,7 +7,7 @@ use std::{
 };
 
 use bolt::{Meta, ReadTx};
-use lab_format::{Cluster, Table, defaults, names::require_etcd_keys};
+use lab_format::{Cluster, Table, defaults, kube_names::require_etcd_keys};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use crate::{
     keyspace::{self, Keyspace},
     node::{Entry, Node},
-    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, keys_are_as_asked, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, check_keys, has_uid},
     verdict::Outcome,
 };
 
@@ -75,7 +75,7 @@ impl Probe for SnapshotProbe {
         let keyspace = read(&context.node, &self.path, &interest)?;
         let own = keyspace
             .value(KUBE_SYSTEM)
-            .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
+            .is_some_and(|stored| has_uid(stored, &context.baseline.kube_system_uid));
         if self.this_cluster.unwrap_or(context.has_kubernetes) && !own {
             let found = "an intact snapshot, but from another cluster";
             return Err(Outcome::failed(
@@ -95,7 +95,7 @@ impl Probe for SnapshotProbe {
                 "a snapshot taken since the lab started",
             ));
         }
-        keys_are_as_asked(&location, &keyspace, &self.holds, &self.lacks)?;
+        check_keys(&location, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
             "an intact snapshot at revision {}",
             keyspace.revision
@@ -143,7 +143,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
         return Err(failed("an empty file".into()));
     }
     let cannot_check = |error: io::Error| Outcome::error(&location, error.to_string());
-    let whole = promised_bytes(&file).map(|database| database.saturating_add(CHECKSUM_BYTES));
+    let whole = declared_bytes(&file).map(|database| database.saturating_add(CHECKSUM_BYTES));
     if let Some(whole) = whole.filter(|whole| length < *whole && length + CHECKSUM_BYTES != *whole)
     {
         let found = format!("a truncated snapshot: {length} of {whole} bytes");
@@ -151,7 +151,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
     }
     let copy = file.try_clone().map_err(cannot_check)?;
     let db = keyspace::open(copy).map_err(|error| {
-        let what = guess(&file).map_or_else(
+        let what = guess_file_type(&file).map_or_else(
             || match error {
                 bolt::Error::Invalid { .. } => {
                     format!("{length} bytes that are not an etcd database")
@@ -173,7 +173,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
         let found = format!("a file of {length} bytes instead of the snapshot's {whole}");
         return Err(failed(found));
     }
-    if !checksum_holds(&file, length - CHECKSUM_BYTES).map_err(cannot_check)? {
+    if !is_checksum_valid(&file, length - CHECKSUM_BYTES).map_err(cannot_check)? {
         return Err(failed(
             "a damaged snapshot: its bytes do not match its checksum".into(),
         ));
@@ -189,7 +189,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
 }
 
 /// How long the newest meta page says that the database is.
-fn promised_bytes(file: &File) -> Option<u64> {
+fn declared_bytes(file: &File) -> Option<u64> {
     const PAGE_SIZES: [u64; 4] = [4096, 8192, 16384, 65536];
     let meta = |at: u64| {
         let mut head = [0; bolt::HEADER_BYTES + bolt::META_BYTES];
@@ -206,7 +206,7 @@ fn promised_bytes(file: &File) -> Option<u64> {
 }
 
 /// Whether the 32 bytes after the first `length` are their SHA-256.
-fn checksum_holds(file: &File, length: u64) -> io::Result<bool> {
+fn is_checksum_valid(file: &File, length: u64) -> io::Result<bool> {
     let mut hash = Sha256::new();
     let mut at = 0;
     let mut buffer = vec![0; 1 << 16];
@@ -222,7 +222,7 @@ fn checksum_holds(file: &File, length: u64) -> io::Result<bool> {
 }
 
 /// Guesses the type of a file that is not a database.
-fn guess(mut file: &File) -> Option<&'static str> {
+fn guess_file_type(mut file: &File) -> Option<&'static str> {
     let mut head = [0; 512];
     let read = file.read(&mut head).ok()?;
     let head = &head[..read];

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::{
     probe::{Probe, ProbeContext, Result},
-    run::Ran,
+    run::CommandOutput,
     verdict::Outcome,
 };
 
@@ -55,16 +55,16 @@ impl Probe for UnitProbe {
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let location = format!("the unit {} on {}", self.name, context.node.name);
         let text = match context.ran {
-            Some(Ran::Ended {
+            Some(CommandOutput::Exited {
                 status: 0, stdout, ..
             }) => stdout,
-            Some(Ran::Ended { stdout, .. }) => {
+            Some(CommandOutput::Exited { stdout, .. }) => {
                 return Err(Outcome::error(location, stdout.trim()));
             }
-            Some(Ran::TooLong(_)) => {
+            Some(CommandOutput::TimedOut(_)) => {
                 return Err(Outcome::error(location, "systemd did not answer"));
             }
-            Some(Ran::Not(reason)) => return Err(Outcome::error(location, reason)),
+            Some(CommandOutput::NotRun(reason)) => return Err(Outcome::error(location, reason)),
             None => return Err(Outcome::error(location, "systemctl was not run")),
         };
         let state = |name: &str| {

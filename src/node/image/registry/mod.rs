@@ -74,7 +74,7 @@ impl<'a> Registry<'a> {
         let bytes = oci::read_document(&mut response)?;
         let media_type = response.header("content-type").split(';').next();
         let media_type = media_type.filter(|text| text.len() <= oci::MAX_MEDIA_TYPE_BYTES);
-        let mut top = Descriptor::of(media_type.unwrap_or_default(), &bytes);
+        let mut top = Descriptor::for_blob(media_type.unwrap_or_default(), &bytes);
         top.digest = pinned.unwrap_or(top.digest);
         Ok((top, bytes))
     }

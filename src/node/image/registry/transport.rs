@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trickle_is_a_stall() {
+    fn a_very_slow_response_times_out() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         std::thread::spawn(move || {

@@ -137,7 +137,8 @@ impl Sample {
     }
 
     fn add(&mut self, media_type: &str, bytes: Vec<u8>) -> Descriptor {
-        self.0.push((Descriptor::of(media_type, &bytes), bytes));
+        self.0
+            .push((Descriptor::for_blob(media_type, &bytes), bytes));
         self.top()
     }
 

@@ -29,7 +29,7 @@ fn every_recipe_contains_its_command() {
             .first()
             .or(image.config.cmd.first())
             .unwrap();
-        let path = crate::layer::clean(&Path::new("/usr/local/bin").join(command));
+        let path = crate::layer::clean_path(&Path::new("/usr/local/bin").join(command));
         let is_there = store
             .unpack(&image)
             .unwrap()
@@ -46,7 +46,7 @@ fn every_recipe_contains_its_command() {
 #[test]
 fn recipes_have_no_unknown_keys() {
     let known = "names from versions limitation entrypoint cmd user working_dir stop_signal env ports \
-        volumes users groups directories applets busybox from_host unavailable files links";
+        volumes users groups directories programs busybox from_host unavailable files links";
     for (name, recipe) in crate::recipe::RECIPES.iter() {
         for key in recipe.as_table().unwrap().keys() {
             assert!(known.split(' ').any(|known| known == key), "{name}.{key}");

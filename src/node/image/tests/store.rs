@@ -90,7 +90,7 @@ fn concurrent_changes_lose_nothing() {
 fn a_layer_must_match_the_configuration() {
     let (_dir, store) = new_store();
     let forged = Sample::edited("evil", |spec| {
-        spec["rootfs"]["diff_ids"][0] = oci::Digest::of(&layer("good")).to_string().into();
+        spec["rootfs"]["diff_ids"][0] = oci::Digest::from_bytes(&layer("good")).to_string().into();
     });
     assert_fails(
         store.unpack(&forged.load(&store, "web").unwrap()),

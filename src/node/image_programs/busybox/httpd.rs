@@ -36,7 +36,7 @@ pub fn run(args: &[String]) -> Outcome {
     server
         .serve(&[address], Arc::new(site))
         .map_err(|(_, error)| format!("httpd: bind: {}", strerror(&error)))?;
-    process::ready();
+    process::notify_ready();
     loop {
         std::thread::park();
     }

@@ -30,7 +30,7 @@ pub fn run(args: &[String]) -> Outcome {
         "telnet" => telnet::run(args),
         "wget" => wget::run(args),
         name => {
-            // A script that names us as its interpreter would come back here for ever.
+            // A script that names us as its interpreter would loop forever.
             if name == tool {
                 let _ = Command::new(name).args(args).exec();
             }

@@ -42,7 +42,7 @@ pub fn run(args: &[String]) -> Outcome {
         Err(error) => eprintln!("nc: {host} ({address}): {}", strerror(error)),
     }
     match connected {
-        Ok(socket) if !options.has("z") => talk(socket, program, timeout_secs),
+        Ok(socket) if !options.has("z") => relay_streams(socket, program, timeout_secs),
         other => Ok(other.is_err().into()),
     }
 }
@@ -64,11 +64,13 @@ fn listen(options: &Options, program: &[String]) -> Outcome {
     loop {
         let (socket, program) = (listener.accept().map_err(fail)?.0, program.to_vec());
         if is_persistent && !is_udp {
-            thread::spawn(move || talk(socket, &program, 0).map_err(|error| eprintln!("{error}")));
+            thread::spawn(move || {
+                relay_streams(socket, &program, 0).map_err(|error| eprintln!("{error}"))
+            });
             continue;
         }
         drop(listener);
-        let status = talk(socket, &program, 0)?;
+        let status = relay_streams(socket, &program, 0)?;
         if !is_persistent {
             return Ok(status);
         }
@@ -77,7 +79,7 @@ fn listen(options: &Options, program: &[String]) -> Outcome {
 }
 
 /// Connects the socket to a program, or else to the standard streams.
-fn talk(socket: File, program: &[String], idle_limit_secs: u16) -> Outcome {
+fn relay_streams(socket: File, program: &[String], idle_limit_secs: u16) -> Outcome {
     if let [name, args @ ..] = program {
         let status = Command::new(name)
             .args(args)

@@ -82,7 +82,7 @@ fn lookup(host: &str, server: SocketAddr, names: &[String], types: &[TYPE]) -> u
     let (mut status, mut heading) = (0, format!("Server:\t\t{host}\nAddress:\t{server}\n\n"));
     for kind in types {
         for name in names {
-            let Some(answer) = ask(server, name, *kind) else {
+            let Some(answer) = send_query(server, name, *kind) else {
                 println!(";; connection timed out; no servers could be reached\n");
                 return 1;
             };
@@ -111,7 +111,7 @@ fn lookup(host: &str, server: SocketAddr, names: &[String], types: &[TYPE]) -> u
 
 fn old_lookup(server: SocketAddr, name: &str, names: &[String]) -> Outcome {
     let values = |name: &str, kind| -> Vec<String> {
-        let records = ask(server, name, kind)
+        let records = send_query(server, name, kind)
             .into_iter()
             .flat_map(|answer| answer.records);
         records
@@ -150,7 +150,7 @@ fn reverse(ip: &str) -> Option<String> {
 }
 
 /// `None` if there is no valid response within five seconds.
-fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Option<Answer> {
+fn send_query(server: SocketAddr, name: &str, kind: TYPE) -> Option<Answer> {
     let mut query = Packet::new_query(std::process::id() as u16);
     query.set_flags(PacketFlag::RECURSION_DESIRED);
     query.questions.push(Question::new(

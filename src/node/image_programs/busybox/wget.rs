@@ -45,7 +45,7 @@ fn parse(text: &str) -> Result<Url, String> {
     Url::parse(&full).ok_or(format!("not an http or ftp url: {text}"))
 }
 
-fn explain(error: &io::Error, otherwise: String) -> String {
+fn error_message(error: &io::Error, otherwise: String) -> String {
     if process::is_timeout(error) {
         "download timed out".into()
     } else {
@@ -54,7 +54,7 @@ fn explain(error: &io::Error, otherwise: String) -> String {
 }
 
 impl Wget {
-    fn say(&self, message: &str) {
+    fn log(&self, message: &str) {
         if !self.options.has("q") {
             eprintln!("{message}");
         }
@@ -74,7 +74,7 @@ impl Wget {
             .to_string();
         let (name, mut response) = (self.options.get("O").unwrap_or(&default), self.follow(url)?);
         if self.options.has("spider") {
-            self.say("remote file exists");
+            self.log("remote file exists");
             return Ok(());
         }
         let (mut output, before, after): (Box<dyn Write>, _, _) = if name == "-" {
@@ -97,17 +97,17 @@ impl Wget {
                 format!("'{name}' saved"),
             )
         };
-        self.say(&before);
+        self.log(&before);
         let size = io::copy(&mut response.body, &mut output)
             .and_then(|size| output.flush().map(|()| size));
-        let size = size.map_err(|error| explain(&error, strerror(&error)))?;
+        let size = size.map_err(|error| error_message(&error, strerror(&error)))?;
         let size = if size < 100_000 {
             size.to_string()
         } else {
             format!("{}k", size >> 10)
         };
         let label = name.rsplit('/').next().unwrap_or_default();
-        self.say(&format!(
+        self.log(&format!(
             "{label:20.20} 100% |{}| {size:>5}  0:00:00 ETA\n{after}",
             "*".repeat(32)
         ));
@@ -144,9 +144,9 @@ impl Wget {
         let address = url
             .resolve()
             .ok_or(format!("bad address '{}'", url.authority))?;
-        self.say(&format!("Connecting to {} ({address})", url.authority));
+        self.log(&format!("Connecting to {} ({address})", url.authority));
         let tcp = process::connect(address, self.timeout).map_err(|error| {
-            explain(
+            error_message(
                 &error,
                 format!(
                     "can't connect to remote host ({}): {}",
@@ -181,6 +181,6 @@ impl Wget {
             url.target.strip_prefix('/').unwrap_or(&url.target)
         );
         url.send(tcp, &line, headers, body.unwrap_or_default().as_bytes())
-            .map_err(|error| explain(&error, "error getting response".into()))
+            .map_err(|error| error_message(&error, "error getting response".into()))
     }
 }

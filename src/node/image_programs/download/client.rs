@@ -5,14 +5,14 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use mirror::Answer;
+use mirror::Lookup;
 
 use super::tls::{self, Tls};
 use crate::web::client::{self, Url};
 use crate::web::{Headers, Response, Stream};
 
 /// Stands in for "no limit".
-const FOREVER: Duration = Duration::from_secs(365 * 24 * 3600);
+const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
 
 pub enum Failure {
     UnknownHost,
@@ -97,17 +97,17 @@ impl Client<'_> {
         report: &mut dyn FnMut(Step<'_>),
     ) -> Result<Response, Failure> {
         let mut response = match mirror::download(&request.url.to_string()) {
-            Answer::Foreign => self.exchange(request, report)?,
-            Answer::Refused(reason) => return Err(Failure::Unavailable(reason)),
-            Answer::NotFound => {
+            Lookup::NotMirrored => self.exchange(request, report)?,
+            Lookup::Refused(reason) => return Err(Failure::Unavailable(reason)),
+            Lookup::NotFound => {
                 report(Step::Sending);
                 Response::text(404, "text/plain", "Not Found".into())
             }
-            Answer::Found(asset) if asset.redirected && !self.follows_redirects => {
+            Lookup::Found(asset) if asset.redirected && !self.follows_redirects => {
                 report(Step::Note("this URL redirects; use -L to follow it"));
                 Response::empty(302)
             }
-            Answer::Found(asset) => {
+            Lookup::Found(asset) => {
                 report(Step::Note(&asset.note));
                 report(Step::Sending);
                 let head = Response::empty(200)
@@ -211,9 +211,11 @@ impl Client<'_> {
 }
 
 fn time_left(timeout: Option<Duration>, deadline: Option<Instant>) -> io::Result<Duration> {
-    match deadline.map_or(FOREVER, |at| at.saturating_duration_since(Instant::now())) {
+    match deadline.map_or(NO_TIMEOUT, |at| {
+        at.saturating_duration_since(Instant::now())
+    }) {
         Duration::ZERO => Err(io::ErrorKind::TimedOut.into()),
-        left => Ok(left.min(timeout.unwrap_or(FOREVER))),
+        left => Ok(left.min(timeout.unwrap_or(NO_TIMEOUT))),
     }
 }
 

@@ -36,7 +36,7 @@ fn defer_to_host(program: &str, args: &[String], reason: &str) -> Outcome {
     let path = Path::new("/usr/bin").join(program);
     let needs_mirror = args
         .iter()
-        .any(|url| mirror::download(url) != mirror::Answer::Foreign);
+        .any(|url| mirror::download(url) != mirror::Lookup::NotMirrored);
     if !needs_mirror && path.canonicalize().ok() != env::current_exe().ok() {
         let _ = Command::new(path).arg0(program).args(args).exec();
     }

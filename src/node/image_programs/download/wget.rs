@@ -85,7 +85,7 @@ pub fn run(args: &[String]) -> Outcome {
 }
 
 impl Wget<'_> {
-    fn say(&self, text: &str) {
+    fn log(&self, text: &str) {
         if !self.options.has("q") && !self.is_brief {
             eprint!("{text}");
         }
@@ -112,7 +112,7 @@ impl Wget<'_> {
             match (status, super::join(&request.url, location)) {
                 (200..=299, _) => return self.save(&request.url, &mut response, &path, appends),
                 (300..=399, Some(url)) => {
-                    self.say(&format!("Location: {location} [following]\n"));
+                    self.log(&format!("Location: {location} [following]\n"));
                     request.redirect(status, url);
                 }
                 (401, _) => {
@@ -149,7 +149,7 @@ impl Wget<'_> {
             .map_or(path.display().to_string(), Into::into);
         let exists = |path: &String| Path::new(path).exists();
         if exists(&path) && (options.has("no-clobber") || options.all("n").contains(&"c")) {
-            self.say(&format!("File '{path}' already there; not retrieving.\n\n"));
+            self.log(&format!("File '{path}' already there; not retrieving.\n\n"));
             None
         } else if !exists(&path) || options.has("O") || options.has("c") {
             Some(path)
@@ -178,7 +178,7 @@ impl Wget<'_> {
             headers.add("Content-Type", "application/x-www-form-urlencoded");
             "POST"
         } else if options.has("spider") {
-            self.say("Spider mode enabled. Check if remote file exists.\n");
+            self.log("Spider mode enabled. Check if remote file exists.\n");
             "HEAD"
         } else {
             "GET"
@@ -203,23 +203,24 @@ impl Wget<'_> {
             } else {
                 String::new()
             };
-            self.say(&format!("--{}--  {label}{url}\n", now("%F %T")));
+            self.log(&format!("--{}--  {label}{url}\n", now("%F %T")));
             match self
                 .client
-                .send(request, &mut |step| self.say(&describe(&step, host)))
+                .send(request, &mut |step| self.log(&describe(&step, host)))
             {
                 Ok(response) => return Ok(response),
                 Err(Failure::Connect(error)) if is_timeout(&error) => {}
                 Err(Failure::Connect(error)) if self.is_brief => {
-                    return Err(self.fail(NETWORK, &failed(&error)));
+                    return Err(self.fail(NETWORK, &failure_message(&error)));
                 }
                 Err(Failure::Connect(_)) => return Err(NETWORK),
                 Err(Failure::Transfer(error)) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                    self.say("No data received.\n")
+                    self.log("No data received.\n")
                 }
-                Err(Failure::Transfer(error)) => {
-                    self.say(&format!("Read error ({}) in headers.\n", reason(&error)))
-                }
+                Err(Failure::Transfer(error)) => self.log(&format!(
+                    "Read error ({}) in headers.\n",
+                    error_reason(&error)
+                )),
                 Err(Failure::UnknownHost | Failure::ResolveTimeout) => {
                     return Err(self.fail(
                         NETWORK,
@@ -234,12 +235,12 @@ impl Wget<'_> {
             if attempt == self.tries {
                 break;
             }
-            self.say("Retrying.\n\n");
+            self.log("Retrying.\n\n");
             std::thread::sleep(Duration::from_secs(
                 attempt.min(self.max_pause_seconds).into(),
             ));
         }
-        self.say("Giving up.\n\n");
+        self.log("Giving up.\n\n");
         Err(NETWORK)
     }
 
@@ -257,7 +258,7 @@ impl Wget<'_> {
             tls::Failure::CaFile(path) => format!("ERROR: Failed to open cert {path}."),
             tls::Failure::Identity(reason) => reason,
             tls::Failure::NoVersion => "no protocols available".into(),
-            tls::Failure::Handshake(error) => reason(&error),
+            tls::Failure::Handshake(error) => error_reason(&error),
         };
         self.fail(
             NETWORK,
@@ -268,9 +269,9 @@ impl Wget<'_> {
     fn show_head(&self, response: &Response) {
         let status = format!("{} {}", response.status, response.reason);
         if !self.options.has("S") {
-            return self.say(&format!("{status}\n"));
+            return self.log(&format!("{status}\n"));
         }
-        self.say("\n");
+        self.log("\n");
         eprintln!("  HTTP/1.1 {status}");
         for (name, value) in &response.headers.0 {
             eprintln!("  {name}: {value}");
@@ -291,12 +292,12 @@ impl Wget<'_> {
             .split(';')
             .next()
             .unwrap_or_default();
-        self.say(&format!(
+        self.log(&format!(
             "Length: {} [{kind}]\n",
             length.unwrap_or("unspecified")
         ));
         if self.options.has("spider") {
-            self.say("Remote file exists.\n\n");
+            self.log("Remote file exists.\n\n");
             return Ok(());
         }
         let unwritable = |error| self.fail(FILE_IO, &format!("{path}: {}", strerror(&error)));
@@ -309,13 +310,13 @@ impl Wget<'_> {
             "-" => ("STDOUT", "written to stdout".into()),
             _ => (path, format!("'{path}' saved")),
         };
-        self.say(&format!("Saving to: '{name}'\n"));
+        self.log(&format!("Saving to: '{name}'\n"));
         let (started, mut size) = (Instant::now(), 0);
         loop {
             let bytes = read_some(&mut response.body).map_err(|error| {
                 self.fail(
                     NETWORK,
-                    &format!("Read error at byte {size} ({}).", reason(&error)),
+                    &format!("Read error at byte {size} ({}).", error_reason(&error)),
                 )
             })?;
             if bytes.is_empty() {
@@ -331,7 +332,7 @@ impl Wget<'_> {
             now("%F %T"),
             size as f64 / started.elapsed().as_secs_f64() / 1024.0,
         );
-        self.say(&format!(
+        self.log(&format!(
             "\n{time} ({speed:.0} KB/s) - {result} [{size}/{size}]\n\n"
         ));
         if self.is_brief && !self.options.has("q") {
@@ -341,15 +342,15 @@ impl Wget<'_> {
     }
 }
 
-fn reason(error: &io::Error) -> String {
+fn error_reason(error: &io::Error) -> String {
     match is_timeout(error) {
         true => "Connection timed out".into(),
         false => tls::describe(error).unwrap_or_else(|| strerror(error)),
     }
 }
 
-fn failed(error: &io::Error) -> String {
-    format!("failed: {}.", reason(error))
+fn failure_message(error: &io::Error) -> String {
+    format!("failed: {}.", error_reason(error))
 }
 
 fn describe(step: &Step<'_>, host: &str) -> String {
@@ -365,7 +366,7 @@ fn describe(step: &Step<'_>, host: &str) -> String {
             at.port()
         ),
         Step::Connecting(address) => format!("Connecting to {address}... "),
-        Step::NotConnected(_, error) => failed(error) + "\n",
+        Step::NotConnected(_, error) => failure_message(error) + "\n",
         Step::Connected(_) => "connected.\n".into(),
         Step::Sending => "HTTP request sent, awaiting response... ".into(),
         Step::Note(note) => format!("Note: {note}.\n"),

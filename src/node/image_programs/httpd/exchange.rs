@@ -70,7 +70,7 @@ struct Exchange<'a> {
 }
 
 /// The rest of `uri`, if it starts with the whole segments of `prefix`.
-fn below<'a>(uri: &'a str, prefix: &str) -> Option<&'a str> {
+fn strip_path_prefix<'a>(uri: &'a str, prefix: &str) -> Option<&'a str> {
     uri.strip_prefix(prefix)
         .filter(|rest| prefix.ends_with('/') || rest.is_empty() || rest.starts_with('/'))
 }
@@ -89,14 +89,14 @@ impl Exchange<'_> {
             self.host
                 .all(name)
                 .into_iter()
-                .find_map(|args| Some((&args[1], below(uri, &args[0])?)))
+                .find_map(|args| Some((&args[1], strip_path_prefix(uri, &args[0])?)))
         };
         if let Some((url, rest)) = mapping("proxypass") {
             self.authorize(uri, Path::new(&format!("proxy:{url}{rest}")))?;
             return self.proxy(url, rest);
         }
         for (status, prefix, url) in self.host.all("redirect").into_iter().filter_map(redirect) {
-            if let Some(rest) = below(uri, prefix) {
+            if let Some(rest) = strip_path_prefix(uri, prefix) {
                 return Ok(self.redirect(status, &format!("{url}{}", self.target(rest))));
             }
         }
@@ -157,7 +157,7 @@ impl Exchange<'_> {
             sections.retain(|section| match kind {
                 "<directory" => path.starts_with(&section.args[0]),
                 "<files" => wildcard(&section.args[0])(&name),
-                _ => below(uri, &section.args[0]).is_some(),
+                _ => strip_path_prefix(uri, &section.args[0]).is_some(),
             });
             if kind == "<directory" {
                 sections.sort_by_key(|section| Path::new(&section.args[0]).iter().count());

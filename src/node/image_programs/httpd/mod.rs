@@ -80,7 +80,7 @@ pub fn run(args: &[String]) -> Outcome {
             pid_file.display()
         )
     })?;
-    process::ready();
+    process::notify_ready();
     let notice = |config: &Config, message: &str| {
         config.log(&config.hosts()[0], "mpm_event:notice", message)
     };

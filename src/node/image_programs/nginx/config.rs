@@ -117,7 +117,7 @@ impl Config {
             .filter(|child| child.name != "types")
         {
             self.prepare(directive, scope)?;
-            if let Some(problem) = problem(directive, scope.block()) {
+            if let Some(problem) = argument_error(directive, scope.block()) {
                 return Err(directive.error(&problem));
             }
             self.check_block(&scope.with(directive))?;
@@ -135,10 +135,10 @@ impl Config {
             "user" => self.warnings.push(directive.error(
                 "the \"user\" directive makes sense only if the master process runs with super-user privileges, ignored",
             )),
-            "log_format" if second.starts_with("escape=") => return Err(directive.refuse(second)),
+            "log_format" if second.starts_with("escape=") => return Err(directive.unsupported(second)),
             "log_format" => _ = self.formats.insert(first.into(), directive.args[1..].concat()),
-            "access_log" | "error_log" if first.contains([':', '$']) => return Err(directive.refuse(&format!("logging to {first}"))),
-            "access_log" if directive.args.len() > 2 => return Err(directive.refuse(directive.arg(2))),
+            "access_log" | "error_log" if first.contains([':', '$']) => return Err(directive.unsupported(&format!("logging to {first}"))),
+            "access_log" if directive.args.len() > 2 => return Err(directive.unsupported(directive.arg(2))),
             "access_log" if !second.is_empty() && !self.formats.contains_key(second) => {
                 return Err(directive.error(&format!("unknown log format \"{second}\"")));
             }
@@ -159,7 +159,7 @@ impl Config {
                     self.add_upstream(first, url.resolve().ok_or_else(|| no_host(directive, &url.authority))?);
                 }
             }
-            "server" if !second.is_empty() => return Err(directive.refuse(second)),
+            "server" if !second.is_empty() => return Err(directive.unsupported(second)),
             "server" if !first.is_empty() => {
                 let missing = || directive.error(&format!("host not found in upstream \"{first}\""));
                 self.add_upstream(scope.block().arg(0), process::resolve(first, 80).ok_or_else(missing)?);
@@ -188,8 +188,9 @@ impl Config {
 
     fn compile(&mut self, pattern: &str, directive: &Directive) -> Result<(), String> {
         let regex = RegexBuilder::new(pattern).build();
-        let regex = regex
-            .map_err(|error| directive.refuse(&format!("the pattern \"{pattern}\" ({error})")))?;
+        let regex = regex.map_err(|error| {
+            directive.unsupported(&format!("the pattern \"{pattern}\" ({error})"))
+        })?;
         self.regexes.insert(pattern.into(), regex);
         Ok(())
     }
@@ -274,7 +275,7 @@ fn no_host(directive: &Directive, authority: &str) -> String {
 }
 
 /// What is wrong with a directive's arguments.
-fn problem(directive: &Directive, parent: &Directive) -> Option<String> {
+fn argument_error(directive: &Directive, parent: &Directive) -> Option<String> {
     let (name, args) = (directive.name.as_str(), &directive.args);
     let [first, second, third] = [0, 1, 2].map(|index| directive.arg(index));
     let is_status = |text: &str| text.parse().is_ok_and(|status: u16| status < 1000);

@@ -66,7 +66,7 @@ impl Config {
                 "host not found"
             };
             return Err(match text.starts_with("unix:") {
-                true => directive.refuse("a Unix socket"),
+                true => directive.unsupported("a Unix socket"),
                 false => {
                     directive.error(&format!("{why} in \"{text}\" of the \"listen\" directive"))
                 }
@@ -77,7 +77,7 @@ impl Config {
                 "ssl" | "default_server" | "default" | "backlog" | "reuseport" | "deferred"
                 | "ipv6only" => {}
                 "http2" => self.ignore(directive, parameter),
-                "quic" | "proxy_protocol" => return Err(directive.refuse(parameter)),
+                "quic" | "proxy_protocol" => return Err(directive.unsupported(parameter)),
                 _ => return Err(directive.error(&format!("invalid parameter \"{parameter}\""))),
             }
         }
@@ -214,5 +214,5 @@ fn load_tls(directive: &Directive, scope: &Scope<'_>, dir: &Path) -> Result<Serv
         protocols = vec!["TLSv1.2".into(), "TLSv1.3".into()];
     }
     web::tls_config(identity, &protocols)
-        .ok_or_else(|| scope.all("ssl_protocols")[0].refuse("TLS before 1.2"))
+        .ok_or_else(|| scope.all("ssl_protocols")[0].unsupported("TLS before 1.2"))
 }

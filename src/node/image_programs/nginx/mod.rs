@@ -149,7 +149,7 @@ impl Nginx {
         let mut config = activate(config, &mut server)?;
         fs::write(&pid_file, format!("{}\n", std::process::id()))
             .map_err(|error| failed("open", &pid_file, &error))?;
-        process::ready();
+        process::notify_ready();
         let notice = |config: &Config, message: &str| config.log(&config.top(), "notice", message);
         notice(
             &config,

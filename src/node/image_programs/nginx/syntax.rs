@@ -14,7 +14,7 @@ pub struct Directive {
     pub args: Vec<String>,
     pub children: Vec<Directive>,
     /// `FILE:LINE`.
-    place: String,
+    location: String,
 }
 
 impl Directive {
@@ -41,7 +41,7 @@ impl Directive {
     /// The files that this block's directives come from, in order.
     pub fn files(&self) -> Vec<&str> {
         let mut files: Vec<_> = self
-            .place
+            .location
             .rsplit_once(':')
             .map(|(file, _)| file)
             .into_iter()
@@ -55,10 +55,10 @@ impl Directive {
     }
 
     pub fn error(&self, message: &str) -> String {
-        format!("{message} in {}", self.place)
+        format!("{message} in {}", self.location)
     }
 
-    pub fn refuse(&self, what: &str) -> String {
+    pub fn unsupported(&self, what: &str) -> String {
         self.error(&unsupported("nginx", what))
     }
 }
@@ -145,14 +145,14 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn place(&self) -> String {
+    fn location(&self) -> String {
         self.file.map_or("command line".into(), |file| {
             format!("{}:{}", file.display(), self.line)
         })
     }
 
     fn unexpected(&self, what: &str) -> String {
-        format!("unexpected {what} in {}", self.place())
+        format!("unexpected {what} in {}", self.location())
     }
 
     fn peek(&self) -> Option<char> {
@@ -210,7 +210,7 @@ impl Parser<'_> {
         if self.depth > MAX_DEPTH {
             return Err(format!(
                 "blocks or includes are nested too deeply in {}",
-                self.place()
+                self.location()
             ));
         }
         loop {
@@ -231,7 +231,7 @@ impl Parser<'_> {
                 name: args.remove(0),
                 args,
                 children: Vec::new(),
-                place: self.place(),
+                location: self.location(),
             };
             check(&directive, parent, end == Some('{')).map_err(|why| directive.error(&why))?;
             self.depth += 1;

@@ -114,7 +114,7 @@ pub fn check(main: &Directive) -> Result<(), String> {
         .chain(["document_root", "request_filename"])
         .any(|prefix| name.starts_with(prefix));
     Err(if is_real {
-        directive.refuse(&format!("${name}"))
+        directive.unsupported(&format!("${name}"))
     } else {
         format!("unknown \"{name}\" variable")
     })

@@ -56,7 +56,7 @@ impl Kubelet {
     pub(super) async fn check_affinity(&mut self, change: &Change) {
         let Change::Applied(pod) = change else { return };
         let uid = object::uid(pod);
-        if object::condition_true(pod, "PodScheduled")
+        if object::is_condition_true(pod, "PodScheduled")
             || placement::affinity_matches(pod, &Value::Null)
             || !object::annotation(pod, CONFIG_MIRROR).is_empty()
             || self.pods.contains_key(uid)

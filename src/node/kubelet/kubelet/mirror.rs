@@ -50,7 +50,7 @@ impl Kubelet {
             .get(&hash)
             .is_some_and(|one| manifest::is_static(&one.pod) && object::key(&one.pod) == name);
         let wanted = runs || self.pending.iter().any(|pod| object::uid(pod) == hash);
-        let deleting = object::deleting(&mirror);
+        let deleting = object::is_deleting(&mirror);
         if !wanted || deleting {
             // The mirror is outdated, orphaned or being deleted. Delete it; it is recreated if its
             // static Pod still exists.

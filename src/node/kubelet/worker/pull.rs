@@ -36,7 +36,7 @@ impl Worker {
     pub(super) async fn ensure_image(&mut self, index: usize) -> Result<v1::Image, Problem> {
         let spec = self.state.containers[index].spec.clone();
         let name = text(&spec, "image");
-        if let Some(why) = kube_api::image::problem(name) {
+        if let Some(why) = kube_api::image::reference_error(name) {
             let message = format!(
                 "Failed to apply default image tag {name:?}: couldn't parse image name {name:?}: {why}"
             );

@@ -2,9 +2,9 @@
 
 use nix::libc::{self, IFA_ADDRESS, IFA_BROADCAST, IFA_LABEL, IFA_LOCAL, RTM_NEWADDR};
 
+use super::args::{Args, Names, Prefix, SCOPES, show_address};
 use super::kernel::{self, INET, Record, word};
 use super::link::{Filter, Links, needs_device};
-use super::words::{Names, Prefix, SCOPES, Words, show_address};
 use super::{Error, Options, Result, unsupported};
 use crate::netfilter::Messages;
 
@@ -20,7 +20,7 @@ const FLAGS: Names = Names(&[
     (9, "noprefixroute"),
 ]);
 
-pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
+pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let links = Links::read()?;
     let flush = match words.command("add change replace delete flush") {
         "show" => false,
@@ -116,7 +116,7 @@ fn describe(address: &Record) -> String {
     let flags = address.number(IFA_FLAGS).unwrap_or(address.head[2].into());
     text.extend(
         FLAGS
-            .of_bits(flags ^ libc::IFA_F_PERMANENT)
+            .for_bits(flags ^ libc::IFA_F_PERMANENT)
             .into_iter()
             .flat_map(|name| [name, " "]),
     );
@@ -133,7 +133,7 @@ fn describe(address: &Record) -> String {
     )
 }
 
-fn change(links: &Links, command: &str, words: &mut Words<'_>) -> Result {
+fn change(links: &Links, command: &str, words: &mut Args<'_>) -> Result {
     let (mut attributes, mut address) = (Messages::default(), Prefix::default());
     let (mut device, mut scope, mut broadcast, mut has_length) = (None, None, None, false);
     while let Some(word) = words.next() {

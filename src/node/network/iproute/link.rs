@@ -4,8 +4,8 @@ use nix::libc::{
     self, IFLA_ADDRESS, IFLA_IFNAME, IFLA_LINKINFO, IFLA_MASTER, IFLA_MTU, IFLA_TXQLEN,
 };
 
+use super::args::{Args, Names, show_address};
 use super::kernel::{self, Record, word};
-use super::words::{Names, Words, show_address};
 use super::{Error, Options, Result, unsupported};
 use crate::netfilter::Messages;
 
@@ -38,7 +38,7 @@ pub struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     /// Takes `word`, and its value if it has one.
-    pub fn read(&mut self, word: &'a str, words: &mut Words<'a>) -> Result {
+    pub fn read(&mut self, word: &'a str, words: &mut Args<'a>) -> Result {
         const OTHERS: &str =
             "group vrf nomaster label dynamic permanent primary secondary tentative help";
         match word {
@@ -125,7 +125,7 @@ impl Links {
 
     fn flags(&self, link: &Record) -> String {
         let bits = word(&link.head, 2);
-        let mut names = FLAGS.of_bits(bits);
+        let mut names = FLAGS.for_bits(bits);
         if is_up(link) && bits & libc::IFF_RUNNING as u32 == 0 {
             names.insert(0, "NO-CARRIER");
         }
@@ -192,7 +192,7 @@ impl Links {
     }
 }
 
-pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
+pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let links = Links::read()?;
     match words.command("add set delete") {
         "show" => {}
@@ -218,7 +218,7 @@ pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
     Ok(())
 }
 
-fn change(links: &Links, command: &str, words: &mut Words<'_>) -> Result {
+fn change(links: &Links, command: &str, words: &mut Args<'_>) -> Result {
     let (mut attributes, mut name, mut flags) = (Messages::default(), None, [0, 0]);
     while let Some(word) = words.next() {
         match word {
@@ -262,7 +262,7 @@ pub fn needs_device(status: u8) -> Error {
 }
 
 /// Reads the rest of the line: `KIND`, or `veth peer [name] NAME`.
-fn kind(words: &mut Words<'_>, attributes: &mut Messages) -> Result {
+fn kind(words: &mut Args<'_>, attributes: &mut Messages) -> Result {
     let kind = words.value()?;
     let peer = match Vec::from_iter(std::iter::from_fn(|| words.next()))[..] {
         [] => None,

@@ -2,21 +2,21 @@
 //! host's program if there is one, and is otherwise refused by name.
 
 mod address;
+mod args;
 mod kernel;
 mod link;
 mod neighbour;
 mod route;
 mod sockets;
 mod ss;
-mod words;
 
 use std::ffi::OsString;
 use std::os::unix::{fs::MetadataExt as _, process::CommandExt as _};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
+use args::{Args, expand};
 use kernel::{INET, INET6};
-use words::{Words, expand};
 
 enum Error {
     /// An exit status and a message.
@@ -45,26 +45,26 @@ fn unsupported<T>(word: &str) -> Result<T> {
     Err(Error::Unsupported(word.to_owned()))
 }
 
-/// The applet `ip`.
+/// The `ip` program.
 pub fn run_ip(args: Vec<OsString>) -> ExitCode {
     run("ip", ip, &args[1..])
 }
 
-/// The applet `ss`.
+/// The `ss` program.
 pub fn run_ss(args: Vec<OsString>) -> ExitCode {
     run("ss", ss::run, &args[1..])
 }
 
-fn run(name: &str, program: fn(&mut Words<'_>) -> Result, args: &[OsString]) -> ExitCode {
+fn run(name: &str, program: fn(&mut Args<'_>) -> Result, args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
         .map(|arg| arg.to_string_lossy().into())
         .collect();
-    let (status, message) = match program(&mut Words(&words)) {
+    let (status, message) = match program(&mut Args(&words)) {
         Ok(()) => return ExitCode::SUCCESS,
         Err(Error::Failed(status, message)) => (status, message),
         Err(Error::Unsupported(word)) => {
-            hand_over(name, args);
+            exec_host_program(name, args);
             (
                 1,
                 format!("{name}: \"{word}\" is not supported by kubedrill's built-in {name}"),
@@ -76,7 +76,7 @@ fn run(name: &str, program: fn(&mut Words<'_>) -> Result, args: &[OsString]) -> 
 }
 
 /// Becomes another program of this name in `PATH`, and returns if there is none.
-fn hand_over(name: &str, args: &[OsString]) {
+fn exec_host_program(name: &str, args: &[OsString]) {
     // Overlays and copies give this program other inodes, but not another size.
     let size = |path: &Path| path.metadata().ok().map(|file| file.size());
     let Some(own) = size(Path::new("/proc/self/exe")) else {
@@ -116,7 +116,7 @@ Usage: ip [-4 | -6] [-brief] [-oneline] OBJECT [COMMAND]
   ip netns exec NAME COMMAND
   ip route [show | get | add | replace | change | delete]";
 
-fn ip(words: &mut Words<'_>) -> Result {
+fn ip(words: &mut Args<'_>) -> Result {
     let mut options = Options::default();
     loop {
         let word = words.next().unwrap_or("help");

@@ -2,8 +2,8 @@
 
 use nix::libc::{self, NDA_DST, NDA_LLADDR, NUD_NOARP, NUD_PERMANENT, RTM_NEWNEIGH};
 
+use super::args::{Args, Names, Prefix, show_address};
 use super::link::Links;
-use super::words::{Names, Prefix, Words, show_address};
 use super::{Error, Options, Result, kernel, unsupported};
 use crate::netfilter::Messages;
 
@@ -18,7 +18,7 @@ const STATES: Names = Names(&[
     (7, "PERMANENT"),
 ]);
 
-pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
+pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let (links, command) = (
         Links::read()?,
         words.command("add change replace delete flush"),
@@ -109,7 +109,7 @@ fn list(links: &Links, filter: Filter, flush: bool) -> Result {
         if entry.at(NDA_LLADDR).exists() {
             text += &format!(" lladdr {}", show_address(entry.at(NDA_LLADDR).0));
         }
-        println!("{text} {} ", STATES.of_bits(state.into()).join(" "));
+        println!("{text} {} ", STATES.for_bits(state.into()).join(" "));
     }
     Ok(())
 }

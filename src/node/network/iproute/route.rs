@@ -7,9 +7,9 @@ use nix::libc::{
     RTPROT_BOOT,
 };
 
+use super::args::{Args, Names, Prefix, SCOPES, show_address};
 use super::kernel::{self, INET, INET6, Record, word};
 use super::link::Links;
-use super::words::{Names, Prefix, SCOPES, Words, show_address};
 use super::{Error, Options, Result, unsupported};
 use crate::netfilter::Messages;
 
@@ -42,7 +42,7 @@ const CACHE_FLAGS: Names = Names(&[(31, "local"), (29, "mc"), (28, "brd")]);
 
 /// A route to change, or what listed routes must have.
 #[derive(Default)]
-struct Wanted {
+struct RouteSpec {
     destination: Option<Prefix>,
     family: u8,
     table: Option<u8>,
@@ -53,11 +53,11 @@ struct Wanted {
     attributes: Vec<(u16, Vec<u8>)>,
 }
 
-impl Wanted {
-    fn parse(family: u8, links: &Links, words: &mut Words<'_>) -> Result<Wanted> {
-        let mut route = Wanted {
+impl RouteSpec {
+    fn parse(family: u8, links: &Links, words: &mut Args<'_>) -> Result<RouteSpec> {
+        let mut route = RouteSpec {
             family,
-            ..Wanted::default()
+            ..RouteSpec::default()
         };
         while let Some(word) = words.next() {
             let mut address = |word| {
@@ -155,12 +155,12 @@ impl Wanted {
     }
 }
 
-pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
+pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let (links, command) = (
         Links::read()?,
         words.command("add change replace delete get"),
     );
-    let wanted = Wanted::parse(options.family, &links, words)?;
+    let wanted = RouteSpec::parse(options.family, &links, words)?;
     match command {
         "show" => {
             let mut routes = kernel::dump(libc::RTM_GETROUTE, wanted.family, 12)?;
@@ -180,7 +180,7 @@ pub fn run(options: &Options, words: &mut Words<'_>) -> Result {
         "get" => {
             let Record { head, attributes } = wanted.encode(command)?;
             for route in kernel::request(libc::RTM_GETROUTE, 0, &head, &attributes)? {
-                options.print(&describe(&links, &route, &Wanted::default()));
+                options.print(&describe(&links, &route, &RouteSpec::default()));
             }
         }
         "add" | "change" | "replace" | "delete" => {
@@ -205,7 +205,7 @@ fn is_cached(route: &Record) -> bool {
 }
 
 /// What the filter has asked for is left out.
-fn describe(links: &Links, route: &Record, filter: &Wanted) -> String {
+fn describe(links: &Links, route: &Record, filter: &RouteSpec) -> String {
     let [length, table, protocol, scope, kind] = [1, 4, 5, 6, 7].map(|index| route.head[index]);
     let (flags, destination) = (word(&route.head, 2), route.at(RTA_DST).0);
     let mut parts = Vec::from_iter((kind != RTN_UNICAST).then(|| TYPES.name(kind)));
@@ -246,10 +246,10 @@ fn describe(links: &Links, route: &Record, filter: &Wanted) -> String {
     ] {
         parts.extend(value.map(|value| format!("{keyword} {value}")));
     }
-    parts.extend(FLAGS.of_bits(flags).into_iter().map(str::to_owned));
+    parts.extend(FLAGS.for_bits(flags).into_iter().map(str::to_owned));
     if !stored && route.head[0] == INET {
         parts.push("\n    cache".to_owned());
-        let names = CACHE_FLAGS.of_bits(flags);
+        let names = CACHE_FLAGS.for_bits(flags);
         parts.extend((!names.is_empty()).then(|| format!("<{}>", names.join(","))));
     }
     parts.push(shown(RTA_PREF).map_or_else(String::new, |value| {

@@ -6,8 +6,8 @@ use std::fs;
 
 use nix::libc;
 
+use super::args::show_address;
 use super::kernel::{self, INET, Record, word};
-use super::words::show_address;
 
 pub const ESTABLISHED: u8 = 1;
 pub const UNCONNECTED: u8 = 7;
@@ -21,11 +21,11 @@ pub struct Socket {
     /// Received and sent bytes; for a listener, waiting connections and the backlog.
     pub queues: [u32; 2],
     /// The local end and the peer.
-    pub ends: [End; 2],
+    pub ends: [Endpoint; 2],
     pub inode: u32,
 }
 
-pub struct End {
+pub struct Endpoint {
     /// Empty for a Unix socket.
     pub address: Vec<u8>,
     /// The address or path as it is printed, with the separator before the port.
@@ -94,7 +94,7 @@ pub fn internet(kind: &'static str, family: u8) -> Vec<Socket> {
     )
 }
 
-fn end(field: &str, v6_only: bool) -> Option<End> {
+fn end(field: &str, v6_only: bool) -> Option<Endpoint> {
     let (digits, port) = field.split_once(':')?;
     let mut address = Vec::new();
     for start in (0..digits.len()).step_by(8) {
@@ -105,7 +105,7 @@ fn end(field: &str, v6_only: bool) -> Option<End> {
         v6 if address.len() == 16 => format!("[{v6}]:"),
         v4 => v4 + ":",
     };
-    Some(End {
+    Some(Endpoint {
         address,
         shown,
         port: hex(port)?,
@@ -129,7 +129,7 @@ pub fn unix() -> Vec<Socket> {
                 .get(&inode)
                 .map_or(0, |detail| word(detail.at(kind).0, index))
         };
-        let end = |path: &[&str], port| End {
+        let end = |path: &[&str], port| Endpoint {
             address: Vec::new(),
             shown: if path.is_empty() {
                 "* ".to_owned()

@@ -1,8 +1,8 @@
 //! `ss` for TCP, UDP and Unix sockets.
 
+use super::args::{Args, Prefix};
 use super::kernel::{INET, INET6};
 use super::sockets::{self, ESTABLISHED, LISTENING, Socket, UNCONNECTED};
-use super::words::{Prefix, Words};
 use super::{Error, Result, unsupported};
 
 /// From state 1 on: the name in filters, and the one that is printed.
@@ -64,7 +64,7 @@ struct Filter {
 }
 
 impl Filter {
-    fn parse(mut words: Words<'_>) -> Result<Filter> {
+    fn parse(mut words: Args<'_>) -> Result<Filter> {
         let (mut filter, mut conditions) = (Filter::default(), Vec::new());
         while let Some(word) = words.next() {
             match word {
@@ -104,7 +104,7 @@ impl Filter {
     }
 }
 
-fn condition(keyword: &str, words: &mut Words<'_>) -> Result<Condition> {
+fn condition(keyword: &str, words: &mut Args<'_>) -> Result<Condition> {
     let value = match words.value()? {
         "=" | "==" | "eq" => words.value()?,
         value => value,
@@ -129,7 +129,7 @@ fn condition(keyword: &str, words: &mut Words<'_>) -> Result<Condition> {
 }
 
 /// The letters of the options, and the filter.
-fn parse(words: &mut Words<'_>) -> Result<(String, Filter)> {
+fn parse(words: &mut Args<'_>) -> Result<(String, Filter)> {
     let (mut letters, mut operands) = (String::new(), Vec::new());
     while let Some(word) = words.next() {
         if let Some((letter, _)) = OPTIONS
@@ -150,11 +150,11 @@ fn parse(words: &mut Words<'_>) -> Result<(String, Filter)> {
         .find(|letter| OPTIONS.iter().all(|option| option.0 != *letter))
     {
         Some(letter) => unsupported(&format!("-{letter}")),
-        None => Ok((letters, Filter::parse(Words(&operands))?)),
+        None => Ok((letters, Filter::parse(Args(&operands))?)),
     }
 }
 
-pub fn run(words: &mut Words<'_>) -> Result {
+pub fn run(words: &mut Args<'_>) -> Result {
     let (letters, mut filter) = parse(words)?;
     if !std::path::Path::new("/proc/net/tcp").exists() {
         return Err(Error::Failed(1, "ss: cannot read /proc/net/tcp".into()));
@@ -209,7 +209,7 @@ pub fn run(words: &mut Words<'_>) -> Result {
 /// `services` is the text of `/etc/services`, or empty for numeric ports.
 fn cells(socket: &Socket, services: &str, users: Option<&Vec<String>>) -> [String; 9] {
     const FIRST_EPHEMERAL_PORT: u32 = 32768;
-    let port = |end: &sockets::End| {
+    let port = |end: &sockets::Endpoint| {
         let key = format!("{}/{}", end.port, socket.kind);
         let named = |line: &str| {
             let mut words = line.split_whitespace();

@@ -21,7 +21,7 @@ kubedrill's nft has these commands:
   flush|delete table [FAMILY] TABLE
   flush|delete chain|set|map [FAMILY] TABLE NAME";
 
-/// The applet `nft`.
+/// The `nft` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let args: Vec<_> = args[1..].iter().map(|arg| arg.to_string_lossy()).collect();
     match output(&args.join(" ")) {

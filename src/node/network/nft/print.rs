@@ -37,7 +37,7 @@ impl Selection<'_> {
 
     fn handle(&self, handle: Attribute<'_>) -> String {
         match self.handles {
-            true => format!(" # handle {}", handle.long()),
+            true => format!(" # handle {}", handle.number_u64()),
             false => String::new(),
         }
     }
@@ -169,7 +169,7 @@ fn set_block(set: &Object, elements: &[String], selection: &Selection<'_>) -> Op
     if !flags.is_empty() {
         lines.push(format!("flags {flags}"));
     }
-    if let timeout @ 1.. = set.at(set::TIMEOUT).long() {
+    if let timeout @ 1.. = set.at(set::TIMEOUT).number_u64() {
         lines.push(format!("timeout {}", duration(timeout)));
     }
     lines.extend(comment(set.at(set::USERDATA), userdata::SET_COMMENT));
@@ -204,7 +204,7 @@ fn read_elements(socket: &Socket, set: &Object) -> io::Result<Vec<String>> {
     {
         let key = item.at(element::KEY).at(data::VALUE).0;
         let mut words = vec![value(key_type, key)];
-        if let expiration @ 1.. = item.at(element::EXPIRATION).long() {
+        if let expiration @ 1.. = item.at(element::EXPIRATION).number_u64() {
             words.push(format!("expires {}", duration(expiration)));
         }
         words.extend(comment(item.at(element::USERDATA), userdata::COMMENT));

@@ -50,8 +50,8 @@ pub(super) fn spawn(spec: &ContainerSpec, files: &Files) -> Result<Child> {
     };
     drop((theirs, their_status));
     let running = Running {
-        shim: Process::now(std::process::id() as i32),
-        init: Process::now(pid),
+        shim: Process::from_pid(std::process::id() as i32),
+        init: Process::from_pid(pid),
     };
     let pid = Pid::from_raw(pid);
     let started = files
@@ -132,7 +132,7 @@ fn set_up(
     let mut fds = vec![proc.as_fd(), mounts.as_fd()];
     let terminal = spec.tty.then(Terminal::open).transpose()?;
     if let Some(terminal) = &terminal {
-        terminal.adopt()?;
+        terminal.make_controlling()?;
         fds.push(terminal.master.as_fd());
     }
     // Lets the user open `/dev/stdout`. If the user isn't mapped, it is the owner already.
@@ -148,8 +148,8 @@ fn plan(spec: &ContainerSpec) -> enter::Plan {
         env: spec.environment(),
         cwd: spec.cwd.clone(),
         cwd_or_root: false,
-        user: User::confined(spec.uid, spec.gid, &spec.confinement),
-        tied: true,
+        user: User::from_ids(spec.uid, spec.gid, &spec.confinement),
+        dies_with_parent: true,
         program: None,
     }
 }

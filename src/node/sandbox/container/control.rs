@@ -54,7 +54,7 @@ pub struct Attachment {
 }
 
 impl Container {
-    fn ask(&self, request: u8) -> Result<(UnixStream, Option<OwnedFd>)> {
+    fn send_request(&self, request: u8) -> Result<(UnixStream, Option<OwnedFd>)> {
         let mut shim = connect(&self.files.dir)?;
         let mut fds = shim
             .set_read_timeout(Some(Duration::from_secs(30)))
@@ -68,16 +68,20 @@ impl Container {
     /// Connects to the main process's streams. Blocks until the shim has answered.
     pub fn attach(&self, with_stdin: bool) -> Result<Attachment> {
         Ok(Attachment {
-            stdout: self.ask(STDOUT)?.0,
-            stderr: self.ask(STDERR)?.0,
-            stdin: if with_stdin { self.ask(STDIN)?.1 } else { None },
+            stdout: self.send_request(STDOUT)?.0,
+            stderr: self.send_request(STDERR)?.0,
+            stdin: if with_stdin {
+                self.send_request(STDIN)?.1
+            } else {
+                None
+            },
         })
     }
 
     /// Resizes the main process's terminal, if it has one.
     pub fn resize(&self, columns: u16, rows: u16) -> Result<()> {
         if self.spec()?.tty
-            && let (_, Some(master)) = self.ask(STDIN)?
+            && let (_, Some(master)) = self.send_request(STDIN)?
         {
             enter::resize(master.as_fd(), columns, rows);
         }
@@ -86,7 +90,7 @@ impl Container {
 
     /// Opens the log's path again, after the file has been rotated.
     pub fn reopen_log(&self) -> Result<()> {
-        self.ask(REOPEN_LOG).map(drop)
+        self.send_request(REOPEN_LOG).map(drop)
     }
 
     /// Changes the limits of a running container.
@@ -94,6 +98,6 @@ impl Container {
         let mut spec = self.spec()?;
         spec.limits = limits;
         self.files.write("spec.json", &spec)?;
-        self.ask(RELOAD_LIMITS).map(drop)
+        self.send_request(RELOAD_LIMITS).map(drop)
     }
 }

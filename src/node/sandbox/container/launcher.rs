@@ -1,4 +1,4 @@
-//! The applet `sandbox-container`, which forks shims, and its clients.
+//! The `sandbox-container` program, which forks shims, and its clients.
 
 use std::ffi::OsString;
 use std::fs;
@@ -75,7 +75,7 @@ impl Launcher {
     pub fn remove(&self, id: &str) -> Result<()> {
         match self.open(id) {
             Ok(container) => container.remove(),
-            Err(_) => Files::of(&self.dir, id)?.remove(),
+            Err(_) => Files::new(&self.dir, id)?.remove(),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use nix::mount::MsFlags;
 
-use super::root::{PLAIN, bind_in, new, top_level_links};
+use super::root::{BASE_FLAGS, bind_in, new, top_level_links};
 use super::{Bind, ContainerSpec, ImageRoot};
 use crate::error::{Context as _, Result};
 use crate::node::{ensure_dir, ensure_target, open_path, overlay_with, path_of};
@@ -32,7 +32,7 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
     let layers = image.changes.join("root");
     if overlay(&[&image.tree], &layers, root).is_err() {
         // Some file systems can't be an upper layer, such as NFS or another overlay.
-        new("tmpfs", &image.changes, PLAIN, "mode=700,size=1g")?;
+        new("tmpfs", &image.changes, BASE_FLAGS, "mode=700,size=1g")?;
         overlay(&[&image.tree], &layers, root)?;
     }
     let mut writable = Vec::new();
@@ -68,12 +68,12 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
     }
     // Its files can't be mounted one by one after they were replaced on the host.
     borrow(root, Path::new(LIBRARY))?;
-    replace_applets(root)?;
+    link_replacements(root)?;
     Ok(writable)
 }
 
-/// Links the image's applets to the node's replacement binaries, where it has any.
-fn replace_applets(root: &Path) -> Result<()> {
+/// Links the image's programs to the node's replacement binaries, where it has any.
+fn link_replacements(root: &Path) -> Result<()> {
     for binary in fs::read_dir(Path::new(LIBRARY).join("bin"))
         .into_iter()
         .flatten()

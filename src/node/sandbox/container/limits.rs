@@ -11,8 +11,8 @@ use super::usage::Members;
 use crate::error::{Context as _, Result};
 
 /// The polling interval while memory use is growing, and after it has settled.
-const FAST: Duration = Duration::from_millis(25);
-const SLOW: Duration = Duration::from_millis(800);
+const FAST_POLL_INTERVAL: Duration = Duration::from_millis(25);
+const SLOW_POLL_INTERVAL: Duration = Duration::from_millis(800);
 
 /// A container's resource limits. Zero means no limit.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -32,8 +32,8 @@ impl Limits {
             return Ok((self.memory_bytes > 0).then(|| MemoryWatch {
                 limit_bytes: self.memory_bytes,
                 used_bytes: 0,
-                interval: FAST,
-                due: Instant::now() + FAST,
+                interval: FAST_POLL_INTERVAL,
+                due: Instant::now() + FAST_POLL_INTERVAL,
             }));
         };
         fs::create_dir_all(cgroup).context("create the container's cgroup")?;
@@ -91,9 +91,9 @@ impl MemoryWatch {
         let used_bytes = members.resident_bytes();
         let is_growing = used_bytes > self.used_bytes + self.limit_bytes / 50;
         self.interval = if is_growing {
-            FAST
+            FAST_POLL_INTERVAL
         } else {
-            SLOW.min(self.interval * 2)
+            SLOW_POLL_INTERVAL.min(self.interval * 2)
         };
         (self.used_bytes, self.due) = (used_bytes, Instant::now() + self.interval);
         used_bytes > self.limit_bytes && members.proportional_bytes() > self.limit_bytes

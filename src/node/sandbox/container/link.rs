@@ -21,11 +21,11 @@ impl PodLink {
         gateway: Ipv4Addr,
     ) -> Result<()> {
         fs::write("/proc/sys/net/ipv4/ip_forward", "1").context("enable forwarding")?;
-        self.wire(netns, interface, address, gateway)
+        self.create_pair(netns, interface, address, gateway)
     }
 
     /// Like [`PodLink::create`], but leaves the node's settings alone.
-    pub(crate) fn wire(
+    pub(crate) fn create_pair(
         &self,
         netns: &Path,
         interface: &str,

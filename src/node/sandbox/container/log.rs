@@ -4,7 +4,7 @@
 use std::io::Write;
 
 /// A longer line is written in parts, each but the last tagged `P`.
-const LONGEST: usize = 16 * 1024;
+const MAX_LINE_BYTES: usize = 16 * 1024;
 
 /// Splits one output stream into log records.
 pub(super) struct Lines {
@@ -33,8 +33,8 @@ impl Lines {
                 // Like containerd, drop the carriage return that a terminal adds.
                 self.pending.pop_if(|byte| *byte == b'\r');
             }
-            while self.pending.len() > LONGEST {
-                let rest = self.pending.split_off(LONGEST);
+            while self.pending.len() > MAX_LINE_BYTES {
+                let rest = self.pending.split_off(MAX_LINE_BYTES);
                 self.line(&time, 'P', &mut out);
                 self.pending = rest;
             }
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_split_and_joined() {
+    fn output_is_split_into_lines_across_chunks() {
         let (mut log, mut lines) = (Vec::new(), Lines::new("stdout"));
         lines.push(b"one\r\ntw", &mut log);
         lines.push(b"o\n\nend", &mut log);

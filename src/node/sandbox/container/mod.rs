@@ -88,7 +88,7 @@ struct Files {
 }
 
 impl Files {
-    fn of(parent: &Path, id: &str) -> Result<Files> {
+    fn new(parent: &Path, id: &str) -> Result<Files> {
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         if id.is_empty() || id.len() > 128 || !id.bytes().all(plain) || id.starts_with('.') {
             return Err(Error::Spec(format!(
@@ -168,7 +168,7 @@ impl Container {
         spec: &ContainerSpec,
         launch: &dyn Fn(&Files) -> Result<()>,
     ) -> Result<Container> {
-        let files = Files::of(dir, &spec.id)?;
+        let files = Files::new(dir, &spec.id)?;
         if spec.argv.is_empty() {
             return Err(Error::Spec(format!("container {} has no command", spec.id)));
         }
@@ -187,7 +187,7 @@ impl Container {
     }
 
     fn open_in(dir: &Path, id: &str) -> Result<Container> {
-        let files = Files::of(dir, id)?;
+        let files = Files::new(dir, id)?;
         let running = files.running()?;
         Ok(Container { files, running })
     }
@@ -272,13 +272,13 @@ impl Container {
     /// Whether the main process would receive `signal` now. PID 1 of a namespace ignores signals
     /// that it has no handler for (pid_namespaces(7)), and it takes a few milliseconds to install
     /// one. True once the process has exited.
-    pub fn hears(&self, signal: i32) -> bool {
+    pub fn handles_signal(&self, signal: i32) -> bool {
         let status = self
             .running
             .init
             .filter(|init| init.is_alive())
             .and_then(|init| sys::read_proc(init.pid, "status"));
-        status.is_none_or(|status| is_heard(&status, signal))
+        status.is_none_or(|status| is_signal_handled(&status, signal))
     }
 
     /// A command that runs `exec` in the container, with the container's environment and user.
@@ -351,7 +351,7 @@ impl Container {
 
 /// Whether a signal would reach the process with this `/proc/PID/status`. PID 1 receives only
 /// signals that it catches or blocks (proc_pid_status(5)).
-fn is_heard(status: &str, signal: i32) -> bool {
+fn is_signal_handled(status: &str, signal: i32) -> bool {
     let field = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
         line.map_or("", str::trim)
@@ -399,7 +399,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_end_wakes_the_watcher() {
+    async fn an_exit_wakes_the_watcher() {
         let mut child = Command::new("sleep")
             .arg("0.05")
             .spawn()
@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_process_of_a_namespace_is_deaf_until_it_has_a_handler() {
+    fn pid_1_ignores_signals_until_it_has_a_handler() {
         for (numbers, blocked, caught, heard) in [
             ("133\t1", "0000000000000000", "0000000000000000", false),
             ("133\t1", "0000000000000000", "0000000100004442", true),
@@ -422,15 +422,15 @@ mod tests {
             ("133", "0000000000000000", "0000000000000000", true),
         ] {
             let status = format!("NSpid:\t{numbers}\nSigBlk:\t{blocked}\nSigCgt:\t{caught}\n");
-            assert_eq!(is_heard(&status, libc::SIGTERM), heard, "{status}");
+            assert_eq!(is_signal_handled(&status, libc::SIGTERM), heard, "{status}");
         }
     }
 
     #[test]
     fn ids_stay_within_their_directory() {
         for id in ["", ".", "..", "a/b", ".hidden", "a b"] {
-            assert!(Files::of(Path::new("/run"), id).is_err(), "{id:?}");
+            assert!(Files::new(Path::new("/run"), id).is_err(), "{id:?}");
         }
-        assert!(Files::of(Path::new("/run"), "0a-b_c.1").is_ok());
+        assert!(Files::new(Path::new("/run"), "0a-b_c.1").is_ok());
     }
 }

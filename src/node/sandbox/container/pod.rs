@@ -8,7 +8,7 @@ use nix::mount::{MntFlags, MsFlags, umount2};
 use nix::sched::{CloneFlags, unshare};
 use serde::{Deserialize, Serialize};
 
-use super::root::{PLAIN, new};
+use super::root::{BASE_FLAGS, new};
 use crate::enter::join_namespace;
 use crate::error::{Context as _, Error, Result};
 use crate::netlink::{Netlink, limit_orphaned_connections};
@@ -51,7 +51,7 @@ impl PodNamespaces {
             new(
                 "tmpfs",
                 &self.shared_memory(),
-                PLAIN | MsFlags::MS_NOEXEC,
+                BASE_FLAGS | MsFlags::MS_NOEXEC,
                 "mode=1777,size=64m",
             )?;
         }

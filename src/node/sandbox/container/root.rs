@@ -13,7 +13,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::node::{self, bind, ensure_dir, ensure_target, path_of, remount_bind};
 use crate::{cgroup, sys};
 
-pub(super) const PLAIN: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
+pub(super) const BASE_FLAGS: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
 
 const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 
@@ -73,7 +73,7 @@ fn kernel_file_systems(spec: &ContainerSpec, root: &Path) -> Result<()> {
         ensure_dir(&root.join(name), 0o755)?;
     }
     dev(spec, root)?;
-    let flags = PLAIN | MsFlags::MS_NOEXEC;
+    let flags = BASE_FLAGS | MsFlags::MS_NOEXEC;
     if spec.host_pid {
         bind(Path::new("/proc"), &root.join("proc"), true)?;
     } else {
@@ -203,7 +203,7 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     let queues = own.join("mqueue");
     ensure_dir(&queues, 0o755)?;
     // The kernel may have been built without message queues.
-    let _ = new("mqueue", &queues, PLAIN | MsFlags::MS_NOEXEC, "");
+    let _ = new("mqueue", &queues, BASE_FLAGS | MsFlags::MS_NOEXEC, "");
     for (link, target) in [
         ("ptmx", "pts/ptmx"),
         ("fd", "/proc/self/fd"),

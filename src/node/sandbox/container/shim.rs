@@ -73,7 +73,7 @@ struct Output {
 impl Shim {
     fn start(dir: &Path, id: &str) -> Result<Shim> {
         let _ = nix::unistd::setsid();
-        let files = Files::of(dir, id)?;
+        let files = Files::new(dir, id)?;
         let spec = files.spec()?;
         let null = fs::OpenOptions::new()
             .read(true)
@@ -184,7 +184,7 @@ impl Shim {
         }
         if ready[1]
             && let Ok((mut client, _)) = self.listener.accept()
-            && let Err(error) = self.answer(&client)
+            && let Err(error) = self.respond(&client)
         {
             let _ = write!(client, "{error}");
         }
@@ -199,7 +199,7 @@ impl Shim {
         moved
     }
 
-    fn answer(&mut self, mut client: &UnixStream) -> Result<()> {
+    fn respond(&mut self, mut client: &UnixStream) -> Result<()> {
         let mut request = [0];
         client
             .set_read_timeout(CLIENT_TIMEOUT)

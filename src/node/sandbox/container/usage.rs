@@ -30,7 +30,7 @@ pub struct Processes(Vec<(u64, PathBuf)>);
 
 impl Processes {
     /// All processes of the node.
-    pub fn of_node() -> Processes {
+    pub fn on_node() -> Processes {
         Processes::scan(Path::new("/proc"))
     }
 

@@ -81,7 +81,7 @@ fn enter(fd: &OwnedFd, kind: CloneFlags, name: &str) -> Result<()> {
     setns(fd.as_fd(), kind).with_context(|| format!("enter the {name} namespace"))
 }
 
-fn gone() -> Error {
+fn not_running_error() -> Error {
     Error::Child("the node or container is no longer running".to_owned())
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn enter_network(args: &[OsString]) -> Result<u8> {
     let (program, rest) = args[1..].split_first().ok_or_else(usage)?;
     let (user, net) = (namespace(inside, "user")?, namespace(inside, "net")?);
     if !inside.is_alive() {
-        return Err(gone());
+        return Err(not_running_error());
     }
     // Real root needs no extra privileges, and entering would cost it access to the host's files.
     if !nix::unistd::geteuid().is_root() {
@@ -144,13 +144,13 @@ fn enter_target(target: &Target) -> Result<()> {
             let kinds = ["pid", "cgroup", "user", "net", "uts", "ipc", "mnt"];
             let fds = kinds.map(|kind| namespace(*init, kind));
             if !inside.is_alive() || !init.is_alive() {
-                return Err(gone());
+                return Err(not_running_error());
             }
             // The PID and cgroup namespaces belong to the sandbox's user namespace, the
             // others to the node's.
             enter(&outer, CloneFlags::CLONE_NEWUSER, "sandbox's user")?;
             for (kind, fd) in kinds.iter().zip(fds) {
-                enter(&fd?, flag_of(kind), kind)?;
+                enter(&fd?, clone_flag(kind), kind)?;
             }
             become_root().context("become root of the node")?;
             // Namespaces don't isolate the keys in a session keyring.
@@ -167,10 +167,10 @@ fn enter_target(target: &Target) -> Result<()> {
             kinds.retain(|kind| link("self", kind) != link(&pid.pid.to_string(), kind));
             let fds: Vec<_> = kinds.iter().map(|kind| namespace(*pid, kind)).collect();
             if !pid.is_alive() {
-                return Err(gone());
+                return Err(not_running_error());
             }
             for (kind, fd) in kinds.iter().zip(fds) {
-                enter(&fd?, flag_of(kind), kind)?;
+                enter(&fd?, clone_flag(kind), kind)?;
             }
             Ok(())
         }
@@ -192,7 +192,7 @@ pub(crate) fn join_namespace(file: &Path) -> Result<()> {
     .with_context(what)
 }
 
-fn flag_of(kind: &str) -> CloneFlags {
+fn clone_flag(kind: &str) -> CloneFlags {
     match kind {
         "user" => CloneFlags::CLONE_NEWUSER,
         "pid" => CloneFlags::CLONE_NEWPID,
@@ -213,7 +213,7 @@ pub struct Plan {
     pub cwd_or_root: bool,
     pub user: User,
     /// Whether the process is killed when its parent dies.
-    pub tied: bool,
+    pub dies_with_parent: bool,
     /// The program to execute, if it differs from `argv[0]`.
     pub program: Option<String>,
 }
@@ -227,7 +227,7 @@ fn plan(request: &Request) -> Result<Plan> {
         Target::Container {
             confined: (uid, gid, confinement),
             ..
-        } => User::confined(*uid, *gid, confinement),
+        } => User::from_ids(*uid, *gid, confinement),
         _ => User::find(exec.user.as_deref().unwrap_or("root"))?,
     };
     let (mut env, cwd) = match &request.target {
@@ -250,7 +250,7 @@ fn plan(request: &Request) -> Result<Plan> {
         cwd,
         cwd_or_root,
         user,
-        tied: true,
+        dies_with_parent: true,
         program: None,
     })
 }
@@ -261,16 +261,16 @@ pub fn execute(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
     }
-    if let Err(error) = plan.user.become_it() {
+    if let Err(error) = plan.user.switch_to() {
         return (126, error.to_string());
     }
     // This must follow the change of user, which clears the parent-death signal.
-    if plan.tied
+    if plan.dies_with_parent
         && let Err(error) = sys::die_with_parent()
     {
         return (126, error.to_string());
     }
-    execute_as_is(plan)
+    execute_as_current_user(plan)
 }
 
 /// Runs the program on a new pseudo-terminal, which it connects to the standard streams.
@@ -289,14 +289,14 @@ fn change_directory(plan: &Plan) -> std::result::Result<(), String> {
         Err(error) => Err(format!(
             "chdir to cwd ({:?}) set in config failed: {}",
             cwd,
-            lower(error)
+            errno_text(error)
         )),
         Ok(()) => Ok(()),
     }
 }
 
 /// Like [`execute`], without switching user.
-pub fn execute_as_is(plan: &Plan) -> (u8, String) {
+pub fn execute_as_current_user(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
     }
@@ -313,7 +313,7 @@ pub fn execute_as_is(plan: &Plan) -> (u8, String) {
 }
 
 /// An errno's description in lower case, as Go prints it.
-fn lower(error: nix::errno::Errno) -> String {
+fn errno_text(error: nix::errno::Errno) -> String {
     error.desc().to_lowercase()
 }
 
@@ -362,7 +362,7 @@ fn exec_path(name: &str, argv: &[String], env: &[(String, String)]) -> (u8, Stri
         }
     }
     match refused {
-        Some(error) => (126, format!("exec: {name:?}: {}", lower(error))),
+        Some(error) => (126, format!("exec: {name:?}: {}", errno_text(error))),
         None if name.contains('/') => (
             127,
             format!("exec: {name:?}: stat {name}: no such file or directory"),

@@ -24,7 +24,7 @@ nix::ioctl_write_int_bad!(set_controlling_terminal, libc::TIOCSCTTY);
 nix::ioctl_write_ptr_bad!(set_window, libc::TIOCSWINSZ, Winsize);
 
 /// The signals to forward to the child.
-const PASSED: [Signal; 6] = [
+const FORWARDED_SIGNALS: [Signal; 6] = [
     Signal::SIGTERM,
     Signal::SIGINT,
     Signal::SIGHUP,
@@ -41,7 +41,7 @@ pub(crate) struct Terminal {
 
 impl Terminal {
     /// Makes it the controlling terminal and the standard streams of this session leader.
-    pub(crate) fn adopt(&self) -> Result<()> {
+    pub(crate) fn make_controlling(&self) -> Result<()> {
         // SAFETY: the descriptor is an open terminal; the argument is an int.
         unsafe { set_controlling_terminal(self.slave.as_raw_fd(), 0) }
             .context("set the controlling terminal")?;
@@ -87,11 +87,11 @@ pub(super) fn run(
         if let (Some(fds), Some(window)) = (&mut arrived, &window)
             && poll(fds, PollTimeout::ZERO).is_ok_and(|ready| ready > 0)
         {
-            take_window(window, terminal.master.as_fd());
+            read_window_size(window, terminal.master.as_fd());
         }
     }
     let mut mask = SigSet::empty();
-    for signal in PASSED
+    for signal in FORWARDED_SIGNALS
         .into_iter()
         .chain([Signal::SIGCHLD, Signal::SIGWINCH])
     {
@@ -123,7 +123,7 @@ pub(super) fn run(
         filter,
         window,
     };
-    let status = relay.until_end(&signals);
+    let status = relay.run_until_exit(&signals);
     drop(raw);
     status
 }
@@ -131,7 +131,7 @@ pub(super) fn run(
 fn child(plan: &Plan, terminal: Option<Terminal>) -> (u8, String) {
     // A new session keeps the child from injecting input into the caller's terminal.
     let _ = nix::unistd::setsid();
-    if let Some(Err(error)) = terminal.map(|terminal| terminal.adopt()) {
+    if let Some(Err(error)) = terminal.map(|terminal| terminal.make_controlling()) {
         return (126, error.to_string());
     }
     super::execute(plan)
@@ -200,9 +200,9 @@ struct Relay {
 }
 
 impl Relay {
-    fn until_end(&mut self, signals: &SignalFd) -> Result<u8> {
+    fn run_until_exit(&mut self, signals: &SignalFd) -> Result<u8> {
         loop {
-            if let Some(status) = self.ended() {
+            if let Some(status) = self.exit_status() {
                 self.drain();
                 return Ok(status);
             }
@@ -231,7 +231,7 @@ impl Relay {
             drop(fds);
             for (kind, _) in what.into_iter().zip(ready).filter(|(_, ready)| *ready) {
                 match kind {
-                    b's' => self.pass_signals(signals),
+                    b's' => self.forward_signals(signals),
                     b'o' => self.output(),
                     b'i' => self.input(),
                     _ => self.resize(),
@@ -240,7 +240,7 @@ impl Relay {
         }
     }
 
-    fn ended(&self) -> Option<u8> {
+    fn exit_status(&self) -> Option<u8> {
         match waitpid(self.pid, Some(WaitPidFlag::WNOHANG)) {
             // Its namespace was torn down under us.
             Err(_) => Some(137),
@@ -248,7 +248,7 @@ impl Relay {
         }
     }
 
-    fn pass_signals(&self, signals: &SignalFd) {
+    fn forward_signals(&self, signals: &SignalFd) {
         while let Ok(Some(info)) = signals.read_signal() {
             match Signal::try_from(info.ssi_signo as i32) {
                 Ok(Signal::SIGWINCH) => {
@@ -321,14 +321,14 @@ impl Relay {
             self.window = None;
             return;
         };
-        if !take_window(window, master.as_fd()) {
+        if !read_window_size(window, master.as_fd()) {
             self.window = None;
         }
     }
 }
 
 /// Reads a size from `window` and applies it. Returns false once the socket is closed.
-fn take_window(window: &OwnedFd, master: BorrowedFd<'_>) -> bool {
+fn read_window_size(window: &OwnedFd, master: BorrowedFd<'_>) -> bool {
     let mut bytes = [0; 4];
     let Ok(4) = nix::unistd::read(window, &mut bytes) else {
         return false;

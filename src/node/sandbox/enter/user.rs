@@ -35,11 +35,11 @@ impl User {
     }
 
     /// A user whose IDs the container runtime has already resolved.
-    pub(crate) fn confined(uid: u32, gid: u32, confinement: &Confinement) -> User {
+    pub(crate) fn from_ids(uid: u32, gid: u32, confinement: &Confinement) -> User {
         User {
             gid,
             confinement: Some(confinement.clone()),
-            ..unlisted(uid)
+            ..without_passwd_entry(uid)
         }
     }
 
@@ -58,7 +58,7 @@ impl User {
     }
 
     /// Switches this process to the user.
-    pub fn become_it(&self) -> Result<()> {
+    pub fn switch_to(&self) -> Result<()> {
         if let Some(confinement) = &self.confinement {
             return confinement.apply(self.uid, self.gid);
         }
@@ -105,8 +105,8 @@ fn look_up(name: &str, passwd: &str, group: &str) -> Option<User> {
     let mut user = match (found, number) {
         (Some(user), _) => user,
         // Root exists even if the student has deleted the file.
-        (None, _) if name == "root" => unlisted(0),
-        (None, Some(uid)) => unlisted(uid),
+        (None, _) if name == "root" => without_passwd_entry(0),
+        (None, Some(uid)) => without_passwd_entry(uid),
         (None, None) => return None,
     };
     if let Some(gid) = name.split_once(':').and_then(|(_, gid)| gid.parse().ok()) {
@@ -126,7 +126,7 @@ fn look_up(name: &str, passwd: &str, group: &str) -> Option<User> {
     Some(user)
 }
 
-fn unlisted(uid: u32) -> User {
+fn without_passwd_entry(uid: u32) -> User {
     let root = uid == 0;
     User {
         name: if root {

@@ -13,7 +13,7 @@ use crate::process::Process;
 use crate::sys;
 
 /// Longer than any shutdown takes. A node's root can forge the marker.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One run of a node, from its boot to its shutdown.
 #[derive(Debug, Clone)]
@@ -26,7 +26,7 @@ pub struct Boot {
 
 impl Boot {
     /// Whether the node has begun to shut down. It may be up again already.
-    pub fn is_over(&self) -> bool {
+    pub fn is_shutting_down(&self) -> bool {
         let has_marker = || {
             let root = open_path(Path::new(&format!("/proc/{}/root", self.init.pid))).ok()?;
             Some(sys::open_in_root(root.as_fd(), Path::new(SHUTDOWN_MARKER), libc::O_PATH).is_ok())
@@ -48,10 +48,10 @@ impl Sandbox {
         }))
     }
 
-    /// Waits until a run that [is over](Boot::is_over) has ended. Returns whether the node has
+    /// Waits until a run that [is over](Boot::is_shutting_down) has ended. Returns whether the node has
     /// booted again or stays off.
     pub fn await_shutdown(&self, boot: &Boot) -> Result<NodeState> {
-        let deadline = Instant::now() + SHUTDOWN_LIMIT;
+        let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         while boot.init.is_alive() {
             if Instant::now() > deadline {
                 return Err(Error::Child(format!(
@@ -61,7 +61,7 @@ impl Sandbox {
             }
             std::thread::sleep(Duration::from_millis(10));
         }
-        self.ask(&Request::Settle)?;
+        self.send_request(&Request::Settle)?;
         let state = self.node_state(&boot.node);
         // After a reset, another sandbox runs in the same directory.
         if !boot.supervisor.is_alive() {

@@ -1,13 +1,13 @@
 //! [`Sandbox`], the host's handle to a set of nodes and their network.
 
 mod boot;
-mod link;
 mod name_server;
 mod network;
 mod open_files;
 mod pid1;
 mod preflight;
 mod processes;
+mod protocol;
 mod state;
 mod supervisor;
 
@@ -36,10 +36,10 @@ pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
-use supervisor::{Answer, Request};
+use supervisor::{Request, Response};
 
 /// The timeout for stopping a sandbox, which usually takes about 50 ms.
-const STOP_LIMIT: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A running sandbox. The process that started it keeps it alive: when that
 /// process ends, however it ends, every process, mount and link of the sandbox
@@ -88,7 +88,10 @@ impl Sandbox {
             .arg(&spec.session_dir)
             .env_clear()
             // PATH is needed to find newuidmap and busctl.
-            .envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == cgroup::SWITCH))
+            .envs(
+                std::env::vars_os()
+                    .filter(|(name, _)| name == "PATH" || name == cgroup::SCOPE_VARIABLE),
+            )
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::null())
@@ -97,7 +100,7 @@ impl Sandbox {
             .with_context(|| format!("execute {}", spec.program.display()))?;
         let mut line = serde_json::to_vec(&spec).context("write the specification")?;
         line.push(b'\n');
-        let outcome = ours.write_all(&line).and_then(|()| read_answer(&ours));
+        let outcome = ours.write_all(&line).and_then(|()| read_response(&ours));
         let failure = match outcome {
             Ok(Ok(())) => {
                 let owned = Mutex::new(Some((supervisor, ours)));
@@ -169,11 +172,6 @@ impl Sandbox {
     /// Whether the sandbox is still running.
     pub fn is_running(&self) -> bool {
         self.state().is_ok()
-    }
-
-    /// Whether the nodes have users besides root.
-    pub fn has_users(&self) -> bool {
-        self.state().is_ok_and(|state| state.has_users)
     }
 
     /// The names of the nodes, in the order of the specification; none when the
@@ -337,7 +335,7 @@ impl Sandbox {
         Err(Error::Child(text.trim().to_owned()))
     }
 
-    fn ask(&self, request: &Request) -> Result<()> {
+    fn send_request(&self, request: &Request) -> Result<()> {
         self.state()?;
         let directory = fs::File::open(&self.session_dir).context("open the session")?;
         let stream = UnixStream::connect(state::short_path(&directory, "sandbox.sock"))
@@ -347,7 +345,7 @@ impl Sandbox {
         (&stream)
             .write_all(&line)
             .context("ask the sandbox's supervisor")?;
-        read_answer(&stream)
+        read_response(&stream)
             .context("read from the sandbox's supervisor")?
             .map_err(Error::Child)
     }
@@ -356,20 +354,20 @@ impl Sandbox {
     /// that is down. Returns when its init is up again.
     pub fn reboot(&self, node: &str) -> Result<()> {
         self.entry(&self.state()?, node)?;
-        self.ask(&Request::Reboot(node.to_owned()))
+        self.send_request(&Request::Reboot(node.to_owned()))
     }
 
     /// Kills a node at once, as a power cut would. It stays down until
     /// [`Sandbox::reboot`].
     pub fn kill_node(&self, node: &str) -> Result<()> {
         self.entry(&self.state()?, node)?;
-        self.ask(&Request::Kill(node.to_owned()))
+        self.send_request(&Request::Kill(node.to_owned()))
     }
 
     /// Stops the sandbox, leaving no process, mount or network device behind. The nodes' files stay
     /// in the session directory. Does nothing if it has already stopped.
     pub fn stop(&self) -> Result<()> {
-        let owned = self.owned.lock().map_err(|_| gone())?.take();
+        let owned = self.owned.lock().map_err(|_| poisoned_error())?.take();
         if let Some((mut supervisor, lifeline)) = owned {
             drop(lifeline);
             return supervisor
@@ -383,14 +381,14 @@ impl Sandbox {
             Err(error) => return Err(error),
         };
         // The supervisor exits instead of responding.
-        let _ = self.ask(&Request::Stop);
-        let deadline = Instant::now() + STOP_LIMIT;
+        let _ = self.send_request(&Request::Stop);
+        let deadline = Instant::now() + STOP_TIMEOUT;
         while state.supervisor.is_alive() || state.inside.is_alive() {
             if Instant::now() > deadline {
                 return Err(Error::Child(format!(
                     "the sandbox (process {}) did not stop within {} seconds",
                     state.supervisor.pid,
-                    STOP_LIMIT.as_secs()
+                    STOP_TIMEOUT.as_secs()
                 )));
             }
             std::thread::sleep(Duration::from_millis(2));
@@ -408,11 +406,11 @@ impl Drop for Sandbox {
     }
 }
 
-fn gone() -> Error {
+fn poisoned_error() -> Error {
     Error::Child("another thread panicked while stopping the sandbox".to_owned())
 }
 
-fn read_answer(stream: &UnixStream) -> io::Result<Answer> {
+fn read_response(stream: &UnixStream) -> io::Result<Response> {
     let mut line = String::new();
     if BufReader::new(stream).read_line(&mut line)? == 0 {
         return Err(io::ErrorKind::UnexpectedEof.into());

@@ -43,7 +43,7 @@ pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
         let _ = poll(&mut fds, PollTimeout::NONE);
         let mut buffer = [0; 1500];
         if let Ok((size, client)) = socket.recv_from(&mut buffer)
-            && let Some(reply) = answer(&hosts, &buffer[..size])
+            && let Some(reply) = respond(&hosts, &buffer[..size])
         {
             let _ = socket.send_to(&reply, client);
         }
@@ -58,11 +58,11 @@ fn serve_connection(hosts: &[(&str, Ipv4Addr)], listener: &TcpListener) -> io::R
     stream.read_exact(&mut length)?;
     let mut query = vec![0; u16::from_be_bytes(length).into()];
     stream.read_exact(&mut query)?;
-    let reply = answer(hosts, &query).ok_or(io::ErrorKind::InvalidData)?;
+    let reply = respond(hosts, &query).ok_or(io::ErrorKind::InvalidData)?;
     stream.write_all(&[&(reply.len() as u16).to_be_bytes(), &reply[..]].concat())
 }
 
-fn answer(hosts: &[(&str, Ipv4Addr)], bytes: &[u8]) -> Option<Vec<u8>> {
+fn respond(hosts: &[(&str, Ipv4Addr)], bytes: &[u8]) -> Option<Vec<u8>> {
     let query = Packet::parse(bytes)
         .ok()
         .filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;

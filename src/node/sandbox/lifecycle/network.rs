@@ -17,7 +17,7 @@ use crate::process::Process;
 use crate::sys;
 
 /// How much of a resolver file is read.
-const LIMIT_BYTES: u64 = 1 << 16;
+const MAX_FILE_BYTES: u64 = 1 << 16;
 
 /// A network namespace, and the resolver files of a process in it. The default is the caller's own
 /// namespace, without any names.
@@ -32,7 +32,7 @@ pub struct NetworkView {
 
 impl NetworkView {
     /// `None` if the process has exited.
-    fn of(process: Process) -> Result<Option<Self>> {
+    fn for_process(process: Process) -> Result<Option<Self>> {
         let open = || -> io::Result<Self> {
             let root = File::open(format!("/proc/{}/root", process.pid))?;
             Ok(Self {
@@ -75,7 +75,7 @@ fn read(root: &File, path: &str) -> io::Result<String> {
         file => File::from(file?),
     };
     // Devices, FIFOs and the files in /proc have no size, so they aren't read.
-    let size = file.metadata()?.len().min(LIMIT_BYTES);
+    let size = file.metadata()?.len().min(MAX_FILE_BYTES);
     let mut bytes = Vec::new();
     file.take(size).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
@@ -89,7 +89,7 @@ impl Sandbox {
     pub fn node_network(&self, node: &str) -> Result<NetworkView> {
         let down = || Error::NodeDown(node.to_owned());
         let init = self.entry(&self.state()?, node)?.init.ok_or_else(down)?;
-        NetworkView::of(init)?.ok_or_else(down)
+        NetworkView::for_process(init)?.ok_or_else(down)
     }
 
     /// A new namespace that `link` connects to `node` like a Pod's. The kernel removes the link
@@ -111,7 +111,7 @@ impl Sandbox {
         })?;
         let namespace = namespace.context("create a network namespace")?;
         node.run(&|| {
-            PodLink(link.into()).wire(path_of(&namespace).as_ref(), "eth0", address, gateway)
+            PodLink(link.into()).create_pair(path_of(&namespace).as_ref(), "eth0", address, gateway)
         })??;
         Ok(NetworkView {
             namespace: Some(namespace),
@@ -156,10 +156,13 @@ impl Sandbox {
             mount.is_some_and(|(source, point)| has_mount(source, point))
         };
         let processes = self.node_processes(node)?;
-        for process in processes.iter().filter_map(|one| Process::now(one.pid)) {
+        for process in processes
+            .iter()
+            .filter_map(|one| Process::from_pid(one.pid))
+        {
             let mounts = fs::read(format!("/proc/{}/mountinfo", process.pid)).unwrap_or_default();
             if String::from_utf8_lossy(&mounts).lines().any(matches)
-                && let Some(view) = NetworkView::of(process)?
+                && let Some(view) = NetworkView::for_process(process)?
             {
                 return Ok(Some(view));
             }

@@ -36,7 +36,7 @@ impl Sandbox {
         }
         let map = fs::read_to_string(format!("/proc/{inside}/uid_map"))
             .context("read the lab's user map")?;
-        Ok(map.lines().find_map(|line| within(line, uid)))
+        Ok(map.lines().find_map(|line| map_id(line, uid)))
     }
 
     /// All other processes that have `file` open. For a node's file, these belong to that node or
@@ -59,7 +59,7 @@ impl Sandbox {
 }
 
 /// Maps `outside` through one line of `/proc/PID/uid_map` (inside start, outside start, count).
-fn within(line: &str, outside: u32) -> Option<u32> {
+fn map_id(line: &str, outside: u32) -> Option<u32> {
     let mut numbers = line.split_whitespace().map(str::parse::<u32>);
     let mut next = || numbers.next()?.ok();
     let (inside, first, count) = (next()?, next()?, next()?);
@@ -96,16 +96,16 @@ fn describe(pid: i32) -> Option<Holder> {
 
 #[cfg(test)]
 mod tests {
-    use super::within;
+    use super::map_id;
 
     #[test]
     fn users_are_translated_by_the_map() {
         let line = "         0 1879048192      65536";
-        assert_eq!(within(line, 1_879_048_192), Some(0));
-        assert_eq!(within(line, 1_879_049_187), Some(995));
-        assert_eq!(within(line, 0), None);
-        assert_eq!(within(line, 1_879_113_728), None);
-        assert_eq!(within("1 100000 65535", 100_997), Some(998));
-        assert_eq!(within("broken", 5), None);
+        assert_eq!(map_id(line, 1_879_048_192), Some(0));
+        assert_eq!(map_id(line, 1_879_049_187), Some(995));
+        assert_eq!(map_id(line, 0), None);
+        assert_eq!(map_id(line, 1_879_113_728), None);
+        assert_eq!(map_id("1 100000 65535", 100_997), Some(998));
+        assert_eq!(map_id("broken", 5), None);
     }
 }

@@ -18,7 +18,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
-use super::link::{Command, Event, Link};
+use super::protocol::{Command, Event, Link};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::netlink::Netlink;
@@ -29,11 +29,11 @@ use crate::{cgroup, sys};
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
 /// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
-const STAGE: &str = "/tmp";
+const STAGING_DIR: &str = "/tmp";
 /// The timeout for booting a node, which usually takes about 30 ms.
-const BOOT_LIMIT: Duration = Duration::from_secs(30);
+const BOOT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long units may take to stop before a reboot.
-const STOP_LIMIT: Duration = Duration::from_secs(10);
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Node {
     spec: NodeSpec,
@@ -144,17 +144,17 @@ fn start(spec: &SandboxSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
 }
 
 /// An open host path and its name in the staging directory.
-struct Opened {
+struct OpenedPath {
     fd: OwnedFd,
     name: PathBuf,
     /// Whether the lab's root must be able to execute it.
     program: bool,
 }
 
-fn open_all(spec: &SandboxSpec) -> Result<Vec<Opened>> {
+fn open_all(spec: &SandboxSpec) -> Result<Vec<OpenedPath>> {
     let mut opened = Vec::new();
     let mut open = |path: &Path, name: String, program: bool| -> Result<()> {
-        opened.push(Opened {
+        opened.push(OpenedPath {
             fd: node::open_path(path)?,
             name: name.into(),
             program,
@@ -179,7 +179,7 @@ fn open_all(spec: &SandboxSpec) -> Result<Vec<Opened>> {
 }
 
 fn mount_cgroup() -> Result<PathBuf> {
-    let (dir, kind) = (Path::new(STAGE).join("cgroup"), Some("cgroup2"));
+    let (dir, kind) = (Path::new(STAGING_DIR).join("cgroup"), Some("cgroup2"));
     node::ensure_dir(&dir, 0o755)?;
     mount(kind, &dir, kind, MsFlags::empty(), None::<&str>)
         .context("mount the sandbox's cgroup")?;
@@ -187,19 +187,19 @@ fn mount_cgroup() -> Result<PathBuf> {
 }
 
 /// Mounts the host paths that nodes need into the staging directory.
-fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
+fn stage(opened: Vec<OpenedPath>, ids: &IdMap) -> Result<()> {
     mount(
         Some("tmpfs"),
-        STAGE,
+        STAGING_DIR,
         Some("tmpfs"),
         MsFlags::MS_NOSUID,
         Some("mode=755"),
     )
     .context("mount the staging directory")?;
     let mut copies = HashMap::new();
-    for Opened { fd, name, program } in opened {
+    for OpenedPath { fd, name, program } in opened {
         let source = node::path_of(&fd);
-        let target = Path::new(STAGE).join(&name);
+        let target = Path::new(STAGING_DIR).join(&name);
         let found =
             fs::metadata(&source).with_context(|| format!("stat the host's {}", name.display()))?;
         if found.is_dir() {
@@ -261,9 +261,9 @@ impl Pid1<'_> {
     }
 
     /// Boots a node. On failure, kills it instead of leaving it half started.
-    fn boot_or_end(&mut self, index: usize) -> Result<()> {
+    fn boot_or_kill(&mut self, index: usize) -> Result<()> {
         self.boot(index).inspect_err(|_| {
-            let _ = self.end_node(index, Duration::ZERO);
+            let _ = self.stop_node(index, Duration::ZERO);
         })
     }
 
@@ -281,7 +281,7 @@ impl Pid1<'_> {
                 cgroup,
                 nodes: &self.spec.nodes,
                 subnet: self.spec.subnet,
-                stage: Path::new(STAGE),
+                stage: Path::new(STAGING_DIR),
                 has_users: self.ids.has_users(),
                 max_processes: self.spec.max_processes,
                 ssh_key: &self.ssh_key,
@@ -301,7 +301,7 @@ impl Pid1<'_> {
 
     /// Gives a booting node its user map and its network interface.
     fn connect_node(&mut self, index: usize, channel: &mut UnixStream) -> Result<()> {
-        self.expect(index, channel, b'u')?;
+        self.expect_byte(index, channel, b'u')?;
         let node = &self.nodes[index];
         let pid = node
             .pid
@@ -322,7 +322,7 @@ impl Pid1<'_> {
     }
 
     fn await_node(&mut self, index: usize, channel: &mut UnixStream) -> Result<()> {
-        self.expect(index, channel, b'r')?;
+        self.expect_byte(index, channel, b'r')?;
         let node = &self.nodes[index];
         self.link
             .send(
@@ -333,9 +333,9 @@ impl Pid1<'_> {
     }
 
     /// Expects the byte `wanted` from a booting node. Any other byte starts an error message.
-    fn expect(&self, index: usize, channel: &mut UnixStream, wanted: u8) -> Result<()> {
+    fn expect_byte(&self, index: usize, channel: &mut UnixStream, wanted: u8) -> Result<()> {
         channel
-            .set_read_timeout(Some(BOOT_LIMIT))
+            .set_read_timeout(Some(BOOT_TIMEOUT))
             .context("wait for a node")?;
         let name = &self.nodes[index].spec.name;
         let mut byte = [0];
@@ -383,7 +383,9 @@ impl Pid1<'_> {
                 {
                     None => return Ok(()),
                     Some((order, _)) => {
-                        let done = self.obey(&order).map_err(|error| error.to_string());
+                        let done = self
+                            .handle_command(&order)
+                            .map_err(|error| error.to_string());
                         self.link.send(&Event::Done(done), None).context("answer")?;
                     }
                 }
@@ -391,7 +393,7 @@ impl Pid1<'_> {
         }
     }
 
-    fn obey(&mut self, order: &Command) -> Result<()> {
+    fn handle_command(&mut self, order: &Command) -> Result<()> {
         let find = |nodes: &[Node], name: &str| {
             nodes
                 .iter()
@@ -410,18 +412,18 @@ impl Pid1<'_> {
             Command::Settle => self.reap(),
             Command::Kill(name) => {
                 let index = find(&self.nodes, name)?;
-                self.end_node(index, Duration::ZERO)
+                self.stop_node(index, Duration::ZERO)
             }
             Command::Boot(name) => {
                 let index = find(&self.nodes, name)?;
-                self.end_node(index, STOP_LIMIT)?;
-                self.boot_or_end(index)
+                self.stop_node(index, STOP_TIMEOUT)?;
+                self.boot_or_kill(index)
             }
         }
     }
 
     /// Asks a node to shut down, kills it after `limit`, and waits for it to exit.
-    fn end_node(&mut self, index: usize, limit: Duration) -> Result<()> {
+    fn stop_node(&mut self, index: usize, limit: Duration) -> Result<()> {
         let Some(pid) = self.nodes[index].pid else {
             return Ok(());
         };
@@ -432,17 +434,17 @@ impl Pid1<'_> {
                 if waitpid(pid, Some(WaitPidFlag::WNOHANG))
                     .is_ok_and(|status| status != WaitStatus::StillAlive)
                 {
-                    return self.note_end(index);
+                    return self.record_exit(index);
                 }
                 std::thread::sleep(Duration::from_millis(5));
             }
         }
         let _ = kill(pid, Signal::SIGKILL);
         let _ = waitpid(pid, None);
-        self.note_end(index)
+        self.record_exit(index)
     }
 
-    fn note_end(&mut self, index: usize) -> Result<()> {
+    fn record_exit(&mut self, index: usize) -> Result<()> {
         let node = &mut self.nodes[index];
         node.pid = None;
         if let Some(dir) = node.cgroup.take() {
@@ -467,10 +469,10 @@ impl Pid1<'_> {
             let Some(index) = self.nodes.iter().position(|node| node.pid == Some(pid)) else {
                 continue;
             };
-            self.note_end(index)?;
+            self.record_exit(index)?;
             if status == Some(EXIT_REBOOT) {
                 // A node that fails to boot stays down; its init log says why.
-                let _ = self.boot_or_end(index);
+                let _ = self.boot_or_kill(index);
             }
         }
     }

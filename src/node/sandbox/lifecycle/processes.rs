@@ -84,7 +84,7 @@ impl Sandbox {
         }
         let mut found = Vec::new();
         for (pid, (_, ticks)) in &known {
-            if !descends(&known, *pid, init.pid) {
+            if !is_descendant(&known, *pid, init.pid) {
                 continue;
             }
             let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else {
@@ -107,7 +107,7 @@ impl Sandbox {
 }
 
 /// Whether `pid` is a descendant of `ancestor`.
-fn descends(known: &HashMap<i32, (i32, u64)>, mut pid: i32, ancestor: i32) -> bool {
+fn is_descendant(known: &HashMap<i32, (i32, u64)>, mut pid: i32, ancestor: i32) -> bool {
     let mut seen = HashSet::new();
     while let Some((parent, _)) = known.get(&pid) {
         if *parent == ancestor {
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_with_parentheses_end_at_the_last() {
+    fn a_process_name_ends_at_the_last_parenthesis() {
         let line = "42 (a) b (c)) S 7 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 987654 1 2";
         assert_eq!(parse_stat(line), Some((7, 987_654)));
         assert_eq!(parse_stat("42 (gone) Z 7 1 1 0"), None);
@@ -135,10 +135,10 @@ mod tests {
     }
 
     #[test]
-    fn only_descendants_count_and_rings_end() {
+    fn only_descendants_count_and_cycles_terminate() {
         let known = HashMap::from([(2, (1, 0)), (3, (2, 0)), (9, (8, 0)), (8, (9, 0))]);
-        assert!(descends(&known, 3, 1));
-        assert!(!descends(&known, 1, 1));
-        assert!(!descends(&known, 9, 1));
+        assert!(is_descendant(&known, 3, 1));
+        assert!(!is_descendant(&known, 1, 1));
+        assert!(!is_descendant(&known, 9, 1));
     }
 }

@@ -26,8 +26,6 @@ pub(crate) struct State {
     pub(crate) inside: Process,
     /// In the order of the specification.
     pub(crate) nodes: Vec<NodeEntry>,
-    /// Whether there are users besides root.
-    pub(crate) has_users: bool,
 }
 
 pub(super) fn state_path(session_dir: &Path) -> PathBuf {
@@ -97,21 +95,20 @@ mod tests {
     fn state(supervisor: Process) -> State {
         State {
             supervisor,
-            inside: Process::now(std::process::id() as i32).expect("this process runs"),
+            inside: Process::from_pid(std::process::id() as i32).expect("this process runs"),
             nodes: Vec::new(),
-            has_users: false,
         }
     }
 
     #[test]
-    fn a_stale_file_is_told_apart_by_the_start_time() {
+    fn a_stale_state_file_is_detected_by_the_start_time() {
         let dir = tempfile::tempdir().expect("a directory");
         assert!(
             State::read(dir.path())
                 .expect("no file is no error")
                 .is_none()
         );
-        let own = Process::now(std::process::id() as i32).expect("this process runs");
+        let own = Process::from_pid(std::process::id() as i32).expect("this process runs");
         state(own).write(dir.path()).expect("write");
         assert!(State::read(dir.path()).expect("read").is_some());
         state(Process {

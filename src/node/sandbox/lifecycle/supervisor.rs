@@ -20,7 +20,7 @@ use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
-use super::link::{Command, Event, Link};
+use super::protocol::{Command, Event, Link};
 use super::state::{self, NodeEntry, State};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
@@ -43,10 +43,10 @@ pub(super) enum Request {
 }
 
 /// The answer, one line of JSON.
-pub(super) type Answer = std::result::Result<(), String>;
+pub(super) type Response = std::result::Result<(), String>;
 
 /// How long to wait for the session's previous sandbox to release the lock.
-const LOCK_LIMIT: Duration = Duration::from_secs(2);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Supervisor {
     spec: SandboxSpec,
@@ -61,7 +61,7 @@ struct Supervisor {
     started: bool,
 }
 
-/// The applet `sandbox-supervisor`.
+/// The `sandbox-supervisor` program.
 pub(crate) fn run(enable_unit: EnableUnit) -> ExitCode {
     let Ok(lifeline) = sys::inherited(0).map(UnixStream::from) else {
         eprintln!("sandbox-supervisor is an internal command of kubedrill");
@@ -78,22 +78,22 @@ pub(crate) fn run(enable_unit: EnableUnit) -> ExitCode {
     match start(&lifeline, enable_unit) {
         Ok((mut supervisor, lock)) => {
             let outcome = supervisor.serve();
-            supervisor.end();
+            supervisor.kill_sandbox();
             drop(lock);
             if let Err(error) = outcome {
-                let _ = answer(&lifeline, &Err(error.to_string()));
+                let _ = respond(&lifeline, &Err(error.to_string()));
                 return ExitCode::FAILURE;
             }
             ExitCode::SUCCESS
         }
         Err(error) => {
-            let _ = answer(&lifeline, &Err(error.to_string()));
+            let _ = respond(&lifeline, &Err(error.to_string()));
             ExitCode::FAILURE
         }
     }
 }
 
-fn answer(mut stream: &UnixStream, answer: &Answer) -> io::Result<()> {
+fn respond(mut stream: &UnixStream, answer: &Response) -> io::Result<()> {
     let mut line = serde_json::to_vec(answer)?;
     line.push(b'\n');
     stream.write_all(&line)
@@ -124,7 +124,7 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
             return Err(error);
         }
     };
-    let supervisor = Process::now(std::process::id() as i32)
+    let supervisor = Process::from_pid(std::process::id() as i32)
         .ok_or_else(|| Error::Child("cannot read /proc".to_owned()))?;
     let nodes = spec.nodes.iter().map(|node| NodeEntry {
         name: node.name.clone(),
@@ -134,7 +134,6 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
         supervisor,
         inside,
         nodes: nodes.collect(),
-        has_users: ids.has_users(),
     };
     let lifeline = lifeline
         .try_clone()
@@ -194,12 +193,12 @@ fn launch(
     };
     mapped.map_err(give_up)?;
     if let Some(scope) = scope {
-        cgroup::hand_over(&scope, pid, ids.root()).map_err(give_up)?;
+        cgroup::delegate(&scope, pid, ids.root()).map_err(give_up)?;
     }
     ours.send(&Command::Go, None)
         .context("release the sandbox")
         .map_err(give_up)?;
-    let inside = Process::now(pid)
+    let inside = Process::from_pid(pid)
         .ok_or_else(|| Error::Child("the sandbox exited during startup".to_owned()))
         .map_err(give_up)?;
     Ok((child, inside, ours))
@@ -236,7 +235,7 @@ fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
         .write(true)
         .open(state::lock_path(session_dir))
         .context("open the session's lock")?;
-    let deadline = Instant::now() + LOCK_LIMIT;
+    let deadline = Instant::now() + LOCK_TIMEOUT;
     let mut file = file;
     loop {
         match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
@@ -278,17 +277,17 @@ impl Supervisor {
                 // Nothing is sent after the specification, so this is end of file.
                 return Ok(());
             }
-            if ready[1] && !self.hear_inside()? {
+            if ready[1] && !self.handle_event()? {
                 return Ok(());
             }
-            if ready.get(2) == Some(&true) && !self.hear_handle()? {
+            if ready.get(2) == Some(&true) && !self.handle_request()? {
                 return Ok(());
             }
         }
     }
 
     /// Handles an event from the sandbox. Returns whether to keep serving.
-    fn hear_inside(&mut self) -> Result<bool> {
+    fn handle_event(&mut self) -> Result<bool> {
         let Some((event, pid)) = self
             .link
             .receive::<Event>()
@@ -297,19 +296,19 @@ impl Supervisor {
             return Ok(false);
         };
         match event {
-            Event::Up(name) => self.note(&name, Process::now(pid))?,
-            Event::Down(name) => self.note(&name, None)?,
+            Event::Up(name) => self.record_init(&name, Process::from_pid(pid))?,
+            Event::Down(name) => self.record_init(&name, None)?,
             Event::Started => {
                 self.started = true;
                 self.state
                     .write(&self.spec.session_dir)
                     .context("write the sandbox's state")?;
-                answer(&self.lifeline, &Ok(())).context("reply to the parent process")?;
+                respond(&self.lifeline, &Ok(())).context("reply to the parent process")?;
             }
             Event::Done(outcome) => {
                 if let Some(stream) = self.waiting.take() {
                     // The client may have stopped waiting.
-                    let _ = answer(&stream, &outcome);
+                    let _ = respond(&stream, &outcome);
                 }
             }
             Event::Failed(text) => return Err(Error::Child(text)),
@@ -318,7 +317,7 @@ impl Supervisor {
         Ok(true)
     }
 
-    fn note(&mut self, name: &str, init: Option<Process>) -> Result<()> {
+    fn record_init(&mut self, name: &str, init: Option<Process>) -> Result<()> {
         if let Some(node) = self.state.nodes.iter_mut().find(|node| node.name == name) {
             node.init = init;
         }
@@ -331,7 +330,7 @@ impl Supervisor {
     }
 
     /// Handles a client's request. Returns whether to keep serving.
-    fn hear_handle(&mut self) -> Result<bool> {
+    fn handle_request(&mut self) -> Result<bool> {
         let Ok((stream, _)) = self.listener.accept() else {
             return Ok(true);
         };
@@ -346,7 +345,7 @@ impl Supervisor {
             // Exit instead of responding.
             Some(Request::Stop) => return Ok(false),
             None => {
-                let _ = answer(&stream, &Err("invalid request".to_owned()));
+                let _ = respond(&stream, &Err("invalid request".to_owned()));
                 return Ok(true);
             }
         };
@@ -358,7 +357,7 @@ impl Supervisor {
     }
 
     /// Kills the sandbox. Its PID 1 exits last, so waiting for it waits for everything.
-    fn end(&mut self) {
+    fn kill_sandbox(&mut self) {
         let _ = kill(self.child, Signal::SIGKILL);
         let _ = waitpid(self.child, None);
         state::clear(&self.spec.session_dir);

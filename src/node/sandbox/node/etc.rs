@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_of_the_host_stay_out() {
+    fn the_hosts_personal_accounts_are_dropped() {
         assert_eq!(keep_user("ada:x:1000:1000:Ada:/home/ada:/bin/zsh"), None);
         assert_eq!(keep_user("broken"), None);
         assert_eq!(
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_not_on_the_list() {
+    fn secret_files_are_not_copied() {
         for name in [
             "shadow",
             "gshadow",

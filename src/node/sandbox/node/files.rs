@@ -88,24 +88,24 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             symlink(target, link).with_context(|| format!("link {link}"))?;
         }
     }
-    put(&File::new(crate::paths::SSH_KEY, plan.ssh_key).mode(0o600))?;
+    write_atomically(&File::new(crate::paths::SSH_KEY, plan.ssh_key).mode(0o600))?;
     let node = plan.node;
     if first_boot {
-        put(&File::new("/etc/hostname", format!("{}\n", node.name)))?;
-        put(&File::new("/etc/hosts", etc::hosts(node, plan.nodes)))?;
-        put(&File::new(
+        write_atomically(&File::new("/etc/hostname", format!("{}\n", node.name)))?;
+        write_atomically(&File::new("/etc/hosts", etc::hosts(node, plan.nodes)))?;
+        write_atomically(&File::new(
             "/etc/resolv.conf",
             format!("nameserver {}\n", plan.subnet.gateway()),
         ))?;
-        put(&File::new("/etc/fstab", ""))?;
-        put(&File::new(
+        write_atomically(&File::new("/etc/fstab", ""))?;
+        write_atomically(&File::new(
             "/etc/nsswitch.conf",
             "passwd: files\ngroup: files\nhosts: files dns\n",
         ))?;
-        put(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
-        put(&File::new("/root/.bashrc", BASHRC))?;
-        put(&File::new("/root/.profile", PROFILE))?;
-        put(&File::new("/etc/sudoers", SUDOERS).mode(0o440))?;
+        write_atomically(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
+        write_atomically(&File::new("/root/.bashrc", BASHRC))?;
+        write_atomically(&File::new("/root/.profile", PROFILE))?;
+        write_atomically(&File::new("/etc/sudoers", SUDOERS).mode(0o440))?;
         for account in &node.users {
             etc::add_user(account).with_context(|| format!("add the user {}", account.name))?;
         }
@@ -120,7 +120,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         }
         for file in &node.files {
             refuse_foreign_owner(plan, &file.path, file.uid)?;
-            put(file)?;
+            write_atomically(file)?;
         }
         for unit in &node.units {
             (plan.enable_unit)(unit)?;
@@ -130,9 +130,9 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
     // of `/usr` is a tmpfs, a reboot loses the links, and the marker with them.
     let marker = "/usr/local/lib/.linked";
     if first_boot || !Path::new(marker).exists() {
-        link_applets(&node.applets)?;
-        link_applets(&lacking())?;
-        put(&File::new(marker, ""))?;
+        link_programs(&node.programs)?;
+        link_programs(&missing_procps_programs())?;
+        write_atomically(&File::new(marker, ""))?;
     }
     if !fs::symlink_metadata("/etc/mtab").is_ok_and(|mtab| mtab.is_symlink()) {
         let _ = fs::remove_file("/etc/mtab");
@@ -154,13 +154,13 @@ fn refuse_foreign_owner(plan: &Plan<'_>, path: &Path, uid: u32) -> Result<()> {
     )))
 }
 
-/// Links applets into PATH. A replacement binary of the same name takes precedence.
-fn link_applets(names: &[String]) -> Result<()> {
+/// Links programs into PATH. A replacement binary of the same name takes precedence.
+fn link_programs(names: &[String]) -> Result<()> {
     let directory = Path::new("/usr/local/bin");
     ensure_dir(directory, 0o755)?;
     for name in names {
         let path = directory.join(name);
-        let target = applet_target(name);
+        let target = program_target(name);
         if fs::read_link(&path).ok().as_ref() == Some(&target) {
             continue;
         }
@@ -170,8 +170,8 @@ fn link_applets(names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The procps programs that the host lacks, for which nodes get our applets.
-fn lacking() -> Vec<String> {
+/// The procps programs that the host lacks, for which nodes get ours.
+fn missing_procps_programs() -> Vec<String> {
     let names = ["ps", "pgrep", "pkill"].into_iter();
     names
         .filter(|name| !Path::new("/usr/bin").join(name).exists())
@@ -179,8 +179,8 @@ fn lacking() -> Vec<String> {
         .collect()
 }
 
-/// The binary that provides an applet on a node.
-fn applet_target(name: &str) -> PathBuf {
+/// The binary that provides a program on a node.
+fn program_target(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
         foreign
@@ -190,7 +190,7 @@ fn applet_target(name: &str) -> PathBuf {
 }
 
 /// Atomically creates or replaces a file under this process's root.
-pub(super) fn put(file: &File) -> Result<()> {
+pub(super) fn write_atomically(file: &File) -> Result<()> {
     let what = || format!("write {}", file.path.display());
     if !file.path.is_absolute() {
         return Err(Error::Spec(format!(

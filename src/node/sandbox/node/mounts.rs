@@ -129,7 +129,7 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
 
 /// Makes a recursive bind mount from the host read-only, including the mounts below it if the kernel
 /// can.
-fn protect(target: &Path) -> Result<()> {
+fn make_read_only(target: &Path) -> Result<()> {
     remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID)?;
     match sys::make_mounts_read_only(target) {
         Err(error) if error.raw_os_error() == Some(libc::ENOSYS) => Ok(()),
@@ -161,7 +161,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         let path = Path::new("/").join(name);
         ensure_dir(&path, 0o755)?;
         bind(&path_of(fd), &path, true)?;
-        protect(&path)?;
+        make_read_only(&path)?;
     }
     mount_usr(host)?;
     share_etc(host)?;
@@ -184,7 +184,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         let target = fs::read_link(path_of(&target)).context("find a bound directory")?;
         remount_bind(&target, libc::MS_NOSUID | libc::MS_NODEV)?;
         if wanted.read_only {
-            protect(&target)?;
+            make_read_only(&target)?;
         }
     }
     Ok(())
@@ -235,7 +235,7 @@ fn mount_usr(host: &HostSide) -> Result<()> {
         return Ok(());
     }
     bind(&path_of(&host.usr), usr, true)?;
-    protect(usr)?;
+    make_read_only(usr)?;
     bind(&layers.join("upper/local"), Path::new("/usr/local"), false)
 }
 
@@ -255,7 +255,7 @@ fn share_etc(host: &HostSide) -> Result<()> {
         }
         if overlay(&lower, &layers, &target).is_err() {
             bind(&lower, &target, true)?;
-            protect(&target)?;
+            make_read_only(&target)?;
         }
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use super::super::journal::{CURRENT, PREVIOUS, Reader, stamp};
+use super::super::journal::{CURRENT, PREVIOUS, Reader, format_time};
 use super::field;
 
 /// A command other than showing entries.
@@ -68,7 +68,7 @@ fn boots() -> String {
             _ => boots.push((entry.boot, entry.time, entry.time)),
         }
     }
-    let when = |micros| stamp(micros, "%a %Y-%m-%d %H:%M:%S %Z");
+    let when = |micros| format_time(micros, "%a %Y-%m-%d %H:%M:%S %Z");
     let width = when(0).len();
     let mut text = format!(
         "IDX {:<32} {:<width$} {}\n",

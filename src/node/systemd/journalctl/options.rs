@@ -143,7 +143,7 @@ pub(super) fn parse(words: &[String]) -> Result<Options, String> {
                 options.action = Some(Action::Vacuum(parse_vacuum(&name, &argument()?)?));
             }
             "-h" | "--help" => return Err(String::new()),
-            other if ELSEWHERE.contains(&other) => {
+            other if UNSUPPORTED.contains(&other) => {
                 return Err(format!(
                     "journalctl: {other} is not supported by this node's journal"
                 ));
@@ -165,7 +165,7 @@ fn parse_vacuum(option: &str, text: &str) -> Result<Vacuum, String> {
     let limit = match option {
         "--vacuum-size" => parse_size(text).map(Vacuum::Size),
         "--vacuum-files" => text.parse().ok().map(Vacuum::Files),
-        "--vacuum-time" => crate::syntax::span(text).map(Vacuum::Time),
+        "--vacuum-time" => crate::syntax::parse_span(text).map(Vacuum::Time),
         _ => return Err(format!("journalctl: unrecognized option '{option}'")),
     };
     limit.ok_or_else(|| format!("Failed to parse vacuum limit: {text}"))
@@ -175,7 +175,7 @@ fn parse_vacuum(option: &str, text: &str) -> Result<Vacuum, String> {
 const WITH_ARGUMENT: &str = "utnpgSUoF";
 
 /// Options of the real journalctl that aren't supported.
-const ELSEWHERE: [&str; 11] = [
+const UNSUPPORTED: [&str; 11] = [
     "--after-cursor",
     "--cursor",
     "--directory",
@@ -276,7 +276,7 @@ fn parse_time(text: &str) -> Result<i64, String> {
     }
     let relative = text.strip_suffix("ago").or_else(|| text.strip_prefix('-'));
     if let Some(span) = relative {
-        let span = crate::syntax::span(span.trim()).ok_or_else(wrong)?;
+        let span = crate::syntax::parse_span(span.trim()).ok_or_else(wrong)?;
         return Ok(now.as_microsecond() - span.as_micros() as i64);
     }
     if let Ok(time) = text.replace(' ', "T").parse::<DateTime>() {
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn options_as_people_write_them() {
+    fn common_option_forms_are_parsed() {
         let options = parsed("-xeu kubelet --no-pager");
         assert_eq!(options.units, ["kubelet.service"]);
         assert!(options.end && options.no_pager);
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn times_as_people_write_them() {
+    fn common_time_forms_are_parsed() {
         let now = Timestamp::now().as_microsecond();
         let ago = parse_time("5 minutes ago").expect("a time");
         assert!((now - ago - 300_000_000).abs() < 5_000_000);

@@ -32,7 +32,8 @@ impl Manager {
         }
         for name in ordered {
             if let Outcome::Refused(reason) = self.start(&name) {
-                self.journal.tell(&name, &format!("{name}: {reason}"));
+                self.journal
+                    .log_unit_event(&name, &format!("{name}: {reason}"));
             }
         }
     }

@@ -12,7 +12,7 @@ use std::time::Instant;
 use sandbox::Result;
 
 use super::journal::Journal;
-use super::service::{End, Phase, Service, members};
+use super::service::{Exit, Phase, Service, members};
 use super::unit::{Type, Unit};
 
 pub(super) use boot::all_files;
@@ -137,11 +137,11 @@ impl Manager {
             if service.started.len() >= burst as usize {
                 service.result = "start-limit-hit";
                 service.enter(Phase::Failed);
-                self.journal.tell(
+                self.journal.log_unit_event(
                     name,
                     &format!("{name}: Start request repeated too quickly."),
                 );
-                self.journal.tell(
+                self.journal.log_unit_event(
                     name,
                     &format!("{name}: Failed with result 'start-limit-hit'."),
                 );
@@ -163,7 +163,7 @@ impl Manager {
             .start_timeout
             .map(|limit| Instant::now() + limit);
         service.enter(Phase::StartPre(0));
-        self.journal.tell(name, &text);
+        self.journal.log_unit_event(name, &text);
         self.leaders.remove(name);
         self.step(name);
         Outcome::Done
@@ -189,8 +189,8 @@ impl Manager {
                     Phase::StartPre(_) => service.enter(Phase::Start(0)),
                     // The last command of a oneshot has ended.
                     Phase::Start(_) => service.enter(Phase::StartPost(0)),
-                    Phase::StartPost(_) => return self.settle_start(name),
-                    Phase::Reload(_) => return self.end_reload(name, "success"),
+                    Phase::StartPost(_) => return self.complete_start(name),
+                    Phase::Reload(_) => return self.finish_reload(name, "success"),
                     _ => return self.signal_stop(name),
                 }
                 continue;
@@ -199,10 +199,11 @@ impl Manager {
             let (pid, output) = match service.spawn(&command) {
                 Ok(spawned) => spawned,
                 Err(error) => {
-                    self.journal.tell(name, &format!("{name}: {error}"));
+                    self.journal
+                        .log_unit_event(name, &format!("{name}: {error}"));
                     let phase = service.phase;
                     return match phase {
-                        Phase::Reload(_) => self.end_reload(name, "resources"),
+                        Phase::Reload(_) => self.finish_reload(name, "resources"),
                         _ => self.fail(name, "resources"),
                     };
                 }
@@ -231,7 +232,7 @@ impl Manager {
     }
 
     /// Completes a successful start.
-    fn settle_start(&mut self, name: &str) {
+    fn complete_start(&mut self, name: &str) {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
@@ -239,19 +240,21 @@ impl Manager {
         let text = format!("{name} - {}", service.unit.description);
         if service.main.is_some() {
             service.enter(Phase::Running);
-            self.journal.tell(name, &format!("Started {text}."));
+            self.journal
+                .log_unit_event(name, &format!("Started {text}."));
         } else if service.unit.kind == Type::Oneshot {
             let stays = service.unit.remain_after_exit;
             service.enter(if stays { Phase::Exited } else { Phase::Dead });
-            self.journal.tell(name, &format!("Finished {text}."));
+            self.journal
+                .log_unit_event(name, &format!("Finished {text}."));
         } else {
             // It ended while ExecStartPost ran.
-            self.main_ended(name);
+            self.handle_main_exit(name);
         }
     }
 
     /// A message of sd_notify(3) from a process.
-    pub(super) fn notified(&mut self, pid: i32, message: &str) {
+    pub(super) fn handle_notification(&mut self, pid: i32, message: &str) {
         let owner = self.services.iter().find_map(|(name, service)| {
             let own = service.main == Some(pid)
                 || members(self.leaders.get(name).map_or(&[], Vec::as_slice)).contains(&pid);
@@ -280,7 +283,7 @@ impl Manager {
     }
 
     /// Handles the exit of a process, if it is a service's main or control process.
-    pub(super) fn ended(&mut self, end: &End) {
+    pub(super) fn handle_exit(&mut self, end: &Exit) {
         let owner = self.services.iter().find_map(|(name, service)| {
             (service.main == Some(end.pid) || service.control == Some(end.pid))
                 .then(|| name.clone())
@@ -292,18 +295,18 @@ impl Manager {
         };
         if service.control == Some(end.pid) {
             service.control = None;
-            return self.control_ended(&name, end);
+            return self.handle_control_exit(&name, end);
         }
         service.main = None;
         service.last_main = Some(end.clone());
         if !end.is_clean() && !service.may_fail() {
-            let text = format!("{name}: Main process exited, {}", end.words());
-            self.journal.tell(&name, &text);
+            let text = format!("{name}: Main process exited, {}", end.describe());
+            self.journal.log_unit_event(&name, &text);
         }
-        self.main_ended(&name);
+        self.handle_main_exit(&name);
     }
 
-    fn control_ended(&mut self, name: &str, end: &End) {
+    fn handle_control_exit(&mut self, name: &str, end: &Exit) {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
@@ -327,8 +330,8 @@ impl Manager {
         service.last_control = Some((format!("{what}={shown}"), end.clone()));
         let bad = !end.is_clean() && !ignored;
         if bad {
-            let text = format!("{name}: Control process exited, {}", end.words());
-            self.journal.tell(name, &text);
+            let text = format!("{name}: Control process exited, {}", end.describe());
+            self.journal.log_unit_event(name, &text);
         }
         match service.phase {
             Phase::StartPre(_) | Phase::StartPost(_) if bad => {
@@ -341,7 +344,7 @@ impl Manager {
             }
             Phase::Reload(_) if bad => {
                 let exited = end.code == "exited";
-                return self.end_reload(name, if exited { "exit-code" } else { "signal" });
+                return self.finish_reload(name, if exited { "exit-code" } else { "signal" });
             }
             Phase::StartPre(n) => service.phase = Phase::StartPre(n + 1),
             Phase::StartPost(n) => service.phase = Phase::StartPost(n + 1),
@@ -353,7 +356,7 @@ impl Manager {
     }
 
     /// The main program is gone; what that means depends on the phase.
-    fn main_ended(&mut self, name: &str) {
+    fn handle_main_exit(&mut self, name: &str) {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
@@ -385,7 +388,7 @@ impl Manager {
                 service.result = result;
                 if result == "success" {
                     let text = format!("{name}: Deactivated successfully.");
-                    self.journal.tell(name, &text);
+                    self.journal.log_unit_event(name, &text);
                 }
                 self.signal_stop(name);
             }
@@ -394,7 +397,7 @@ impl Manager {
 
     /// Finds the main process of a `Type=forking` service after its parent has exited.
     fn adopt_daemon(&mut self, name: &str) {
-        let left = members(&self.leaders_of(name));
+        let left = members(&self.session_ids(name));
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
@@ -406,7 +409,7 @@ impl Manager {
             Some((_, Some(pid))) => Some(pid),
             Some((path, None)) => {
                 let text = format!("{name}: Can't open PID file {path} after start");
-                self.journal.tell(name, &text);
+                self.journal.log_unit_event(name, &text);
                 return self.fail(name, "protocol");
             }
             None => left.first().copied(),
@@ -434,7 +437,7 @@ impl Manager {
     }
 
     /// The session IDs of a service's commands.
-    pub(super) fn leaders_of(&self, name: &str) -> Vec<i32> {
+    pub(super) fn session_ids(&self, name: &str) -> Vec<i32> {
         self.leaders.get(name).cloned().unwrap_or_default()
     }
 }

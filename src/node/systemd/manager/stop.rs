@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::super::service::{End, Phase, members};
+use super::super::service::{Exit, Phase, members};
 use super::super::unit::{Restart, Type, Unit};
 use super::{Manager, NOT_ACTIVE, Outcome};
 
@@ -34,7 +34,7 @@ impl Manager {
                 service.deadline = None;
                 service.elapsed = None;
                 service.enter(Phase::Dead);
-                self.journal.tell(name, &text);
+                self.journal.log_unit_event(name, &text);
             }
             _ => {
                 let text = format!("Stopping {name} - {}...", service.unit.description);
@@ -44,7 +44,7 @@ impl Manager {
                     .stop_timeout
                     .map(|limit| Instant::now() + limit);
                 service.enter(Phase::Stop(0));
-                self.journal.tell(name, &text);
+                self.journal.log_unit_event(name, &text);
                 if runs {
                     self.step(name)
                 } else {
@@ -97,13 +97,13 @@ impl Manager {
             .map(|limit| Instant::now() + limit);
         let text = format!("Reloading {name} - {}...", service.unit.description);
         service.enter(Phase::Reload(0));
-        self.journal.tell(name, &text);
+        self.journal.log_unit_event(name, &text);
         self.step(name);
         Outcome::Done
     }
 
     /// Finishes a reload. The service keeps running whether or not it succeeded.
-    pub(super) fn end_reload(&mut self, name: &str, result: &'static str) {
+    pub(super) fn finish_reload(&mut self, name: &str, result: &'static str) {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
@@ -118,7 +118,7 @@ impl Manager {
         };
         let text = format!("{what} {name} - {}.", service.unit.description);
         service.enter(Phase::Running);
-        self.journal.tell(name, &text);
+        self.journal.log_unit_event(name, &text);
     }
 
     fn processes(&self, name: &str) -> Vec<i32> {
@@ -180,20 +180,22 @@ impl Manager {
         let (again, stopping) = (service.again, service.stopping);
         if failed {
             let text = format!("{name}: Failed with result '{}'.", service.result);
-            self.journal.tell(name, &text);
+            self.journal.log_unit_event(name, &text);
         }
         let text = format!("{name} - {}", service.unit.description);
         if stopping {
             if !failed {
                 self.journal
-                    .tell(name, &format!("{name}: Deactivated successfully."));
+                    .log_unit_event(name, &format!("{name}: Deactivated successfully."));
             }
-            self.journal.tell(name, &format!("Stopped {text}."));
+            self.journal
+                .log_unit_event(name, &format!("Stopped {text}."));
         } else if failed
             && !service.was_up
             && (service.unit.kind != Type::Simple || service.result == "resources")
         {
-            self.journal.tell(name, &format!("Failed to start {text}."));
+            self.journal
+                .log_unit_event(name, &format!("Failed to start {text}."));
         }
         if again {
             // Clear the flag even if the start fails, so that a waiting `systemctl` returns.
@@ -206,7 +208,7 @@ impl Manager {
             service.deadline = Some(Instant::now() + service.unit.restart_delay);
             service.enter(Phase::AutoRestart);
             let text = format!("{name}: Scheduled restart job, restart counter is at {count}.");
-            self.journal.tell(name, &text);
+            self.journal.log_unit_event(name, &text);
         } else {
             service.enter(if failed { Phase::Failed } else { Phase::Dead });
         }
@@ -247,7 +249,7 @@ impl Manager {
                     service.result = "timeout";
                     service.enter(Phase::StopKill);
                     let text = format!("{name}: State 'stop-sigterm' timed out. Killing.");
-                    self.journal.tell(&name, &text);
+                    self.journal.log_unit_event(&name, &text);
                     self.processes(&name)
                         .into_iter()
                         .for_each(|pid| send(pid, libc::SIGKILL));
@@ -256,9 +258,9 @@ impl Manager {
                 Phase::StartPre(_) | Phase::Start(_) | Phase::StartPost(_) => {
                     let text = format!(
                         "{name}: {} operation timed out. Terminating.",
-                        service.phase.sub()
+                        service.phase.sub_state()
                     );
-                    self.journal.tell(&name, &text);
+                    self.journal.log_unit_event(&name, &text);
                     self.fail(&name, "timeout");
                 }
                 Phase::Reload(_) => {
@@ -268,7 +270,7 @@ impl Manager {
                     if let Some(control) = service.control {
                         send(control, libc::SIGKILL);
                     }
-                    self.journal.tell(&name, &text);
+                    self.journal.log_unit_event(&name, &text);
                 }
                 _ => {}
             }
@@ -316,7 +318,7 @@ fn send(pid: i32, signal: i32) {
 }
 
 /// Restart= of systemd.service(5), table 1.
-fn wants_restart(unit: &Unit, result: &str, end: Option<&End>) -> bool {
+fn wants_restart(unit: &Unit, result: &str, end: Option<&Exit>) -> bool {
     let exited_badly = result == "exit-code";
     let killed = result == "signal";
     let timeout = matches!(result, "timeout" | "watchdog" | "protocol" | "resources");

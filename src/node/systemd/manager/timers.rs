@@ -24,7 +24,7 @@ impl Manager {
             service.enter(Phase::Waiting);
         }
         self.journal
-            .tell(name, &format!("Started {name} - {description}."));
+            .log_unit_event(name, &format!("Started {name} - {description}."));
         self.arm(name, true);
         Outcome::Done
     }
@@ -91,7 +91,8 @@ impl Manager {
         timer.last_trigger = now.max(timer.next_trigger);
         let target = timer.triggers();
         if let Outcome::Refused(reason) = self.start(&target) {
-            self.journal.tell(name, &format!("{name}: {reason}"));
+            self.journal
+                .log_unit_event(name, &format!("{name}: {reason}"));
         }
         self.arm(name, false);
     }

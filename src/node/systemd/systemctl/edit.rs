@@ -11,7 +11,7 @@ use sandbox::{Error, Result};
 use super::super::unit::Unit;
 use super::Options;
 
-const OWN: &str = "/etc/systemd/system";
+const ADMIN_DIR: &str = "/etc/systemd/system";
 /// As in systemd, only the text between these markers is saved.
 const BEGIN: &str =
     "### Anything between here and the comment below will become the contents of the drop-in file";
@@ -27,7 +27,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
     let unit =
         Unit::load(name)?.ok_or_else(|| Error::Unit(format!("No files found for {name}.")))?;
     let target = match options.full {
-        true => Path::new(OWN).join(name),
+        true => Path::new(ADMIN_DIR).join(name),
         false => {
             let drop_in = options.drop_in.as_deref().unwrap_or("override.conf");
             let suffix = if drop_in.ends_with(".conf") {
@@ -35,7 +35,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
             } else {
                 ".conf"
             };
-            Path::new(OWN).join(format!("{name}.d/{drop_in}{suffix}"))
+            Path::new(ADMIN_DIR).join(format!("{name}.d/{drop_in}{suffix}"))
         }
     };
     let before = fs::read_to_string(if options.full { &unit.path } else { &target });
@@ -48,7 +48,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
                 .context("read standard input")?;
             text
         }
-        false => ask(&target, &before, &unit, options.full)?,
+        false => edit_draft(&target, &before, &unit, options.full)?,
     };
     if wanted.trim().is_empty() {
         eprintln!(
@@ -68,7 +68,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
 }
 
 /// Opens a draft in the editor and returns the text to save.
-fn ask(target: &Path, before: &str, unit: &Unit, full: bool) -> Result<String> {
+fn edit_draft(target: &Path, before: &str, unit: &Unit, full: bool) -> Result<String> {
     let draft = if full {
         before.to_owned()
     } else {
@@ -89,7 +89,11 @@ fn ask(target: &Path, before: &str, unit: &Unit, full: bool) -> Result<String> {
     let edited = edit(&path).and_then(|()| fs::read_to_string(&path).context("read the draft"));
     let _ = fs::remove_file(&path);
     let edited = edited?;
-    Ok(if full { edited } else { kept(&edited) })
+    Ok(if full {
+        edited
+    } else {
+        between_markers(&edited)
+    })
 }
 
 fn edit(path: &Path) -> Result<()> {
@@ -120,7 +124,7 @@ fn edit(path: &Path) -> Result<()> {
 }
 
 /// The text between the markers, or all of it if they were deleted.
-fn kept(text: &str) -> String {
+fn between_markers(text: &str) -> String {
     let after = text.split_once(BEGIN).map_or(text, |(_, after)| after);
     let inner = after.split_once(END).map_or(after, |(inner, _)| inner);
     match inner.trim() {
@@ -131,13 +135,13 @@ fn kept(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{BEGIN, END, kept};
+    use super::{BEGIN, END, between_markers};
 
     #[test]
-    fn only_what_stands_between_the_comments_is_kept() {
+    fn only_the_text_between_the_markers_is_kept() {
         let text = format!("### Editing x\n{BEGIN}\n\n[Service]\nUser=etcd\n\n{END}\n# old\n");
-        assert_eq!(kept(&text), "[Service]\nUser=etcd\n");
-        assert_eq!(kept(&format!("{BEGIN}\n\n\n{END}\n# old")), "");
-        assert_eq!(kept("[Service]\n"), "[Service]\n");
+        assert_eq!(between_markers(&text), "[Service]\nUser=etcd\n");
+        assert_eq!(between_markers(&format!("{BEGIN}\n\n\n{END}\n# old")), "");
+        assert_eq!(between_markers("[Service]\n"), "[Service]\n");
     }
 }

@@ -12,13 +12,13 @@ use super::super::enabling_links;
 use super::super::manager::all_files;
 use super::super::unit::{Unit, find};
 use super::Options;
-use super::show::fits;
+use super::show::matches_any;
 
-const OWN: &str = "/etc/systemd/system";
+const ADMIN_DIR: &str = "/etc/systemd/system";
 
 /// The unit file's state, as `is-enabled` prints it; `None` if the file doesn't exist.
 pub(super) fn enablement(name: &str) -> Option<&'static str> {
-    let own = Path::new(OWN).join(name);
+    let own = Path::new(ADMIN_DIR).join(name);
     if fs::read_link(&own).is_ok_and(|target| target == Path::new("/dev/null")) {
         return Some("masked");
     }
@@ -43,7 +43,7 @@ fn is_wanted(name: &str) -> bool {
 
 /// All links to a unit in `*.wants` and `*.requires`, including those created by hand.
 fn wanting_links(name: &str) -> impl Iterator<Item = PathBuf> {
-    fs::read_dir(OWN)
+    fs::read_dir(ADMIN_DIR)
         .into_iter()
         .flatten()
         .flatten()
@@ -113,7 +113,7 @@ fn enable(name: &str, options: &Options) -> Result<()> {
             _ => {}
         }
         symlink(&target, &link).with_context(what)?;
-        tell(
+        report_link(
             options,
             &format!("Created symlink {} → {}.", link.display(), target.display()),
         );
@@ -131,7 +131,7 @@ fn disable(name: &str, options: &Options) -> Result<()> {
     links.dedup();
     for link in links {
         match fs::remove_file(&link) {
-            Ok(()) => tell(options, &format!("Removed \"{}\".", link.display())),
+            Ok(()) => report_link(options, &format!("Removed \"{}\".", link.display())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error).with_context(|| format!("disable {name}")),
         }
@@ -140,7 +140,7 @@ fn disable(name: &str, options: &Options) -> Result<()> {
 }
 
 fn mask(name: &str, options: &Options) -> Result<()> {
-    let link = Path::new(OWN).join(name);
+    let link = Path::new(ADMIN_DIR).join(name);
     if fs::symlink_metadata(&link).is_ok_and(|found| !found.is_symlink()) {
         let shown = link.display();
         return Err(Error::Unit(format!(
@@ -149,7 +149,7 @@ fn mask(name: &str, options: &Options) -> Result<()> {
     }
     let _ = fs::remove_file(&link);
     symlink("/dev/null", &link).with_context(|| format!("mask {name}"))?;
-    tell(
+    report_link(
         options,
         &format!("Created symlink {} → /dev/null.", link.display()),
     );
@@ -157,16 +157,16 @@ fn mask(name: &str, options: &Options) -> Result<()> {
 }
 
 fn unmask(name: &str, options: &Options) -> Result<()> {
-    let link = Path::new(OWN).join(name);
+    let link = Path::new(ADMIN_DIR).join(name);
     if fs::read_link(&link).is_ok_and(|target| target == Path::new("/dev/null")) {
         fs::remove_file(&link).with_context(|| format!("unmask {name}"))?;
-        tell(options, &format!("Removed \"{}\".", link.display()));
+        report_link(options, &format!("Removed \"{}\".", link.display()));
     }
     Ok(())
 }
 
 /// Reports a changed link on standard error, like `systemctl`.
-fn tell(options: &Options, text: &str) {
+fn report_link(options: &Options, text: &str) {
     if !options.quiet {
         eprintln!("{text}");
     }
@@ -228,7 +228,7 @@ pub(super) fn list(patterns: &[String], options: &Options) -> Result<u8> {
             continue;
         }
         let state = enablement(&name).unwrap_or("disabled");
-        let wanted = fits(patterns, &name) && options.is_of_type(&name);
+        let wanted = matches_any(patterns, &name) && options.is_of_type(&name);
         if wanted && (options.states.is_empty() || options.states.iter().any(|s| s == state)) {
             rows.push((name, state));
         }

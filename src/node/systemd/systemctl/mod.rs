@@ -1,4 +1,4 @@
-//! The applet `systemctl`: the subset that a cluster operator needs, with systemd's messages.
+//! The `systemctl` program: the subset that a cluster operator needs, with systemd's messages.
 
 mod edit;
 mod files;
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use sandbox::{Error, Result};
 
 use super::manager::{NOT_ACTIVE, Outcome};
-use super::protocol::{Info, Request, Response, ask};
+use super::protocol::{Request, Response, UnitInfo, send_request};
 use super::syntax::{is_pattern, matches, split_flags};
 use super::unit::full_name;
 
@@ -80,7 +80,7 @@ System Commands:\n\
   is-system-running           Check whether system is fully running\n\
   reboot, poweroff, halt      Shut down the node";
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -104,7 +104,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         Ok(units) => units,
         Err(code) => return code,
     };
-    match carry_out(verb, &units, &options) {
+    match dispatch(verb, &units, &options) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             eprintln!("{error}");
@@ -113,7 +113,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     }
 }
 
-/// The applet `service`: `systemctl` with its arguments swapped. Source: `service.in` in Debian's
+/// The `service` program: `systemctl` with its arguments swapped. Source: `service.in` in Debian's
 /// init-system-helpers 1.66.
 pub(crate) fn run_service(args: &[OsString]) -> ExitCode {
     const USAGE: &str =
@@ -230,7 +230,7 @@ fn parse(words: &[String]) -> Result<(Options, Vec<String>), String> {
     Ok((options, plain))
 }
 
-fn carry_out(verb: &str, units: &[String], options: &Options) -> Result<u8> {
+fn dispatch(verb: &str, units: &[String], options: &Options) -> Result<u8> {
     let lacking = units.is_empty();
     match verb {
         "start" | "stop" | "restart" | "try-restart" | "condrestart" | "reload"
@@ -257,7 +257,7 @@ fn carry_out(verb: &str, units: &[String], options: &Options) -> Result<u8> {
                 return Err(Error::Unit("Too few arguments.".to_owned()));
             }
             let code = files::change(verb, units, options)?;
-            ask(&Request::DaemonReload)?;
+            send_request(&Request::DaemonReload)?;
             match verb {
                 _ if code != 0 || !options.now => Ok(code),
                 "enable" | "reenable" => jobs("start", units, options),
@@ -266,8 +266,8 @@ fn carry_out(verb: &str, units: &[String], options: &Options) -> Result<u8> {
             }
         }
         "is-enabled" => files::is_enabled(units, options),
-        "daemon-reload" | "daemon-reexec" => ask(&Request::DaemonReload).map(|_| 0),
-        "reset-failed" => ask(&Request::ResetFailed {
+        "daemon-reload" | "daemon-reexec" => send_request(&Request::DaemonReload).map(|_| 0),
+        "reset-failed" => send_request(&Request::ResetFailed {
             units: units.to_vec(),
         })
         .map(|_| 0),
@@ -280,14 +280,14 @@ fn carry_out(verb: &str, units: &[String], options: &Options) -> Result<u8> {
             println!("multi-user.target");
             Ok(0)
         }
-        "reboot" | "poweroff" | "halt" => ask(&Request::Shutdown {
+        "reboot" | "poweroff" | "halt" => send_request(&Request::Shutdown {
             reboot: verb == "reboot",
         })
         .map(|_| 0),
         "list-timers" => show::timers(units, options),
         "edit" => {
             let code = edit::run(units, options)?;
-            ask(&Request::DaemonReload)?;
+            send_request(&Request::DaemonReload)?;
             Ok(code)
         }
         "set-property" | "list-sockets" | "list-jobs" | "list-dependencies" | "isolate"
@@ -301,8 +301,8 @@ fn carry_out(verb: &str, units: &[String], options: &Options) -> Result<u8> {
     }
 }
 
-fn all_units() -> Result<Vec<(String, Info)>> {
-    match ask(&Request::Show { units: Vec::new() })? {
+fn all_units() -> Result<Vec<(String, UnitInfo)>> {
+    match send_request(&Request::Show { units: Vec::new() })? {
         Response::Units(units) => Ok(units
             .into_iter()
             .filter_map(|(name, info)| Some((name, info?)))
@@ -311,8 +311,8 @@ fn all_units() -> Result<Vec<(String, Info)>> {
     }
 }
 
-fn infos(units: &[String]) -> Result<Vec<(String, Option<Info>)>> {
-    match ask(&Request::Show {
+fn infos(units: &[String]) -> Result<Vec<(String, Option<UnitInfo>)>> {
+    match send_request(&Request::Show {
         units: units.to_vec(),
     })? {
         Response::Units(mut units) => {
@@ -334,7 +334,7 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
         units: units.to_vec(),
         wait: !options.no_block,
     };
-    let Response::Jobs(jobs) = ask(&request)? else {
+    let Response::Jobs(jobs) = send_request(&request)? else {
         return Err(Error::Unit("unexpected response from init".to_owned()));
     };
     let mut code = 0;
@@ -342,7 +342,10 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
         match outcome {
             Outcome::Done => {}
             Outcome::NotFound => {
-                eprintln!("Failed to {verb} {name}: Unit {name} not {}.", absent(verb));
+                eprintln!(
+                    "Failed to {verb} {name}: Unit {name} not {}.",
+                    missing_state(verb)
+                );
                 code = 5;
             }
             Outcome::Refused(reason) => {
@@ -385,7 +388,7 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
     Ok(code)
 }
 
-fn absent(verb: &str) -> &'static str {
+fn missing_state(verb: &str) -> &'static str {
     // For `stop`, systemd says "not loaded".
     if verb == "stop" { "loaded" } else { "found" }
 }
@@ -413,7 +416,7 @@ fn kill(units: &[String], options: &Options) -> Result<u8> {
                 .map(|signal| signal as i32)
         })
         .ok_or_else(|| Error::Unit(format!("Failed to parse signal string {text}.")))?;
-    ask(&Request::Kill {
+    send_request(&Request::Kill {
         units: units.to_vec(),
         signal,
     })
@@ -421,6 +424,6 @@ fn kill(units: &[String], options: &Options) -> Result<u8> {
 }
 
 /// Whether to mark states with colours.
-fn colours() -> bool {
+fn uses_colours() -> bool {
     std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none()
 }

@@ -5,12 +5,12 @@ use std::fs;
 use owo_colors::Style;
 use sandbox::{Error, Result};
 
-use super::super::journal::stamp;
+use super::super::journal::format_time;
 use super::super::journalctl::bytes;
 use super::super::syntax::matches;
 use super::files::enablement;
 use super::width::{self, last_lines, shorten};
-use super::{Info, Options, all_units, colours, infos, system, warn_outdated};
+use super::{Options, UnitInfo, all_units, infos, system, uses_colours, warn_outdated};
 
 pub(super) fn check(verb: &str, units: &[String], options: &Options) -> Result<u8> {
     if units.is_empty() {
@@ -35,18 +35,18 @@ pub(super) fn check(verb: &str, units: &[String], options: &Options) -> Result<u
 }
 
 /// Whether a unit matches any pattern. An empty list matches all units.
-pub(super) fn fits(patterns: &[String], name: &str) -> bool {
+pub(super) fn matches_any(patterns: &[String], name: &str) -> bool {
     patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, name))
 }
 
 pub(super) fn list(patterns: &[String], options: &Options) -> Result<u8> {
-    let rows: Vec<(String, Info)> = all_units()?
+    let rows: Vec<(String, UnitInfo)> = all_units()?
         .into_iter()
         .filter(|(name, info)| {
             let shown = options.all || info.active != "inactive" || !options.states.is_empty();
             let states = &options.states;
             shown
-                && fits(patterns, name)
+                && matches_any(patterns, name)
                 && (states.is_empty()
                     || states.contains(&info.active)
                     || states.contains(&info.sub))
@@ -150,14 +150,14 @@ pub(super) fn status(units: &[String], options: &Options) -> Result<u8> {
     Ok(code)
 }
 
-fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
+fn describe(name: &str, info: &UnitInfo, columns: Option<usize>) -> String {
     let (dot, colour) = match info.active.as_str() {
         "active" | "reloading" | "activating" => ("●", Style::new().green().bold()),
         "failed" => ("×", Style::new().red().bold()),
         _ => ("○", Style::new()),
     };
     let paint = |text: &str| {
-        if colours() {
+        if uses_colours() {
             colour.style(text).to_string()
         } else {
             text.to_owned()
@@ -194,7 +194,7 @@ fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
                 let left = next - jiff::Timestamp::now().as_microsecond();
                 format!(
                     "{}; {} left",
-                    stamp(next, "%a %Y-%m-%d %H:%M:%S %Z"),
+                    format_time(next, "%a %Y-%m-%d %H:%M:%S %Z"),
                     time_span(left.max(0) as u64)
                 )
             }
@@ -208,7 +208,7 @@ fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
     if let Some((command, end)) = &info.last_control {
         row(
             "Process:",
-            format!("{} {command} ({})", end.pid, end.short()),
+            format!("{} {command} ({})", end.pid, end.describe_short()),
         );
     }
     match (&info.main, &info.last_main) {
@@ -217,9 +217,12 @@ fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
             let start = &info.start_command;
             row(
                 "Process:",
-                format!("{} ExecStart={start} ({})", end.pid, end.short()),
+                format!("{} ExecStart={start} ({})", end.pid, end.describe_short()),
             );
-            row("Main PID:", format!("{} ({})", end.pid, end.short()));
+            row(
+                "Main PID:",
+                format!("{} ({})", end.pid, end.describe_short()),
+            );
         }
         _ => {}
     }
@@ -227,7 +230,7 @@ fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
         row("Status:", format!("\"{}\"", info.status));
     }
     if !info.processes.is_empty() {
-        let usage = Usage::of(&info.processes);
+        let usage = Usage::for_processes(&info.processes);
         row("Tasks:", usage.tasks.to_string());
         row("Memory:", bytes(usage.memory));
         row("CPU:", time_span(usage.cpu_micros));
@@ -247,7 +250,7 @@ fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
     text
 }
 
-fn active_line(info: &Info, paint: &dyn Fn(&str) -> String) -> String {
+fn active_line(info: &UnitInfo, paint: &dyn Fn(&str) -> String) -> String {
     let mut state = info.active.clone();
     if info.sub != info.active {
         state += &format!(" ({})", info.sub);
@@ -259,7 +262,7 @@ fn active_line(info: &Info, paint: &dyn Fn(&str) -> String) -> String {
     if info.since == 0 {
         return state;
     }
-    let when = stamp(info.since, "%a %Y-%m-%d %H:%M:%S %Z");
+    let when = format_time(info.since, "%a %Y-%m-%d %H:%M:%S %Z");
     let now = jiff::Timestamp::now().as_microsecond();
     format!(
         "{state} since {when}; {} ago",
@@ -274,7 +277,7 @@ struct Usage {
 }
 
 impl Usage {
-    fn of(pids: &[i32]) -> Usage {
+    fn for_processes(pids: &[i32]) -> Usage {
         let mut usage = Usage {
             tasks: 0,
             memory: 0,
@@ -341,10 +344,10 @@ pub(super) fn time_span(micros: u64) -> String {
 
 /// `systemctl list-timers`.
 pub(super) fn timers(patterns: &[String], options: &Options) -> Result<u8> {
-    let mut found: Vec<(String, Info)> = all_units()?
+    let mut found: Vec<(String, UnitInfo)> = all_units()?
         .into_iter()
         .filter(|(name, info)| name.ends_with(".timer") && (options.all || info.sub == "waiting"))
-        .filter(|(name, _)| fits(patterns, name))
+        .filter(|(name, _)| matches_any(patterns, name))
         .collect();
     // Timers that will never fire again come last.
     found.sort_by_key(|(_, info)| match info.next {
@@ -354,7 +357,7 @@ pub(super) fn timers(patterns: &[String], options: &Options) -> Result<u8> {
     let now = jiff::Timestamp::now().as_microsecond();
     let when = |micros: i64| match micros {
         0 => "-".to_owned(),
-        micros => stamp(micros, "%a %Y-%m-%d %H:%M:%S %Z"),
+        micros => format_time(micros, "%a %Y-%m-%d %H:%M:%S %Z"),
     };
     let span = |micros: i64, tail: &str| match micros {
         0 => "-".to_owned(),
@@ -453,12 +456,12 @@ pub(super) fn properties(units: &[String], options: &Options) -> Result<u8> {
 
 /// A unit's command and environment as `systemctl show` prints them (systemd 252
 /// `src/systemctl/systemctl-show.c`). Empty properties are omitted.
-fn commands(info: &Info) -> Vec<(&'static str, String)> {
+fn commands(info: &UnitInfo) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     if !info.start_command.is_empty() {
         let path = info.start_command.split(' ').next().unwrap_or_default();
         let started = match info.main {
-            Some(_) => stamp(info.since, "%a %Y-%m-%d %H:%M:%S %Z"),
+            Some(_) => format_time(info.since, "%a %Y-%m-%d %H:%M:%S %Z"),
             None => "n/a".to_owned(),
         };
         rows.push((

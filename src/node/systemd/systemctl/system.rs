@@ -3,14 +3,14 @@
 use owo_colors::Style;
 use sandbox::Result;
 
-use super::super::journal::stamp;
+use super::super::journal::format_time;
 use super::super::journalctl::host;
 use super::show::{command_line, time_span};
 use super::width::shorten;
-use super::{Info, Options, all_units, colours};
+use super::{Options, UnitInfo, all_units, uses_colours};
 
 /// The targets that are active on any booted machine. Here they are only names for WantedBy=.
-const REACHED: [(&str, &str); 11] = [
+const ACTIVE_TARGETS: [(&str, &str); 11] = [
     ("basic.target", "Basic System"),
     ("local-fs.target", "Local File Systems"),
     ("multi-user.target", "Multi-User System"),
@@ -25,30 +25,30 @@ const REACHED: [(&str, &str); 11] = [
 ];
 
 /// Reports the standard targets as active.
-pub(super) fn reach_targets(units: &mut [(String, Option<Info>)]) {
+pub(super) fn reach_targets(units: &mut [(String, Option<UnitInfo>)]) {
     for (name, info) in units {
         if name == "default.target" {
             "multi-user.target".clone_into(name);
         }
-        let known = REACHED.iter().find(|(target, _)| target == name);
+        let known = ACTIVE_TARGETS.iter().find(|(target, _)| target == name);
         let idle = info.as_ref().is_none_or(|info| info.active == "inactive");
         let Some((_, description)) = known.filter(|_| idle) else {
             continue;
         };
-        *info = Some(Info {
+        *info = Some(UnitInfo {
             description: (*description).to_owned(),
             path: format!("/usr/lib/systemd/system/{name}"),
             active: "active".to_owned(),
             sub: "active".to_owned(),
             result: "success".to_owned(),
-            since: booted(),
+            since: boot_time_us(),
             ..info.take().unwrap_or_default()
         });
     }
 }
 
 /// When init started, in microseconds since 1970; 0 if unknown.
-fn booted() -> i64 {
+fn boot_time_us() -> i64 {
     let uptime = || -> Option<f64> {
         let text = std::fs::read_to_string("/proc/uptime").ok()?;
         text.split(' ').next()?.parse().ok()
@@ -70,7 +70,7 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
         0 => ("running", Style::new().green().bold()),
         _ => ("degraded", Style::new().red().bold()),
     };
-    let paint = |text: &str| match colours() {
+    let paint = |text: &str| match uses_colours() {
         true => colour.style(text).to_string(),
         false => text.to_owned(),
     };
@@ -78,11 +78,11 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
     println!("    State: {}", paint(state));
     println!("    Units: {} loaded (incl. loaded aliases)", units.len());
     println!("     Jobs: 0 queued\n   Failed: {failed} units");
-    let since = booted();
+    let since = boot_time_us();
     let lived = (jiff::Timestamp::now().as_microsecond() - since).max(0);
     println!(
         "    Since: {}; {} ago",
-        stamp(since, "%a %Y-%m-%d %H:%M:%S %Z"),
+        format_time(since, "%a %Y-%m-%d %H:%M:%S %Z"),
         time_span(lived as u64)
     );
     println!("   CGroup: /");
@@ -95,7 +95,7 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
 }
 
 /// The process tree, grouped by unit.
-fn tree(units: &[(String, Info)]) -> Vec<String> {
+fn tree(units: &[(String, UnitInfo)]) -> Vec<String> {
     let running: Vec<_> = units
         .iter()
         .filter(|(_, info)| !info.processes.is_empty())
@@ -152,10 +152,10 @@ mod tests {
     }
 
     #[test]
-    fn the_tree_has_who_runs() {
-        let info = |processes: &[i32]| Info {
+    fn the_tree_lists_running_units() {
+        let info = |processes: &[i32]| UnitInfo {
             processes: processes.to_vec(),
-            ..Info::default()
+            ..UnitInfo::default()
         };
         let me = std::process::id() as i32;
         let units = [

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_long_loses_its_middle_or_its_end() {
+    fn long_text_is_shortened_in_the_middle_or_at_the_end() {
         let text = "0123456789abcdefghij";
         for (columns, percent, expected) in [
             (Some(20), 90, None),

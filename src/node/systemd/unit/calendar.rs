@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use jiff::{ToSpan as _, Zoned};
 
 /// How many days to search ahead. The next 29 February can be eight years away.
-const DAYS: usize = 366 * 9;
+const SEARCH_DAYS: usize = 366 * 9;
 
 const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
@@ -38,7 +38,7 @@ struct Values {
 }
 
 impl Field {
-    fn holds(&self, value: i16) -> bool {
+    fn contains(&self, value: i16) -> bool {
         self.0.as_ref().is_none_or(|all| {
             all.iter().any(|one| {
                 (one.from..=one.to).contains(&value) && (value - one.from) % one.step == 0
@@ -142,8 +142,8 @@ impl Calendar {
             false => now.clone(),
         };
         let mut date = now.date();
-        for _ in 0..DAYS {
-            if self.fits(date) {
+        for _ in 0..SEARCH_DAYS {
+            if self.matches_date(date) {
                 for time in self.times() {
                     let (hour, minute, second) = time;
                     let moment = date
@@ -161,21 +161,21 @@ impl Calendar {
         None
     }
 
-    fn fits(&self, date: Date) -> bool {
+    fn matches_date(&self, date: Date) -> bool {
         let weekday = date.weekday().to_monday_zero_offset() as u8;
         (self.weekdays.is_empty() || self.weekdays.contains(&weekday))
-            && self.years.holds(date.year())
-            && self.months.holds(i16::from(date.month()))
-            && self.days.holds(i16::from(date.day()))
+            && self.years.contains(date.year())
+            && self.months.contains(i16::from(date.month()))
+            && self.days.contains(i16::from(date.day()))
     }
 
     /// The matching times of day, in order.
     fn times(&self) -> impl Iterator<Item = (i8, i8, i8)> {
-        let hours = (0..24i8).filter(|hour| self.hours.holds(i16::from(*hour)));
+        let hours = (0..24i8).filter(|hour| self.hours.contains(i16::from(*hour)));
         hours.flat_map(move |hour| {
-            let minutes = (0..60i8).filter(|minute| self.minutes.holds(i16::from(*minute)));
+            let minutes = (0..60i8).filter(|minute| self.minutes.contains(i16::from(*minute)));
             minutes.flat_map(move |minute| {
-                let seconds = (0..60i8).filter(|second| self.seconds.holds(i16::from(*second)));
+                let seconds = (0..60i8).filter(|second| self.seconds.contains(i16::from(*second)));
                 seconds.map(move |second| (hour, minute, second))
             })
         })
@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_found_as_systemd_finds_them() {
+    fn next_elapse_times_match_systemd() {
         // `systemd-analyze calendar --base-time="2026-11-27 18:30:20 UTC"` gives the same.
         let moment: jiff::civil::DateTime = "2026-11-27T18:30:20".parse().expect("a moment");
         let now = moment.to_zoned(jiff::tz::TimeZone::UTC).expect("UTC");

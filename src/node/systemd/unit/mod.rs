@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use sandbox::{Error, Result};
 
-use super::syntax::{duration, is_pattern, limit, split_words};
+use super::syntax::{duration, is_pattern, parse_timeout, split_words};
 pub(super) use timer::Timer;
 
 /// The unit search path, in order of precedence.
@@ -38,7 +38,7 @@ pub(super) enum Type {
 
 impl Type {
     /// The value as written in a unit file.
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Type::Simple => "simple",
             Type::Exec => "exec",
@@ -62,7 +62,7 @@ pub(super) enum Restart {
 
 impl Restart {
     /// The value as written in a unit file.
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Restart::No => "no",
             Restart::Always => "always",
@@ -216,7 +216,7 @@ impl Unit {
         }
         if name.ends_with(".timer") && !unit.timer.is_set() {
             let reason = "Timer unit lacks value setting. Refusing.";
-            unit.refused = Some(unit.timer.trouble.clone().unwrap_or(reason.to_owned()));
+            unit.refused = Some(unit.timer.error.clone().unwrap_or(reason.to_owned()));
         }
         if ![".service", ".target", ".timer"]
             .iter()
@@ -361,18 +361,21 @@ impl Unit {
                 }
             }
             "RestartSec" => self.restart_delay = duration(value).unwrap_or(self.restart_delay),
-            "TimeoutSec" => (self.start_timeout, self.stop_timeout) = (limit(value), limit(value)),
-            "TimeoutStartSec" => self.start_timeout = limit(value),
-            "TimeoutStopSec" => self.stop_timeout = limit(value),
-            "StartLimitInterval" | "StartLimitBurst" => self.set_unit(key, value),
-            "User" => self.user = some(value),
-            "Group" => self.group = some(value),
-            "WorkingDirectory" => self.directory = some(value).map(PathBuf::from),
-            "PIDFile" => {
-                self.pid_file = some(value).map(|path| Path::new("/run").join(path));
+            "TimeoutSec" => {
+                (self.start_timeout, self.stop_timeout) =
+                    (parse_timeout(value), parse_timeout(value))
             }
-            "RemainAfterExit" => self.remain_after_exit = yes(value),
-            "SyslogIdentifier" => self.identifier = some(value),
+            "TimeoutStartSec" => self.start_timeout = parse_timeout(value),
+            "TimeoutStopSec" => self.stop_timeout = parse_timeout(value),
+            "StartLimitInterval" | "StartLimitBurst" => self.set_unit(key, value),
+            "User" => self.user = non_empty(value),
+            "Group" => self.group = non_empty(value),
+            "WorkingDirectory" => self.directory = non_empty(value).map(PathBuf::from),
+            "PIDFile" => {
+                self.pid_file = non_empty(value).map(|path| Path::new("/run").join(path));
+            }
+            "RemainAfterExit" => self.remain_after_exit = parse_bool(value),
+            "SyslogIdentifier" => self.identifier = non_empty(value),
             "KillMode" => self.kill_main_only = matches!(value, "process" | "mixed"),
             "KillSignal" => {
                 let name = if value.starts_with("SIG") {
@@ -473,11 +476,11 @@ impl Unit {
     }
 }
 
-fn some(value: &str) -> Option<String> {
+fn non_empty(value: &str) -> Option<String> {
     (!value.is_empty()).then(|| value.to_owned())
 }
 
-fn yes(value: &str) -> bool {
+fn parse_bool(value: &str) -> bool {
     matches!(
         value.to_ascii_lowercase().as_str(),
         "1" | "yes" | "y" | "true" | "t" | "on"

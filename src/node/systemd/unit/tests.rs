@@ -8,7 +8,7 @@ fn parse(name: &str, text: &str) -> Unit {
 }
 
 #[test]
-fn a_service_as_the_course_writes_it() {
+fn a_typical_etcd_service_is_parsed() {
     let unit = parse(
         "etcd.service",
         "[Unit]\nDescription=etcd key-value store\nAfter=network.target\n\n[Service]\n\
@@ -54,7 +54,7 @@ fn time_spans() {
 }
 
 #[test]
-fn what_is_not_supported_is_refused_by_name() {
+fn unsupported_settings_are_refused_by_name() {
     let unit = parse("x.service", "[Service]\nType=dbus\nExecStart=/bin/x\n");
     assert!(unit.refused.is_some_and(|text| text.contains("Type=dbus")));
 }

@@ -20,7 +20,7 @@ pub(crate) struct Timer {
     /// Unit=; by default the service of the same name.
     pub(crate) unit: Option<String>,
     /// systemd's error message for an invalid setting.
-    pub(crate) trouble: Option<String>,
+    pub(crate) error: Option<String>,
 }
 
 impl Timer {
@@ -58,7 +58,7 @@ impl Timer {
         match duration(value) {
             Some(span) => list.push(span),
             None => {
-                self.trouble = Some(format!("Failed to parse {key}= setting, ignoring: {value}"));
+                self.error = Some(format!("Failed to parse {key}= setting, ignoring: {value}"));
             }
         }
     }
@@ -67,7 +67,7 @@ impl Timer {
         match Calendar::parse(value) {
             Some(calendar) => self.calendar.push(calendar),
             None => {
-                self.trouble = Some(format!(
+                self.error = Some(format!(
                     "Failed to parse calendar specification, ignoring: {value}"
                 ));
             }

@@ -19,7 +19,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub(super) fn look() -> Self {
+    pub(super) fn read() -> Self {
         let text = |path| fs::read_to_string(path).unwrap_or_default();
         let memory = text("/proc/meminfo");
         let kib = memory.split_whitespace().nth(1);
@@ -55,7 +55,7 @@ impl Machine {
     }
 
     /// Average CPU usage since the process started, in tenths of a percent.
-    fn processor(&self, process: &Process) -> u64 {
+    fn cpu_permille(&self, process: &Process) -> u64 {
         let seconds = process.ticks as f64 / TICKS_PER_SECOND as f64;
         (1000.0 * seconds / self.age(process)) as u64
     }
@@ -66,7 +66,7 @@ impl Machine {
     }
 }
 
-type Show = fn(&Process, &Machine) -> String;
+type Formatter = fn(&Process, &Machine) -> String;
 
 /// A column. `width` is its minimum width, negative for left alignment. The last column is never
 /// padded on the right.
@@ -74,14 +74,14 @@ pub(super) struct Column {
     pub(super) names: &'static [&'static str],
     pub(super) title: &'static str,
     pub(super) width: isize,
-    pub(super) show: Show,
+    pub(super) show: Formatter,
 }
 
 const fn column(
     names: &'static [&'static str],
     title: &'static str,
     width: isize,
-    show: Show,
+    show: Formatter,
 ) -> Column {
     Column {
         names,
@@ -101,9 +101,11 @@ pub(super) const ALL: &[Column] = &[
     column(&["sid", "sess", "session"], "SID", PID, |p, _| {
         p.session.to_string()
     }),
-    column(&["user", "uname"], "USER", -8, |p, m| short(&m.user(p))),
-    column(&["euser"], "EUSER", -8, |p, m| short(&m.user(p))),
-    column(&["uid_name"], "UID", -8, |p, m| short(&m.user(p))),
+    column(&["user", "uname"], "USER", -8, |p, m| {
+        truncate_user(&m.user(p))
+    }),
+    column(&["euser"], "EUSER", -8, |p, m| truncate_user(&m.user(p))),
+    column(&["uid_name"], "UID", -8, |p, m| truncate_user(&m.user(p))),
     column(&["uid", "euid"], "UID", 5, |p, _| p.uid.to_string()),
     column(&["comm", "ucmd", "ucomm"], "COMMAND", -15, |p, _| {
         match p.state {
@@ -120,8 +122,8 @@ pub(super) const ALL: &[Column] = &[
     column(&["time", "cputime"], "TIME", 8, |p, _| {
         let seconds = p.ticks / TICKS_PER_SECOND;
         match seconds / 86_400 {
-            0 => clock(seconds),
-            days => format!("{days}-{}", clock(seconds % 86_400)),
+            0 => format_hms(seconds),
+            days => format!("{days}-{}", format_hms(seconds % 86_400)),
         }
     }),
     column(&["bsdtime"], "TIME", 6, |p, _| {
@@ -135,14 +137,16 @@ pub(super) const ALL: &[Column] = &[
     column(&["lstart"], "STARTED", 24, |p, m| {
         m.started(p).strftime("%a %b %e %H:%M:%S %Y").to_string()
     }),
-    column(&["stime", "start_time"], "STIME", 5, began),
-    column(&["bsdstart"], "START", 5, began),
+    column(&["stime", "start_time"], "STIME", 5, start_time),
+    column(&["bsdstart"], "START", 5, start_time),
     column(&["start"], "STARTED", 8, |p, m| {
         m.started(p).strftime("%H:%M:%S").to_string()
     }),
-    column(&["pcpu", "%cpu"], "%CPU", 4, |p, m| tenths(m.processor(p))),
+    column(&["pcpu", "%cpu"], "%CPU", 4, |p, m| {
+        tenths(m.cpu_permille(p))
+    }),
     column(&["c"], "C", 2, |p, m| {
-        (m.processor(p) / 10).min(99).to_string()
+        (m.cpu_permille(p) / 10).min(99).to_string()
     }),
     column(&["pmem", "%mem"], "%MEM", 4, |p, m| {
         tenths(1000 * p.resident_kib / m.memory_kib)
@@ -164,14 +168,14 @@ fn tenths(number: u64) -> String {
 }
 
 /// Truncates a user name to 8 characters.
-fn short(name: &str) -> String {
+fn truncate_user(name: &str) -> String {
     match name.chars().count() {
         ..=8 => name.to_owned(),
         _ => name.chars().take(7).chain(['+']).collect(),
     }
 }
 
-fn clock(seconds: u64) -> String {
+fn format_hms(seconds: u64) -> String {
     let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
     format!("{hours:02}:{minutes:02}:{:02}", seconds % 60)
 }
@@ -180,13 +184,13 @@ fn clock(seconds: u64) -> String {
 fn elapsed(seconds: u64) -> String {
     match (seconds / 86_400, seconds % 86_400) {
         (0, ..3600) => format!("{:02}:{:02}", seconds / 60, seconds % 60),
-        (0, _) => clock(seconds),
-        (days, rest) => format!("{days:02}-{}", clock(rest)),
+        (0, _) => format_hms(seconds),
+        (days, rest) => format!("{days:02}-{}", format_hms(rest)),
     }
 }
 
 /// The start time if that was today, the date if this year, otherwise the year.
-fn began(process: &Process, machine: &Machine) -> String {
+fn start_time(process: &Process, machine: &Machine) -> String {
     let (start, now) = (machine.started(process), &machine.now);
     let form = match (start.year() == now.year(), start.date() == now.date()) {
         (_, true) => "%H:%M",
@@ -286,7 +290,7 @@ mod tests {
             started: 10_000_000,
             ..process
         };
-        assert_eq!(began(&older, &machine), "Dec17");
+        assert_eq!(start_time(&older, &machine), "Dec17");
         assert_eq!(elapsed(100_000), "01-03:46:40");
         assert_eq!(elapsed(61), "01:01");
     }

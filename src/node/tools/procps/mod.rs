@@ -1,4 +1,4 @@
-//! The applets `ps`, `pgrep` and `pkill`, for hosts without procps. Both lab scripts and students
+//! The programs `ps`, `pgrep` and `pkill`, for hosts without procps. Both lab scripts and students
 //! use them.
 
 mod columns;
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_of_stat_is_read_whatever_the_name_is() {
+    fn a_stat_line_is_parsed_with_any_process_name() {
         let line = "42 (a) b (c)) S 7 41 40 34816 43 4194560 1 2 3 4 50 6 7 8 20 -5 3 0 987654 \
                     4096000 12 18446744073709551615";
         let process = parse_stat(line).expect("a process");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_is_among_all() {
+    fn the_list_includes_this_process() {
         let own = std::process::id() as i32;
         let all = processes().expect("/proc");
         let found = all.iter().find(|process| process.pid == own);

@@ -72,7 +72,7 @@ impl Options {
     }
 }
 
-/// The applet; `args[0]` is its name.
+/// The entry point; `args[0]` is its name.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -91,8 +91,8 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
             let all = processes().map_err(|error| (FATAL, format!("/proc: {error}")))?;
             let found = select(all, &wanted, pattern.as_ref()).map_err(|text| (USAGE, text))?;
             Ok(match kills {
-                true => end(&found, signal, &wanted),
-                false => tell(&found, &wanted),
+                true => signal_matches(&found, signal, &wanted),
+                false => print_matches(&found, &wanted),
             })
         });
     match outcome {
@@ -126,7 +126,7 @@ fn parse(words: &[String], kills: bool) -> Result<Options, String> {
                 (_, letter, false) => wanted.flags.push(*letter),
             }
         } else if let Some(short) = word.strip_prefix('-').filter(|short| !short.is_empty()) {
-            if kills && signal_of(short).is_some() {
+            if kills && parse_signal(short).is_some() {
                 wanted.values.push(('S', short.to_owned()));
                 continue;
             }
@@ -154,7 +154,7 @@ fn parse(words: &[String], kills: bool) -> Result<Options, String> {
 }
 
 /// `9`, `KILL` and `SIGKILL` are the same.
-fn signal_of(word: &str) -> Option<Signal> {
+fn parse_signal(word: &str) -> Option<Signal> {
     if let Ok(number) = word.parse::<i32>() {
         return Signal::try_from(number).ok();
     }
@@ -165,7 +165,7 @@ fn signal_of(word: &str) -> Option<Signal> {
 
 fn signal(wanted: &Options) -> Result<Signal, String> {
     wanted.value('S').map_or(Ok(Signal::SIGTERM), |word| {
-        signal_of(word).ok_or_else(|| format!("Unknown signal \"{word}\"."))
+        parse_signal(word).ok_or_else(|| format!("Unknown signal \"{word}\"."))
     })
 }
 
@@ -240,7 +240,7 @@ fn field(get: fn(&Process) -> i32) -> fn(&Process) -> i32 {
 }
 
 /// Prints the matches and returns whether there were any.
-fn tell(found: &[Process], wanted: &Options) -> bool {
+fn print_matches(found: &[Process], wanted: &Options) -> bool {
     let line = |process: &Process| match (wanted.has('a'), wanted.has('l')) {
         (true, _) => format!("{} {}", process.pid, process.command()),
         (_, true) => format!("{} {}", process.pid, process.name),
@@ -261,7 +261,7 @@ fn tell(found: &[Process], wanted: &Options) -> bool {
 }
 
 /// Signals the matches and returns whether any signal was sent.
-fn end(found: &[Process], signal: Signal, wanted: &Options) -> bool {
+fn signal_matches(found: &[Process], signal: Signal, wanted: &Options) -> bool {
     let mut sent = false;
     for process in found {
         match kill(Pid::from_raw(process.pid), signal) {
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn signals_are_told_from_options() {
+    fn signals_are_distinguished_from_options() {
         for (line, expected) in [
             ("-9 -x etcd", Ok(Signal::SIGKILL)),
             ("-KILL -x etcd", Ok(Signal::SIGKILL)),
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_is_refused() {
+    fn unknown_options_are_rejected() {
         for line in ["-d ,", "a b", "[", "-z a", "--nothing a", "a -P"] {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let outcome = parse(&words, false).and_then(|wanted| matcher(&wanted).map(drop));

@@ -9,10 +9,10 @@ use super::{
 };
 
 /// The columns of each style, by name.
-const PLAIN: &str = "pid,tname,time,comm=CMD";
-const FULL: &str = "uid_name,pid,ppid,c,stime,tname,time,cmd";
-const BSD: &str = "pid,tname,stat,bsdtime,args";
-const BSD_USERS: &str = "user,pid,%cpu,%mem,vsz,rss,tname,stat,bsdstart,bsdtime,args";
+const DEFAULT_COLUMNS: &str = "pid,tname,time,comm=CMD";
+const FULL_COLUMNS: &str = "uid_name,pid,ppid,c,stime,tname,time,cmd";
+const BSD_COLUMNS: &str = "pid,tname,stat,bsdtime,args";
+const BSD_USER_COLUMNS: &str = "user,pid,%cpu,%mem,vsz,rss,tname,stat,bsdstart,bsdtime,args";
 
 /// The parsed command line.
 #[derive(Debug, Default)]
@@ -36,13 +36,13 @@ struct Options {
     wide: bool,
 }
 
-/// The applet; `args[0]` is its name.
+/// The entry point; `args[0]` is its name.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words = args.iter().skip(1).map(|word| word.to_string_lossy());
     let words: Vec<String> = words.map(|word| word.into_owned()).collect();
     let lines = parse(&words).and_then(|asked| {
         let all = processes().map_err(|error| format!("/proc: {error}"))?;
-        let machine = Machine::look();
+        let machine = Machine::read();
         let found = select(all, &asked, &machine)?;
         let columns = sandbox::columns(std::io::stdout()).filter(|_| !asked.wide);
         let mut text = table(&found, &asked, &machine)?;
@@ -101,16 +101,16 @@ fn parse(words: &[String]) -> Result<Options, String> {
         while let Some(letter) = letters.next() {
             match (letter, dashed) {
                 ('e' | 'A', true) => (asked.all_users, asked.all_terminals) = (true, true),
-                ('f', true) => asked.style = Some(FULL),
+                ('f', true) => asked.style = Some(FULL_COLUMNS),
                 ('a', _) => {
                     asked.all_users = true;
-                    asked.style = asked.style.or((!dashed).then_some(BSD));
+                    asked.style = asked.style.or((!dashed).then_some(BSD_COLUMNS));
                 }
                 ('x', false) => {
                     asked.all_terminals = true;
-                    asked.style = asked.style.or(Some(BSD));
+                    asked.style = asked.style.or(Some(BSD_COLUMNS));
                 }
-                ('u', false) => asked.style = Some(BSD_USERS),
+                ('u', false) => asked.style = Some(BSD_USER_COLUMNS),
                 ('w', _) => asked.wide = true,
                 ('h', false) => asked.no_titles = true,
                 ('o' | 'p', _) | ('C' | 'u' | 'U', true) => {
@@ -150,7 +150,7 @@ impl Options {
 
     /// The columns with their titles.
     fn columns(&self) -> Result<Vec<(&'static Column, String)>, String> {
-        let style = self.style.unwrap_or(PLAIN).to_owned();
+        let style = self.style.unwrap_or(DEFAULT_COLUMNS).to_owned();
         let lists = match self.columns.is_empty() {
             true => std::slice::from_ref(&style),
             false => &self.columns,

@@ -1,4 +1,4 @@
-//! The applet `ssh`.
+//! The `ssh` program.
 
 use std::ffi::OsString;
 use std::io::{self, BufReader, IsTerminal as _, Read as _, Write as _};
@@ -32,14 +32,14 @@ struct Options {
     no_input: bool,
 }
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let outcome = parse(&words).and_then(|options| talk(&options));
+    let outcome = parse(&words).and_then(|options| run_session(&options));
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(text) => {
@@ -129,7 +129,7 @@ fn take_options<'a>(
     Ok(())
 }
 
-fn talk(options: &Options) -> Result<u8, String> {
+fn run_session(options: &Options) -> Result<u8, String> {
     let (host, port) = (&options.host, options.port.unwrap_or(PORT));
     let mut addresses = (host.as_str(), port).to_socket_addrs().map_err(|_| {
         format!("ssh: Could not resolve hostname {host}: Name or service not known")
@@ -152,7 +152,7 @@ fn talk(options: &Options) -> Result<u8, String> {
     }
     let (columns, rows) = window_size().unwrap_or((80, 24));
     let hello = Hello {
-        user: options.user.clone().unwrap_or_else(own_name),
+        user: options.user.clone().unwrap_or_else(local_hostname),
         key: std::fs::read_to_string(KEY).ok(),
         command: (!options.command.is_empty()).then(|| options.command.join(" ")),
         tty,
@@ -178,7 +178,7 @@ fn talk(options: &Options) -> Result<u8, String> {
         send_input(stream.clone(), lock.clone());
     }
     if tty && terminal {
-        send_windows(resized, stream.clone(), lock);
+        send_window_sizes(resized, stream.clone(), lock);
     }
     let code = receive(&stream);
     drop(raw);
@@ -192,7 +192,7 @@ fn talk(options: &Options) -> Result<u8, String> {
     Ok(code)
 }
 
-fn own_name() -> String {
+fn local_hostname() -> String {
     let uid = nix::unistd::getuid().to_string();
     User::find(&uid).map_or(uid, |user| user.name)
 }
@@ -212,7 +212,7 @@ fn send_input(stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {
     });
 }
 
-fn send_windows(signals: SigSet, stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {
+fn send_window_sizes(signals: SigSet, stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {
     thread::spawn(move || {
         while signals.wait().is_ok() {
             let Some((columns, rows)) = window_size() else {

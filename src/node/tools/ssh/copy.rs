@@ -31,7 +31,7 @@ enum Header {
     },
     Up,
     /// A file couldn't be read; the transfer continues.
-    Trouble(String),
+    Error(String),
 }
 
 #[derive(Debug, Default)]
@@ -44,13 +44,13 @@ struct Options {
 
 /// A local or remote path.
 #[derive(Debug, PartialEq)]
-struct Place {
+struct Location {
     /// `user@node` or `node`; `None` for a local path.
     host: Option<String>,
     path: String,
 }
 
-/// The applet.
+/// The entry point.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()
@@ -67,32 +67,32 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         Some("--receive") => {
             let target = words.get(1).map_or(".", String::as_str);
             let mut input = BufReader::new(io::stdin().lock());
-            return code(receive(&mut input, target, false));
+            return exit_code(receive(&mut input, target, false));
         }
         _ => match parse(&words) {
-            Ok(options) => return code(copy(&options)),
+            Ok(options) => return exit_code(copy(&options)),
             Err(text) => {
                 eprintln!("{text}");
                 return ExitCode::FAILURE;
             }
         },
     };
-    code(outcome.map(|()| true))
+    exit_code(outcome.map(|()| true))
 }
 
 /// The exit status. `Ok(false)` means a failure that has already been reported.
-fn code(outcome: io::Result<bool>) -> ExitCode {
+fn exit_code(outcome: io::Result<bool>) -> ExitCode {
     match outcome {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
-            eprintln!("scp: {}", plain(&error));
+            eprintln!("scp: {}", error_text(&error));
             ExitCode::FAILURE
         }
     }
 }
 
-fn plain(error: &io::Error) -> String {
+fn error_text(error: &io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error")
         .next()
@@ -137,13 +137,13 @@ fn parse(words: &[String]) -> Result<Options, String> {
 }
 
 /// `node:path` is on another node, unless a slash comes before the colon.
-fn place(word: &str) -> Place {
+fn parse_location(word: &str) -> Location {
     match word.split_once(':') {
-        Some((host, path)) if !host.is_empty() && !host.contains('/') => Place {
+        Some((host, path)) if !host.is_empty() && !host.contains('/') => Location {
             host: Some(host.to_owned()),
             path: if path.is_empty() { "." } else { path }.to_owned(),
         },
-        _ => Place {
+        _ => Location {
             host: None,
             path: word.to_owned(),
         },
@@ -154,19 +154,19 @@ fn copy(options: &Options) -> io::Result<bool> {
     let Some((target, sources)) = options.paths.split_last() else {
         return Ok(false);
     };
-    let target = place(target);
+    let target = parse_location(target);
     if sources.len() > 1 && target.host.is_none() && !Path::new(&target.path).is_dir() {
         eprintln!("scp: {}: Not a directory", target.path);
         return Ok(false);
     }
     let mut whole = true;
     for source in sources {
-        whole &= copy_one(&place(source), &target, options)?;
+        whole &= copy_one(&parse_location(source), &target, options)?;
     }
     Ok(whole)
 }
 
-fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<bool> {
+fn copy_one(source: &Location, target: &Location, options: &Options) -> io::Result<bool> {
     let recursive = if options.recursive { "r" } else { "-" };
     let meter = !options.quiet && io::stdout().is_terminal();
     let paths = [source.path.clone()];
@@ -177,7 +177,7 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
             receive(&mut bytes.as_slice(), &target.path, false)
         }
         (None, Some(host)) => {
-            let mut far = far_end(host, &["--receive", &target.path])
+            let mut far = remote_command(host, &["--receive", &target.path])
                 .stdin(Stdio::piped())
                 .spawn()?;
             if let Some(input) = far.stdin.take() {
@@ -192,7 +192,7 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
             Ok(far.wait()?.success())
         }
         (Some(host), None) => {
-            let mut far = far_end(host, &["--send", recursive, &source.path])
+            let mut far = remote_command(host, &["--send", recursive, &source.path])
                 .stdin(Stdio::null())
                 .stdout(Stdio::piped())
                 .spawn()?;
@@ -203,12 +203,12 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
             Ok(far.wait()?.success() && whole)
         }
         (Some(from), Some(to)) => {
-            let mut sender = far_end(from, &["--send", recursive, &source.path])
+            let mut sender = remote_command(from, &["--send", recursive, &source.path])
                 .stdin(Stdio::null())
                 .stdout(Stdio::piped())
                 .spawn()?;
             let stream = sender.stdout.take().map_or_else(Stdio::null, Stdio::from);
-            let receiver = far_end(to, &["--receive", &target.path])
+            let receiver = remote_command(to, &["--receive", &target.path])
                 .stdin(stream)
                 .status()?;
             Ok(sender.wait()?.success() && receiver.success())
@@ -217,7 +217,7 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
 }
 
 /// A command that runs this program on `host` over `ssh`.
-fn far_end(host: &str, words: &[&str]) -> Command {
+fn remote_command(host: &str, words: &[&str]) -> Command {
     let quoted: Vec<String> = words
         .iter()
         // Escape only spaces: as with scp, the remote shell expands `~` and `*`.
@@ -254,10 +254,10 @@ fn send(
     meter: bool,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    let trouble = |out: &mut _, text: String| write_header(out, &Header::Trouble(text));
+    let send_error = |out: &mut _, text: String| write_header(out, &Header::Error(text));
     let found = match fs::metadata(path) {
         Ok(found) => found,
-        Err(error) => return trouble(out, format!("{shown}: {}", plain(&error))),
+        Err(error) => return send_error(out, format!("{shown}: {}", error_text(&error))),
     };
     let name = fs::canonicalize(path)?.file_name().map_or_else(
         || "root".to_owned(),
@@ -271,7 +271,7 @@ fn send(
     let mode = found.mode() & 0o7777;
     if found.is_dir() {
         if !recursive {
-            return trouble(out, format!("{shown}: not a regular file"));
+            return send_error(out, format!("{shown}: not a regular file"));
         }
         write_header(out, &Header::Directory { name, mode })?;
         let mut entries: Vec<PathBuf> = fs::read_dir(path)?
@@ -285,11 +285,11 @@ fn send(
         return write_header(out, &Header::Up);
     }
     if !found.is_file() {
-        return trouble(out, format!("{shown}: not a regular file"));
+        return send_error(out, format!("{shown}: not a regular file"));
     }
     let file = match fs::File::open(path) {
         Ok(file) => file,
-        Err(error) => return trouble(out, format!("{shown}: {}", plain(&error))),
+        Err(error) => return send_error(out, format!("{shown}: {}", error_text(&error))),
     };
     let size = found.len();
     let begun = Instant::now();
@@ -299,7 +299,7 @@ fn send(
     // If the file has shrunk, pad it with zeros to the announced size.
     io::copy(&mut io::repeat(0).take(size - sent), out)?;
     if meter && let Header::File { name, .. } = header {
-        tell_progress(&name, size, begun);
+        print_progress(&name, size, begun);
     }
     Ok(())
 }
@@ -323,17 +323,17 @@ fn receive(stream: &mut impl BufRead, target: &str, meter: bool) -> io::Result<b
         };
         match serde_json::from_str(&line)? {
             Header::File { name, mode, size } => {
-                let path = place(&plain_name(&name)?, &into);
+                let path = place(&check_file_name(&name)?, &into);
                 let begun = Instant::now();
                 write_file(stream, &path, mode, size)?;
                 if meter {
-                    tell_progress(&name, size, begun);
+                    print_progress(&name, size, begun);
                 }
             }
             Header::Directory { name, mode } => {
-                let path = place(&plain_name(&name)?, &into);
+                let path = place(&check_file_name(&name)?, &into);
                 if !path.is_dir() {
-                    fs::create_dir(&path).map_err(|error| named(&path, &error))?;
+                    fs::create_dir(&path).map_err(|error| with_path(&path, &error))?;
                     fs::set_permissions(&path, fs::Permissions::from_mode(mode | 0o700))?;
                 }
                 into.push(path);
@@ -341,7 +341,7 @@ fn receive(stream: &mut impl BufRead, target: &str, meter: bool) -> io::Result<b
             Header::Up => {
                 into.pop();
             }
-            Header::Trouble(text) => {
+            Header::Error(text) => {
                 eprintln!("scp: {text}");
                 whole = false;
             }
@@ -349,12 +349,12 @@ fn receive(stream: &mut impl BufRead, target: &str, meter: bool) -> io::Result<b
     }
 }
 
-fn named(path: &Path, error: &io::Error) -> io::Error {
-    io::Error::other(format!("{}: {}", path.display(), plain(error)))
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::other(format!("{}: {}", path.display(), error_text(error)))
 }
 
 /// Rejects anything but a single path component, to prevent path traversal.
-fn plain_name(name: &str) -> io::Result<String> {
+fn check_file_name(name: &str) -> io::Result<String> {
     let mut parts = Path::new(name).components();
     match (parts.next(), parts.next()) {
         (Some(Component::Normal(_)), None) => Ok(name.to_owned()),
@@ -364,11 +364,11 @@ fn plain_name(name: &str) -> io::Result<String> {
 
 fn write_file(stream: &mut impl BufRead, path: &Path, mode: u32, size: u64) -> io::Result<()> {
     let fresh = !path.exists();
-    let mut file = fs::File::create(path).map_err(|error| named(path, &error))?;
+    let mut file = fs::File::create(path).map_err(|error| with_path(path, &error))?;
     if fresh {
         file.set_permissions(fs::Permissions::from_mode(mode & 0o777))?;
     }
-    let copied = io::copy(&mut stream.take(size), &mut file).map_err(|e| named(path, &e))?;
+    let copied = io::copy(&mut stream.take(size), &mut file).map_err(|e| with_path(path, &e))?;
     match copied == size {
         true => Ok(()),
         false => Err(io::Error::other(format!(
@@ -379,7 +379,7 @@ fn write_file(stream: &mut impl BufRead, path: &Path, mode: u32, size: u64) -> i
 }
 
 /// Prints the progress line for a finished file.
-fn tell_progress(name: &str, size: u64, begun: Instant) {
+fn print_progress(name: &str, size: u64, begun: Instant) {
     let columns = sandbox::columns(io::stdout()).unwrap_or(80);
     println!("{}", progress(name, size, begun.elapsed(), columns));
 }
@@ -417,8 +417,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_and_options_are_read_as_scp_does() {
-        let host = |word: &str| place(word).host;
+    fn locations_and_options_are_parsed_like_scp() {
+        let host = |word: &str| parse_location(word).host;
         assert_eq!(host("etcd1:/tmp/x").as_deref(), Some("etcd1"));
         assert_eq!(host("root@etcd1:").as_deref(), Some("root@etcd1"));
         assert_eq!(host("/a:b"), None);
@@ -432,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_copied_is_told_as_scp_does() {
+    fn progress_lines_match_scp() {
         let line = |size, millis| progress("snap.db", size, Duration::from_millis(millis), 60);
         assert_eq!(
             line(123, 10),
@@ -446,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tree_arrives_whole() {
+    fn a_directory_tree_is_copied_completely() {
         let from = tempfile::tempdir().expect("a directory");
         let to = tempfile::tempdir().expect("a directory");
         fs::create_dir(from.path().join("d")).expect("made");

@@ -43,7 +43,7 @@ const ERROR: u8 = b'r';
 const EXIT: u8 = b'x';
 
 /// The maximum frame size, which bounds what a broken peer can make us allocate.
-const LONGEST: u32 = 1 << 20;
+const MAX_FRAME_BYTES: u32 = 1 << 20;
 
 fn write_frame(mut stream: &TcpStream, kind: u8, bytes: &[u8]) -> io::Result<()> {
     // The cast is safe: a payload comes from a single read.
@@ -63,7 +63,7 @@ fn read_frame(stream: &mut impl Read) -> io::Result<Option<(u8, Vec<u8>)>> {
         outcome => outcome?,
     }
     let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]);
-    if length > LONGEST {
+    if length > MAX_FRAME_BYTES {
         return Err(io::Error::other("a frame is too long"));
     }
     let mut bytes = vec![0; length as usize];
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_keep_their_bounds() {
+    fn frames_round_trip() {
         let mut bytes: &[u8] = b"o\0\0\0\x02hix\0\0\0\x04\0\0\0\x07";
         assert_eq!(
             read_frame(&mut bytes).expect("read"),

@@ -19,7 +19,7 @@ use super::{
 };
 
 /// How long to wait for the client to disconnect after it is sent the exit status.
-const CLOSING: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// `sandbox-enter sshd`: accepts connections forever.
 pub(crate) fn serve() -> Result<u8> {
@@ -39,7 +39,7 @@ pub(crate) fn serve() -> Result<u8> {
                 let _ = write_frame(&stream, ERROR, format!("{error}\r\n").as_bytes());
                 let _ = write_frame(&stream, EXIT, &255u32.to_be_bytes());
                 // Closing with unread input would reset the connection, and lose the message.
-                let _ = stream.set_read_timeout(Some(CLOSING));
+                let _ = stream.set_read_timeout(Some(CLOSE_TIMEOUT));
                 let _ = std::io::copy(&mut &stream, &mut std::io::sink());
             }
             std::process::exit(0);
@@ -81,13 +81,13 @@ fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
     let mut pumps = Vec::new();
     for (kind, pipe) in outputs.into_iter().flatten() {
         let (stream, lock) = (stream.clone(), lock.clone());
-        pumps.push(beside(move || pump(kind, pipe, &stream, &lock))?);
+        pumps.push(spawn_thread(move || pump(kind, pipe, &stream, &lock))?);
     }
     let ended = Arc::new(AtomicBool::new(false));
     let (stays, left) = mpsc::channel::<()>();
     let told = ended.clone();
-    beside(move || {
-        take_input(&mut reader, input, window);
+    spawn_thread(move || {
+        forward_input(&mut reader, input, window);
         // The client has disconnected, so hang up on the command.
         if !told.load(Ordering::SeqCst) {
             let _ = nix::sys::signal::kill(Pid::from_raw(pid), Signal::SIGHUP);
@@ -99,20 +99,20 @@ fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
     for pump in pumps {
         let _ = pump.join();
     }
-    write_frame(&stream, EXIT, &code(status).to_be_bytes()).context("send the exit status")?;
+    write_frame(&stream, EXIT, &exit_code(status).to_be_bytes()).context("send the exit status")?;
     let _ = stream.shutdown(Shutdown::Write);
     // Closing a socket with unread data resets it, which would discard output still in flight.
-    let _ = left.recv_timeout(CLOSING);
+    let _ = left.recv_timeout(CLOSE_TIMEOUT);
     Ok(())
 }
 
-fn beside<T: Send + 'static>(
+fn spawn_thread<T: Send + 'static>(
     run: impl FnOnce() -> T + Send + 'static,
 ) -> Result<thread::JoinHandle<T>> {
     thread::Builder::new().spawn(run).context("spawn a thread")
 }
 
-fn code(status: ExitStatus) -> u32 {
+fn exit_code(status: ExitStatus) -> u32 {
     status.code().map_or(255, |code| code as u32)
 }
 
@@ -176,7 +176,11 @@ fn pump(kind: u8, mut pipe: Box<dyn Read + Send>, stream: &TcpStream, lock: &Mut
 }
 
 /// Forwards input and window sizes until the client disconnects.
-fn take_input(reader: &mut impl Read, mut input: Option<ChildStdin>, window: Option<UnixStream>) {
+fn forward_input(
+    reader: &mut impl Read,
+    mut input: Option<ChildStdin>,
+    window: Option<UnixStream>,
+) {
     while let Ok(Some((kind, bytes))) = read_frame(reader) {
         match kind {
             INPUT => {

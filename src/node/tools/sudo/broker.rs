@@ -45,7 +45,7 @@ struct Request {
 }
 
 /// The client.
-pub(super) fn ask(words: Vec<String>) -> ExitCode {
+pub(super) fn send_request(words: Vec<String>) -> ExitCode {
     let is_foreground = nix::unistd::tcgetpgrp(io::stdin()) == Ok(nix::unistd::getpgrp());
     let request = Request {
         words,

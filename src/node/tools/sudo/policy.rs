@@ -150,7 +150,7 @@ fn matching_program(rule: &Rule, program: &Path, arguments: &[String]) -> Option
         true => Path::new(path).join(program.file_name()?),
         false => PathBuf::from(path),
     };
-    // The name matters too: all applets are one file.
+    // The name matters too: all programs are one file.
     let is_same = path.file_name() == program.file_name()
         && path.canonicalize().ok()? == program.canonicalize().ok()?;
     let fits = if pattern == "\"\"" {

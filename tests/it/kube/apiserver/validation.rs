@@ -16,7 +16,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use kube_api::object::{condition_true, name, namespace, remove, text};
+use kube_api::object::{is_condition_true, name, namespace, remove, text};
 use kube_api::resources::Registry;
 use regex_lite::Regex;
 use serde_json::{Value, json};
@@ -85,7 +85,7 @@ fn run(server: &Server) -> Transcript {
     }
     for resource in Registry::builtin()
         .iter()
-        .filter(|resource| resource.stored())
+        .filter(|resource| resource.is_stored())
     {
         for (verb, least) in [("create", 10), ("update", 3)] {
             let key = format!("{verb} {} {}", resource.api_version(), resource.kind);
@@ -115,7 +115,7 @@ impl Subject {
                 // The server writes its status right away.
                 let get = Request::new("GET", &format!("{}/{}", self.collection, name(body)), "");
                 self.stored = server
-                    .until(&get, &|got| condition_true(&got.json(), "Established"))
+                    .until(&get, &|got| is_condition_true(&got.json(), "Established"))
                     .json();
                 remove(&mut self.stored, "metadata.managedFields");
             }

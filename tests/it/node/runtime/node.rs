@@ -41,7 +41,7 @@ impl Node {
         let mut spec = SandboxSpec::new(dir.path().join("session"));
         spec.program = program();
         let mut node = NodeSpec::new("node", spec.subnet.host(150));
-        node.applets = words(&["containerd", "systemctl", "journalctl"]);
+        node.programs = words(&["containerd", "systemctl", "journalctl"]);
         node.binaries.push((
             "tests".into(),
             std::env::current_exe().expect("this program"),

@@ -41,7 +41,10 @@ fn open(cri: &Cri, url: &Url, kinds: [&str; 4]) -> [Stream; 4] {
 
 fn read_all(cri: &Cri, mut stream: Stream) -> String {
     let mut bytes = Vec::new();
-    cri.wait(streaming::drain(&mut stream.reader, &mut bytes));
+    cri.wait(streaming::copy_and_shut_down(
+        &mut stream.reader,
+        &mut bytes,
+    ));
     text(&bytes)
 }
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use kube_api::object::{self, list, text};
 use serde_json::Value;
 
-use super::{Cluster, Pods};
+use super::{Cluster, PodMode};
 use crate::name;
 
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
@@ -71,7 +71,7 @@ impl Cluster {
             {
                 None
             }
-            ["pod", ..] if matches!(self.pods, Pods::Disabled) => None,
+            ["pod", ..] if matches!(self.pods, PodMode::Disabled) => None,
             ["svc" | "pod", _] => Some(Found::Targets(Vec::new())),
             ["pod", namespace, label, ref rest @ ..] if rest.len() <= 2 => {
                 self.pod(namespace, label)
@@ -92,10 +92,10 @@ impl Cluster {
         let address = [".", ":"]
             .iter()
             .find_map(|separator| label.replace('-', separator).parse().ok())?;
-        if let Pods::Verified(pods) = &self.pods {
+        if let PodMode::Verified(pods) = &self.pods {
             pods.in_namespace(namespace).iter().find(|pod| {
                 text(pod, "status.podIP").parse() == Ok(address)
-                    && !object::deleting(pod)
+                    && !object::is_deleting(pod)
                     && matches!(text(pod, "status.phase"), "Pending" | "Running")
             })?;
         }
@@ -169,7 +169,7 @@ impl Cluster {
     }
 
     /// The Service with this address, or else the endpoints with it.
-    pub(super) fn owners(&self, address: IpAddr) -> Vec<Target> {
+    pub(super) fn find_by_address(&self, address: IpAddr) -> Vec<Target> {
         let is_wanted = |target: &Target| {
             target.address == address
                 && target
@@ -198,7 +198,7 @@ impl Cluster {
     pub(super) fn name_servers(&self) -> Vec<Target> {
         let own = || self.own_addresses.iter().copied().map(IpAddr::V4);
         let mut all = Vec::new();
-        for endpoint in own().flat_map(|address| self.owners(address)) {
+        for endpoint in own().flat_map(|address| self.find_by_address(address)) {
             if let Some(Found::Targets(targets)) = endpoint
                 .host
                 .split_once('.')

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use kube_api::resources::{ENDPOINT_SLICES, NAMESPACES, PODS, SERVICES};
 use kube_client::{Client, Config, Informer};
 
-use super::{Added, Shared, Site, only_once};
+use super::{BlockSettings, GlobalSettings, OptionalPlugin, require_single_use};
 use crate::corefile::{self, Directive, Result, duration, integer};
 use crate::name;
 
@@ -22,7 +22,7 @@ const REFUSED_OPTIONS: &str = "apiserver_burst apiserver_max_inflight apiserver_
     multicluster namespace_labels tls";
 
 /// Which names like `10-244-0-5.NAMESPACE.pod` exist.
-enum Pods {
+enum PodMode {
     Disabled,
     Insecure,
     Verified(Arc<Informer>),
@@ -36,7 +36,7 @@ pub struct Cluster {
     /// The namespaces that have names; empty means all.
     exposed: Vec<String>,
     ttl: u32,
-    pods: Pods,
+    pods: PodMode,
     uses_pod_names: bool,
     hides_empty_services: bool,
     startup_timeout: Duration,
@@ -49,7 +49,11 @@ pub struct Cluster {
     serial: Arc<AtomicU32>,
 }
 
-pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -> Added {
+pub(super) fn set_up(
+    uses: &[Directive],
+    site: &mut BlockSettings,
+    shared: &mut GlobalSettings,
+) -> OptionalPlugin {
     let zones = corefile::zones(&uses[0].args, &site.zones);
     let primary_zone = zones.iter().find(|zone| !name::is_reverse(zone)).cloned();
     let mut own_addresses = site.addresses.clone();
@@ -63,7 +67,7 @@ pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -
         fallthrough: Vec::new(),
         exposed: Vec::new(),
         ttl: 5,
-        pods: Pods::Disabled,
+        pods: PodMode::Disabled,
         uses_pod_names: false,
         hides_empty_services: false,
         startup_timeout: Duration::from_secs(5),
@@ -77,8 +81,8 @@ pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -
     uses[0]
         .options
         .iter()
-        .try_for_each(|option| cluster.set(option))?;
-    only_once(uses)?;
+        .try_for_each(|option| cluster.set_option(option))?;
+    require_single_use(uses)?;
     let config = match &cluster.kubeconfig {
         Some(path) => Config::from_kubeconfig(path.as_ref(), AGENT),
         None => Config::in_cluster(AGENT),
@@ -100,7 +104,7 @@ pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -
 }
 
 impl Cluster {
-    fn set(&mut self, option: &Directive) -> Result<()> {
+    fn set_option(&mut self, option: &Directive) -> Result<()> {
         match option.words()[..] {
             ["endpoint_pod_names"] => self.uses_pod_names = true,
             ["fallthrough", ..] => self.fallthrough = option.zones_or_root(),
@@ -113,9 +117,9 @@ impl Cluster {
             ["kubeconfig", _, _] => return Err(corefile::unsupported("kubeconfig FILE CONTEXT")),
             ["namespaces", _, ..] => self.exposed.extend_from_slice(&option.args),
             ["noendpoints"] => self.slices = None,
-            ["pods", "disabled"] => self.pods = Pods::Disabled,
-            ["pods", "insecure"] => self.pods = Pods::Insecure,
-            ["pods", "verified"] => self.pods = Pods::Verified(Informer::new(&PODS, "")),
+            ["pods", "disabled"] => self.pods = PodMode::Disabled,
+            ["pods", "insecure"] => self.pods = PodMode::Insecure,
+            ["pods", "verified"] => self.pods = PodMode::Verified(Informer::new(&PODS, "")),
             ["pods", other] => {
                 return Err(format!(
                     "wrong value for pods: {other},  must be one of: disabled, verified, insecure"
@@ -129,7 +133,7 @@ impl Cluster {
                 ttl @ 0..=3600 => self.ttl = ttl as u32,
                 ttl => return Err(option.error(&format!("ttl must be in range [0, 3600]: {ttl}"))),
             },
-            _ => return Err(option.reject(OPTIONS, REFUSED_OPTIONS)),
+            _ => return Err(option.option_error(OPTIONS, REFUSED_OPTIONS)),
         }
         Ok(())
     }
@@ -137,7 +141,7 @@ impl Cluster {
     fn stores(&self) -> Vec<&Arc<Informer>> {
         let mut stores = vec![&self.namespaces, &self.services];
         stores.extend(&self.slices);
-        if let Pods::Verified(pods) = &self.pods {
+        if let PodMode::Verified(pods) = &self.pods {
             stores.push(pods);
         }
         stores

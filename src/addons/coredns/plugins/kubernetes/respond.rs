@@ -18,7 +18,7 @@ const SCHEMA: (&str, u32) = ("1.1.0", 28800);
 impl Plugin for Cluster {
     fn serve<'a>(&'a self, request: &'a Request, next: Next<'a>) -> Pending<'a> {
         let (name, query) = (request.name(), &request.query);
-        let Some(zone) = name::closest(&name, &self.zones) else {
+        let Some(zone) = name::closest_zone(&name, &self.zones) else {
             return next.serve(request);
         };
         // The response keeps the case of the question.
@@ -33,7 +33,7 @@ impl Plugin for Cluster {
                     self.follow_aliases(&mut reply, zone, request, next).await
                 }
                 Some(()) => {}
-                None if name::closest(&name, &self.fallthrough).is_some() => {
+                None if name::closest_zone(&name, &self.fallthrough).is_some() => {
                     return next.serve(request).await;
                 }
                 None if self.syncs_within(Duration::ZERO).await => reply.rcode = RCODE::NameError,
@@ -68,7 +68,7 @@ impl Cluster {
     fn fill(&self, reply: &mut Message, zone: &str) -> Option<()> {
         let (owner, name) = (reply.name.clone(), reply.name.to_ascii_lowercase());
         let relative = name[..name.len() - zone.len()].trim_end_matches('.');
-        match (reply.kind, relative, name::address(&name)) {
+        match (reply.kind, relative, name::from_reverse(&name)) {
             (SOA, "", _) => reply.answers.extend(self.soa(zone)),
             (SOA, ..) => {}
             (NS, "", _) => {
@@ -80,7 +80,7 @@ impl Cluster {
                 .answers
                 .extend(Record::new(&owner, SCHEMA.1, TXT, SCHEMA.0)),
             (PTR, _, Some(address)) => {
-                for target in self.owners(address) {
+                for target in self.find_by_address(address) {
                     add(
                         &mut reply.answers,
                         Record::new(
@@ -156,11 +156,11 @@ impl Cluster {
     ) {
         let mut request = request.clone();
         while let Some(alias) = reply.answers.last().filter(|record| record.kind() == CNAME) {
-            match request.follow(&alias.text()) {
+            match request.for_alias(&alias.text()) {
                 Some(target) => request = target,
                 None => return reply.answers.clear(),
             }
-            if !name::is_in(&request.name(), &name::normalize(zone)) {
+            if !name::is_in_zone(&request.name(), &name::normalize(zone)) {
                 return reply
                     .answers
                     .extend(next.server.answer(&request).await.answers);

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::defaults::{field, items};
+use crate::defaults::{field, items_mut};
 use crate::object::{
-    self, at, condition, condition_true, flag, list, set, set_default, strings, text,
+    self, at, condition, flag, is_condition_true, list, set, set_default, strings, text,
 };
 use crate::schema::structural::{PRESERVE_UNKNOWN, rewrite};
-use crate::strategy::{Write, status_only};
+use crate::strategy::{WriteContext, status_only};
 use crate::validate::custom::definition::approval;
 
 /// Holds a definition until its objects are gone.
@@ -42,14 +42,14 @@ pub(crate) fn defaults(definition: &mut Value) {
         }
     };
     for schema in
-        items(definition, "spec.versions").filter_map(|v| field(v, "schema.openAPIV3Schema"))
+        items_mut(definition, "spec.versions").filter_map(|v| field(v, "schema.openAPIV3Schema"))
     {
         rewrite(schema, &drop_zeros);
     }
 }
 
 /// Records the storage version in `status.storedVersions`.
-pub(crate) fn strategy(new: &mut Value, write: &Write<'_>) {
+pub(crate) fn strategy(new: &mut Value, write: &WriteContext<'_>) {
     status_only(new, write);
     let mut stored = list(new, "status.storedVersions").to_vec();
     if let Some(version) = list(new, "spec.versions")
@@ -79,7 +79,7 @@ pub(crate) fn cells(definition: &Value, _now: i64) -> Vec<Value> {
         Vec::from_iter(strings(definition, "spec.names.shortNames"))
             .join(",")
             .into(),
-        condition_true(definition, "Established").into(),
+        is_condition_true(definition, "Established").into(),
     ]
 }
 
@@ -112,7 +112,7 @@ pub fn terminate(definition: &mut Value, now: &str) {
 
 /// Whether a definition is waiting for its objects to be deleted.
 pub fn is_terminating(definition: &Value) -> bool {
-    object::deleting(definition)
+    object::is_deleting(definition)
         && strings(definition, "metadata.finalizers").any(|name| name == FINALIZER)
 }
 
@@ -132,7 +132,7 @@ pub fn status(definition: &Value, others: &[&Value], now: &str) -> Value {
         Some((reason, message)) => set(["NamesAccepted", reason, message], false),
         None => set(["NamesAccepted", "NoConflicts", "no conflicts found"], true),
     }
-    if conflict.is_none() || condition_true(definition, "Established") {
+    if conflict.is_none() || is_condition_true(definition, "Established") {
         set(
             [
                 "Established",
@@ -156,7 +156,7 @@ pub fn status(definition: &Value, others: &[&Value], now: &str) -> Value {
             ],
             true,
         );
-    } else if object::deleting(definition) {
+    } else if object::is_deleting(definition) {
         set(
             [
                 "Terminating",

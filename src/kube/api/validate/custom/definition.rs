@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::{format, schema};
-use crate::object::{self, condition_true, flag, list, remove, strings, text};
+use crate::object::{self, flag, is_condition_true, list, remove, strings, text};
 use crate::schema::structural::{self, RULES};
 use crate::validate::field::Field;
 use crate::validate::{dns_1035_label, dns_subdomain};
@@ -47,7 +47,7 @@ pub(crate) fn definition(object: &Field<'_>) {
     }
     versions(&spec);
     spec.at("names")
-        .needs(&["plural", "singular", "kind", "listKind"]);
+        .require_fields(&["plural", "singular", "kind", "listKind"]);
     names(&spec.at("names"));
     for version in spec.items("versions").iter().take(1) {
         for (setting, shared_name, rules) in SETTINGS
@@ -55,13 +55,15 @@ pub(crate) fn definition(object: &Field<'_>) {
             .filter(|setting| is_shared(&spec, setting.0))
         {
             rules(
-                &version.at(setting).called(&format!("spec.{shared_name}")),
+                &version
+                    .at(setting)
+                    .with_path(&format!("spec.{shared_name}")),
                 version.value,
             );
         }
     }
     conversion(&spec.at("conversion"));
-    if condition_true(object.before(), "Established") {
+    if is_condition_true(object.old_value(), "Established") {
         scope.immutable();
         spec.at("names.kind").immutable();
     }
@@ -210,11 +212,11 @@ fn versions(spec: &Field<'_>) {
                 .for_each(|setting| drop(remove(version, setting.0)));
         }
         spec.at("versions")
-            .of(&shown)
+            .with_value(&shown)
             .invalid_typed("[CustomResourceDefinitionVersion", why);
     };
     if spec
-        .keyed("versions", &["name"])
+        .items_with_duplicates("versions", &["name"])
         .iter()
         .any(|(_, repeated)| *repeated)
     {
@@ -233,7 +235,7 @@ fn versions(spec: &Field<'_>) {
         .map(|version| version.at("name"))
         .filter(|name| !name.is_empty())
     {
-        label(&first.called("spec.version"));
+        label(&first.with_path("spec.version"));
     }
 }
 
@@ -322,8 +324,8 @@ fn columns(columns: &Field<'_>, _: &Value) {
     const TYPES: &str = "boolean,date,integer,number,string";
     const FORMATS: &str = "byte,date,date-time,double,float,int32,int64,password";
     for (index, column) in columns.value.as_array().into_iter().flatten().enumerate() {
-        let column = columns.with(column, &format!("[{index}]"));
-        column.needs(&["name"]);
+        let column = columns.child(column, &format!("[{index}]"));
+        column.require_fields(&["name"]);
         column
             .at("type")
             .required(&format!("must be one of {TYPES}"));
@@ -332,14 +334,14 @@ fn columns(columns: &Field<'_>, _: &Value) {
                 field.invalid(&format!("must be one of {allowed}"));
             }
         }
-        simple_path(&column.with(&column.value["jsonPath"], ".JSONPath"));
+        simple_path(&column.child(&column.value["jsonPath"], ".JSONPath"));
     }
 }
 
 fn selectable_fields(fields: &Field<'_>, version: &Value) {
     let mut seen = std::collections::HashSet::new();
     for (index, field) in fields.value.as_array().into_iter().flatten().enumerate() {
-        let path = fields.with(&field["jsonPath"], &format!("[{index}].jsonPath"));
+        let path = fields.child(&field["jsonPath"], &format!("[{index}].jsonPath"));
         let mut steps = path.text().split('.');
         let start = steps.next().unwrap_or_default();
         let schema = steps.fold(&version["schema"]["openAPIV3Schema"], structural::field);

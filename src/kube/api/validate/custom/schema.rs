@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::{format, value};
 use crate::object::{flag, map, strings};
 use crate::schema::structural::{
-    self, EMBEDDED, IMPLIED, INT_OR_STRING, LIST_KEYS, LIST_TYPE, MAP_TYPE, PRESERVE_UNKNOWN, RULES,
+    self, EMBEDDED, IMPLICIT_FIELDS, INT_OR_STRING, LIST_KEYS, LIST_TYPE, MAP_TYPE,
+    PRESERVE_UNKNOWN, RULES,
 };
 use crate::validate::field::{Field, check};
 
@@ -23,7 +24,7 @@ pub(super) fn validate(root: &Field<'_>, has_status: bool) {
     if has_status && !matches!(root.text_at("type"), "" | "object") {
         root.at("type").invalid("only \"object\" is allowed as the type at the root of the schema if the status subresource is enabled");
     }
-    root.forbids(&["nullable"], "nullable cannot be true at the root");
+    root.forbid_fields(&["nullable"], "nullable cannot be true at the root");
     let all = descendants(root);
     let is_unsupported = |schema: &Field<'_>| {
         let value = schema.value;
@@ -35,7 +36,7 @@ pub(super) fn validate(root: &Field<'_>, has_status: bool) {
     };
     if !all.iter().any(is_unsupported) {
         let mut errors = check(root.value, None, &|copy| {
-            structural_root(&copy.called(&root.path))
+            structural_root(&copy.with_path(&root.path))
         });
         if errors.is_empty() {
             all.iter().for_each(default);
@@ -43,9 +44,9 @@ pub(super) fn validate(root: &Field<'_>, has_status: bool) {
         errors.sort_by_cached_key(ToString::to_string);
         errors.into_iter().for_each(|error| root.add(error));
     }
-    for name in IMPLIED {
+    for name in IMPLICIT_FIELDS {
         for schema in descendants(&root.at("properties").key(name)) {
-            schema.forbids(
+            schema.forbid_fields(
                 &["default"],
                 &format!("must not be set in top-level {name}"),
             );
@@ -59,7 +60,7 @@ pub(super) fn descendants<'a>(root: &Field<'a>) -> Vec<Field<'a>> {
     let (mut all, mut pending) = (Vec::new(), vec![root.clone()]);
     while let Some(schema) = pending.pop() {
         pending.extend(
-            parts(&schema)
+            child_schemas(&schema)
                 .into_iter()
                 .chain(alternatives(&schema))
                 .rev(),
@@ -70,7 +71,7 @@ pub(super) fn descendants<'a>(root: &Field<'a>) -> Vec<Field<'a>> {
 }
 
 /// The schemas of fields and items.
-fn parts<'a>(schema: &Field<'a>) -> Vec<Field<'a>> {
+fn child_schemas<'a>(schema: &Field<'a>) -> Vec<Field<'a>> {
     let single = ["additionalProperties", "items"]
         .into_iter()
         .filter(|name| schema.value[name].is_object());
@@ -78,7 +79,7 @@ fn parts<'a>(schema: &Field<'a>) -> Vec<Field<'a>> {
     let fields = map(schema.value, "properties")
         .into_iter()
         .flatten()
-        .map(|(name, field)| schema.with(field, &format!(".properties[{name:.256}]")));
+        .map(|(name, field)| schema.child(field, &format!(".properties[{name:.256}]")));
     fields.chain(single.map(|name| schema.at(name))).collect()
 }
 
@@ -91,7 +92,7 @@ fn alternatives<'a>(schema: &Field<'a>) -> Vec<Field<'a>> {
 }
 
 /// Requires a keyword to have one particular value.
-fn expect(field: &Field<'_>, expected: &str, condition: &str) {
+fn require_value(field: &Field<'_>, expected: &str, condition: &str) {
     let why = format!("must be {expected} {condition}");
     if field.required(&why) && field.text() != expected {
         field.invalid(&why);
@@ -101,9 +102,9 @@ fn expect(field: &Field<'_>, expected: &str, condition: &str) {
 fn structural_root(root: &Field<'_>) {
     structure(root, "at the root");
     implied_types(root);
-    root.forbids(&["additionalProperties"], "must not be used at the root");
+    root.forbid_fields(&["additionalProperties"], "must not be used at the root");
     if root.at("type").is_set() {
-        expect(&root.at("type"), "object", "at the root");
+        require_value(&root.at("type"), "object", "at the root");
     }
     let metadata = root.at("properties").key("metadata");
     let exceeds = |value: &Value, allowed: &[&str]| {
@@ -124,7 +125,10 @@ fn structural_root(root: &Field<'_>) {
 }
 
 fn implied_types(schema: &Field<'_>) {
-    for (name, expected) in IMPLIED.into_iter().zip(["string", "string", "object"]) {
+    for (name, expected) in IMPLICIT_FIELDS
+        .into_iter()
+        .zip(["string", "string", "object"])
+    {
         let field = schema.at("properties").key(name);
         if field.is_set() && field.text_at("type") != expected {
             field.at("type").invalid(&format!("must be {expected}"));
@@ -146,12 +150,12 @@ fn structure(schema: &Field<'_>, place: &str) {
         }
     }
     if has(EMBEDDED) {
-        expect(
+        require_value(
             &schema.at("type"),
             "object",
             &format!("if {EMBEDDED} is true"),
         );
-        schema.forbids(
+        schema.forbid_fields(
             &["additionalProperties"],
             &format!("must not be used if {EMBEDDED} is set"),
         );
@@ -167,7 +171,7 @@ fn structure(schema: &Field<'_>, place: &str) {
             .required(&format!("must not be empty {place}"));
     }
     constraints(schema);
-    for part in parts(schema) {
+    for part in child_schemas(schema) {
         let is_item = part.path.ends_with(".items");
         structure(
             &part,
@@ -198,11 +202,11 @@ fn constraints(schema: &Field<'_>) {
 }
 
 fn only_constraints(schema: &Field<'_>) {
-    schema.forbids(
+    schema.forbid_fields(
         &["type", "title", "description", LIST_KEYS, RULES],
         "must be empty to be structural",
     );
-    schema.forbids(
+    schema.forbid_fields(
         &["additionalProperties", "default", LIST_TYPE, MAP_TYPE],
         "must be undefined to be structural",
     );
@@ -218,7 +222,7 @@ fn only_constraints(schema: &Field<'_>) {
         metadata.forbidden("must not be specified in a nested context");
     }
     constraints(schema);
-    parts(schema).iter().for_each(only_constraints);
+    child_schemas(schema).iter().for_each(only_constraints);
 }
 
 /// What an alternative constrains must be declared in the schema proper.
@@ -240,7 +244,7 @@ fn declared(schema: &Field<'_>, alternative: &Field<'_>) {
 
 fn default(schema: &Field<'_>) {
     if let Some(default) = schema.value.get("default") {
-        let field = schema.with(default, ".default");
+        let field = schema.child(default, ".default");
         if structural::has_unknown_fields(schema.value, default) {
             field.invalid("must not have unknown fields");
         }
@@ -306,7 +310,7 @@ fn merging(schema: &Field<'_>) {
         (LIST_TYPE, "array", &["atomic", "set", "map"]),
     ] {
         if schema.value.get(keyword).is_some() {
-            expect(
+            require_value(
                 &schema.at("type"),
                 kind,
                 &format!("if {keyword} is specified"),
@@ -315,7 +319,7 @@ fn merging(schema: &Field<'_>) {
         }
     }
     if schema.value.get(LIST_KEYS).is_some() {
-        expect(
+        require_value(
             &schema.at(LIST_TYPE),
             "map",
             &format!("if {LIST_KEYS} is non-empty"),
@@ -335,7 +339,7 @@ fn merging(schema: &Field<'_>) {
         ("set", _) => {}
         _ => return,
     }
-    item.forbids(
+    item.forbid_fields(
         &["nullable"],
         &format!("cannot be nullable when {LIST_TYPE} is {list_type}"),
     );
@@ -351,7 +355,7 @@ fn list_keys(list: &Field<'_>, item: &Field<'_>) {
     if item.value["type"] != "object" {
         return item.at("type").invalid(&format!("must be object {IN_MAP}"));
     }
-    for (name, repeated) in list.keyed(LIST_KEYS, &[]) {
+    for (name, repeated) in list.items_with_duplicates(LIST_KEYS, &[]) {
         let key = item.at("properties").key(name.text());
         if !key.is_set() {
             keys.invalid("entries must all be names of item properties");
@@ -374,6 +378,6 @@ fn list_keys(list: &Field<'_>, item: &Field<'_>) {
                 "{is_key} must have a default or be a required property"
             ));
         }
-        key.forbids(&["nullable"], &format!("{is_key} cannot be nullable"));
+        key.forbid_fields(&["nullable"], &format!("{is_key} cannot be nullable"));
     }
 }

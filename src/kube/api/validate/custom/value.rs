@@ -9,7 +9,7 @@ use crate::jsonpath::to_text;
 use crate::object::{flag, list, strings, text};
 use crate::schema::structural::{self, INT_OR_STRING, LIST_TYPE};
 use crate::validate::field::{Field, check};
-use crate::validate::shown;
+use crate::validate::format_value;
 
 /// Checks `root`. On update, the parts that haven't changed are exempt.
 pub(super) fn validate(schema: &Value, root: &Field<'_>) {
@@ -37,7 +37,7 @@ impl<'a> Node<'a> {
             .trim_start_matches('.')
     }
 
-    fn should(&self, value: &Value, what: &str) {
+    fn report(&self, value: &Value, what: &str) {
         self.field
             .invalid_as(value, &format!("{} in body should {what}", self.name()));
     }
@@ -56,7 +56,7 @@ impl<'a> Node<'a> {
         } else {
             &self.root.path
         };
-        self.field.called(path).invalid_text("\"\"", message);
+        self.field.with_path(path).invalid_text("\"\"", message);
     }
 
     fn limit(&self, keyword: &str) -> Option<usize> {
@@ -93,7 +93,7 @@ impl<'a> Node<'a> {
         if !allowed.is_empty() && !allowed.contains(value) {
             let allowed: Vec<String> = allowed.iter().map(to_text).collect();
             self.field.unsupported_text(
-                &shown(value),
+                &format_value(value),
                 &Vec::from_iter(allowed.iter().map(String::as_str)),
             );
         }
@@ -141,21 +141,21 @@ impl<'a> Node<'a> {
             explain(first);
         }
         if let all @ [first, ..] = list(self.schema, "oneOf") {
-            const ONE: &str = "validate one and only one schema (oneOf). Found";
+            const ONE_OF: &str = "validate one and only one schema (oneOf). Found";
             match count(all) {
                 0 => {
-                    must(&format!("{ONE} none valid"));
+                    must(&format!("{ONE_OF} none valid"));
                     explain(first);
                 }
                 1 => {}
-                more => must(&format!("{ONE} {more} valid alternatives")),
+                more => must(&format!("{ONE_OF} {more} valid alternatives")),
             }
         }
         let all = list(self.schema, "allOf");
         let failed = all.iter().filter(|schema| {
-            let before = self.field.errors();
+            let before = self.field.error_count();
             self.descend(schema, self.field.clone(), None);
-            self.field.errors() > before
+            self.field.error_count() > before
         });
         match failed.count() {
             0 => {}
@@ -172,9 +172,9 @@ impl<'a> Node<'a> {
         if let Some(most) = self.limit("maxLength").filter(|most| length > *most) {
             self.field.too_long(most);
         } else if let Some(least) = self.limit("minLength").filter(|least| length < *least) {
-            self.should(self.field.value, &format!("be at least {least} chars long"));
+            self.report(self.field.value, &format!("be at least {least} chars long"));
         } else if !pattern.is_empty() && !format::matches(pattern, string) {
-            self.should(self.field.value, &format!("match '{pattern}'"));
+            self.report(self.field.value, &format!("match '{pattern}'"));
         }
         let format = text(self.schema, "format");
         if format::conforms(format, string) == Some(false) {
@@ -204,7 +204,7 @@ impl<'a> Node<'a> {
         if let Some(factor) = self.schema["multipleOf"].as_f64()
             && (number / factor - (number / factor).round()).abs() > 1e-9
         {
-            self.should(value, &format!("be a multiple of {factor}"));
+            self.report(value, &format!("be a multiple of {factor}"));
         }
         for (keyword, exclusive, relation, sign) in [
             ("minimum", "exclusiveMinimum", "greater", 1.0),
@@ -215,9 +215,9 @@ impl<'a> Node<'a> {
             };
             let margin = (number - bound) * sign;
             if flag(self.schema, exclusive) && margin <= 0.0 {
-                self.should(value, &format!("be {relation} than {bound}"));
+                self.report(value, &format!("be {relation} than {bound}"));
             } else if margin < 0.0 {
-                self.should(value, &format!("be {relation} than or equal to {bound}"));
+                self.report(value, &format!("be {relation} than or equal to {bound}"));
             }
         }
     }
@@ -228,7 +228,7 @@ impl<'a> Node<'a> {
             .limit(&format!("min{what}"))
             .filter(|least| count < *least)
         {
-            self.should(
+            self.report(
                 &count.into(),
                 &format!("have at least {least} {}", what.to_lowercase()),
             );
@@ -245,7 +245,7 @@ impl<'a> Node<'a> {
         let key = |item| structural::item_key(self.schema, item);
         let before = self
             .field
-            .before()
+            .old_value()
             .as_array()
             .filter(|_| self.schema[LIST_TYPE] == "map");
         let before: HashMap<_, _> = before
@@ -254,7 +254,7 @@ impl<'a> Node<'a> {
             .map(|old| (key(old), old))
             .collect();
         for (index, item) in items.iter().enumerate() {
-            let field = self.field.with(item, &format!("[{index}]"));
+            let field = self.field.child(item, &format!("[{index}]"));
             self.descend(
                 &self.schema["items"],
                 field,
@@ -272,8 +272,8 @@ impl<'a> Node<'a> {
                 let why = format!("{}.{name} in body is a forbidden property", self.name());
                 self.field.invalid_text(&go::quote(name), &why);
             }
-            let field = self.field.with(value, &format!(".{name:.1024}"));
-            self.descend(schema, field, self.field.before().get(name));
+            let field = self.field.child(value, &format!(".{name:.1024}"));
+            self.descend(schema, field, self.field.old_value().get(name));
         }
         for name in strings(self.schema, "required").filter(|name| !fields.contains_key(*name)) {
             self.field.at(name).missing("");

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::{
     REMOVED, annotation, claim_spec, node_key, node_label, node_term, removed_plugins, whole_bytes,
 };
-use crate::validate::address::canonical;
+use crate::validate::address::warn_unless_canonical;
 use crate::validate::annotation::{APP_ARMOR, CONTAINER_SECCOMP, POD_SECCOMP, profile};
 use crate::validate::container::all;
 use crate::validate::field::Field;
@@ -66,15 +66,15 @@ pub(super) fn contents(pod: &Field<'_>) {
     }
     spec.items("dnsConfig.nameservers")
         .iter()
-        .for_each(canonical);
+        .for_each(warn_unless_canonical);
     for alias in spec.items("hostAliases") {
-        canonical(&alias.at("ip"));
+        warn_unless_canonical(&alias.at("ip"));
     }
 }
 
 fn list_keys(spec: &Field<'_>) {
     for (path, key) in [("hostAliases", "ip"), ("imagePullSecrets", "name")] {
-        for (item, repeated) in spec.keyed(path, &[key]) {
+        for (item, repeated) in spec.items_with_duplicates(path, &[key]) {
             if repeated {
                 item.at(key)
                     .warn(&format!("duplicate {key} {:?}", item.text_at(key)));
@@ -148,7 +148,7 @@ fn container(pod: &Field<'_>, container: &Field<'_>) {
         whole_bytes(&container.at("resources.limits").key(name));
         whole_bytes(&container.at("resources.requests").key(name));
     }
-    for (variable, repeated) in container.keyed("env", &["name"]) {
+    for (variable, repeated) in container.items_with_duplicates("env", &["name"]) {
         let (name, value) = (variable.text_at("name"), variable.text_at("value"));
         let reference = format!("$({name})");
         if repeated && (value == reference || !value.contains(&reference)) {

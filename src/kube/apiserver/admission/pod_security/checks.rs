@@ -100,7 +100,7 @@ fn joined(parts: Vec<String>, separator: &str) -> Option<String> {
 }
 
 /// Who has offending values, and those values, sorted.
-struct Found {
+struct Offenders {
     /// Such as `pod and containers "a", "b"`.
     who: String,
     /// `uses` or `use`, to follow `who`.
@@ -112,7 +112,7 @@ struct Found {
 type Search<'a> = &'a dyn Fn(&Value) -> Vec<String>;
 
 /// Searches a Pod's spec, which may be null, and named items such as its containers.
-fn find(spec: &Value, noun: &str, items: Vec<&Value>, search: Search<'_>) -> Option<Found> {
+fn find(spec: &Value, noun: &str, items: Vec<&Value>, search: Search<'_>) -> Option<Offenders> {
     let mut values: BTreeSet<String> = spec.as_object().iter().flat_map(|_| search(spec)).collect();
     let mut who = Vec::from_iter((!values.is_empty()).then(|| "pod".to_owned()));
     let mut names = Vec::new();
@@ -126,25 +126,25 @@ fn find(spec: &Value, noun: &str, items: Vec<&Value>, search: Search<'_>) -> Opt
     if !names.is_empty() {
         who.push(format!("{noun}{} {}", plural(names.len()), quoted(&names)));
     }
-    Some(Found {
+    Some(Offenders {
         who: joined(who, " and ")?,
         verb: if names.len() == 1 { "uses" } else { "use" },
         values: Vec::from_iter(values),
     })
 }
 
-fn in_containers(pod: &Value, search: Search<'_>) -> Option<Found> {
+fn in_containers(pod: &Value, search: Search<'_>) -> Option<Offenders> {
     find(&Value::Null, "container", containers(pod), search)
 }
 
 /// Searches the security contexts of the Pod and its containers.
-fn in_contexts(pod: &Value, search: Search<'_>) -> Option<Found> {
+fn in_contexts(pod: &Value, search: Search<'_>) -> Option<Offenders> {
     find(&pod["spec"], "container", containers(pod), &|owner| {
         search(&owner["securityContext"])
     })
 }
 
-fn in_volumes(pod: &Value, search: Search<'_>) -> Option<Found> {
+fn in_volumes(pod: &Value, search: Search<'_>) -> Option<Offenders> {
     find(
         &Value::Null,
         "volume",
@@ -173,14 +173,15 @@ fn forbid(
     setting: &str,
     is_set: &dyn Fn(&Value) -> bool,
 ) -> Option<Violation> {
-    let Found { who, .. } = in_contexts(pod, &|own| offends(is_set(own)))?;
+    let Offenders { who, .. } = in_contexts(pod, &|own| offends(is_set(own)))?;
     Some((reason, format!("{who} must not set {setting}")))
 }
 
 /// Requires a field in the security context of the Pod, or in that of each container.
 fn require(pod: &Value, reason: &'static str, field: &str, value: &str) -> Option<Violation> {
     let unset = |owner: &Value| at(&owner["securityContext"], field).is_null();
-    let Found { who, .. } = in_containers(pod, &|own| offends(unset(own) && unset(&pod["spec"])))?;
+    let Offenders { who, .. } =
+        in_containers(pod, &|own| offends(unset(own) && unset(&pod["spec"])))?;
     Some((
         reason,
         format!("pod or {who} must set securityContext.{field}{value}"),
@@ -202,7 +203,7 @@ fn profile_annotations(pod: &Value, prefix: &str, also_allowed: &str) -> Vec<Str
         .collect()
 }
 
-fn unconfined(pod: &Value, profile: &str) -> Option<Found> {
+fn unconfined(pod: &Value, profile: &str) -> Option<Offenders> {
     in_contexts(pod, &|own| {
         except(own[profile]["type"].as_str(), "RuntimeDefault Localhost")
     })
@@ -234,7 +235,7 @@ fn app_armor(pod: &Value, _: u32) -> Option<Violation> {
 }
 
 fn added_capabilities(pod: &Value, allowed: &str) -> Option<String> {
-    let Found { who, values, .. } = in_contexts(pod, &|own| {
+    let Offenders { who, values, .. } = in_contexts(pod, &|own| {
         except(strings(own, "capabilities.add"), allowed)
     })?;
     Some(format!(
@@ -247,7 +248,7 @@ fn capabilities(pod: &Value, _: u32) -> Option<Violation> {
     let keeping = in_containers(pod, &|own| {
         offends(strings(own, "securityContext.capabilities.drop").all(|name| name != "ALL"))
     });
-    let keeping = keeping.map(|Found { who, .. }| {
+    let keeping = keeping.map(|Offenders { who, .. }| {
         format!("{who} must set securityContext.capabilities.drop=[\"ALL\"]")
     });
     let details = keeping
@@ -273,7 +274,7 @@ fn host_paths(pod: &Value, _: u32) -> Option<Violation> {
 }
 
 fn host_ports(pod: &Value, _: u32) -> Option<Violation> {
-    let Found { who, verb, values } = in_containers(pod, &|own| {
+    let Offenders { who, verb, values } = in_containers(pod, &|own| {
         let ports = list(own, "ports")
             .iter()
             .filter_map(|port| int(port, "hostPort"));
@@ -291,7 +292,7 @@ fn probe_hosts(pod: &Value, _: u32) -> Option<Violation> {
         "livenessProbe readinessProbe startupProbe lifecycle.postStart lifecycle.preStop";
     let mut sorted = containers(pod);
     sorted.sort_by_key(|container| text(container, "name"));
-    let Found { who, verb, values } = find(&Value::Null, "container", sorted, &|own| {
+    let Offenders { who, verb, values } = find(&Value::Null, "container", sorted, &|own| {
         let hosts = |path| ["httpGet.host", "tcpSocket.host"].map(|host| text(at(own, path), host));
         except(handlers.split(' ').flat_map(hosts), "")
     })?;
@@ -303,7 +304,7 @@ fn probe_hosts(pod: &Value, _: u32) -> Option<Violation> {
 }
 
 fn proc_mount(pod: &Value, _: u32) -> Option<Violation> {
-    let Found { who, values, .. } =
+    let Offenders { who, values, .. } =
         in_contexts(pod, &|own| except(own["procMount"].as_str(), "Default"))?;
     Some((
         "procMount",
@@ -321,9 +322,10 @@ fn se_linux(pod: &Value, minor: u32) -> Option<Violation> {
         (_, value) => vec![value.to_owned()],
     };
     let fields = ["type", "user", "role"];
-    let Found { who, .. } = in_contexts(pod, &|own| fields.map(|field| bad(own, field)).concat())?;
+    let Offenders { who, .. } =
+        in_contexts(pod, &|own| fields.map(|field| bad(own, field)).concat())?;
     let details = fields.into_iter().filter_map(|field| {
-        let Found { values, .. } = in_contexts(pod, &|own| bad(own, field))?;
+        let Offenders { values, .. } = in_contexts(pod, &|own| bad(own, field))?;
         Some(match field {
             "type" => format!("type{} {}", plural(values.len()), quoted(&values)),
             _ => format!("{field} may not be set"),
@@ -349,7 +351,7 @@ fn seccomp_annotations(pod: &Value, _: u32) -> Option<Violation> {
 }
 
 fn unconfined_seccomp(pod: &Value, _: u32) -> Option<Violation> {
-    let Found { who, values, .. } = unconfined(pod, "seccompProfile")?;
+    let Offenders { who, values, .. } = unconfined(pod, "seccompProfile")?;
     Some((
         "seccompProfile",
         format!(
@@ -386,7 +388,7 @@ fn host_process(pod: &Value, _: u32) -> Option<Violation> {
 
 fn privilege_escalation(pod: &Value, _: u32) -> Option<Violation> {
     let path = "securityContext.allowPrivilegeEscalation";
-    let Found { who, .. } = in_containers(pod, &|own| offends(at(own, path) != false))?;
+    let Offenders { who, .. } = in_containers(pod, &|own| offends(at(own, path) != false))?;
     Some((
         "allowPrivilegeEscalation != false",
         format!("{who} must set {path}=false"),
@@ -394,7 +396,7 @@ fn privilege_escalation(pod: &Value, _: u32) -> Option<Violation> {
 }
 
 fn volume_types(pod: &Value, _: u32) -> Option<Violation> {
-    let Found { who, verb, values } = in_volumes(pod, &|volume| {
+    let Offenders { who, verb, values } = in_volumes(pod, &|volume| {
         let sources = volume
             .as_object()
             .into_iter()

@@ -3,14 +3,14 @@
 
 use crate::client::MERGE_PATCH;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, write_line, write_out};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
-use crate::source::{self, Item, Wanted};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
+use crate::source::{self, Item, ResolveOptions};
 use crate::verbs::LAST_APPLIED;
-use crate::verbs::edit::{chosen, session};
+use crate::verbs::edit::{edit_until_saved, selected_objects};
 use go::pflag::{Flag, Kind};
 use kube_api::object::annotation;
 use kube_api::request::Target;
@@ -65,7 +65,7 @@ pub static VIEW_LAST_APPLIED: Command = Command {
     ..Command::EMPTY
 };
 
-const HEAD: &str = "# Please edit the 'last-applied-configuration' annotations below.\n# Lines beginning with a '#' will be ignored, and an empty file will abort the edit.\n#\n";
+const EDIT_HEADER: &str = "# Please edit the 'last-applied-configuration' annotations below.\n# Lines beginning with a '#' will be ignored, and an empty file will abort the edit.\n#\n";
 
 /// What was applied last, if anything was.
 fn applied(object: &Value) -> Option<Value> {
@@ -82,7 +82,7 @@ async fn view(cx: &Cx) -> Outcome {
         return fail("setting 'all' parameter but found a non empty selector. ");
     }
     let mut found = Vec::new();
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: true,
     };
@@ -103,10 +103,10 @@ async fn view(cx: &Cx) -> Outcome {
     }
     for value in found {
         match cx.text("output") {
-            "json" => put(&go::json::indented(&value, "  "))?,
-            "yaml" => put(&go::yaml::to_string(&value))?,
+            "json" => write_out(&go::json::indented(&value, "  "))?,
+            "yaml" => write_out(&go::yaml::to_string(&value))?,
             other => {
-                return usage(
+                return usage_error(
                     "apply view-last-applied",
                     format!(
                         "Unexpected -o output mode: {other}, the flag 'output' must be one of yaml|json"
@@ -127,7 +127,7 @@ async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outco
         ""
     };
     let path = with_dry_run(Target::new(item.path()), dry_run)
-        .with_some("fieldManager", manager)
+        .with_non_empty("fieldManager", manager)
         .finish();
     let client = cx.client()?;
     client
@@ -140,10 +140,10 @@ async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outco
 /// # Errors
 /// The arguments are invalid, a request fails, or an object lacks the annotation.
 async fn set(cx: &Cx) -> Outcome {
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     if !cx.flags.has_files() {
-        return fail(source::NOTHING_NAMED);
+        return fail(source::NO_OBJECTS_MESSAGE);
     }
     let mut changes = Vec::new();
     for item in source::from_files(cx).await? {
@@ -156,7 +156,7 @@ async fn set(cx: &Cx) -> Outcome {
             ));
         }
         if last.as_ref() == Some(&item.object) {
-            say(format!(
+            write_line(format!(
                 "set-last-applied {}: no changes required.",
                 item.name
             ))?;
@@ -179,7 +179,7 @@ async fn set(cx: &Cx) -> Outcome {
 /// # Errors
 /// The arguments are invalid, a request fails, or the editor fails.
 async fn edit(cx: &Cx) -> Outcome {
-    let mut items = chosen(cx).await?;
+    let mut items = selected_objects(cx).await?;
     for item in &mut items {
         item.object = applied(&item.object).unwrap_or_default();
     }
@@ -189,7 +189,7 @@ async fn edit(cx: &Cx) -> Outcome {
             "no last-applied-configuration annotation found on resources, to create the annotation, use command `kubectl apply set-last-applied --create-annotation`",
         );
     }
-    session(cx, &items, HEAD, |_, edited| {
+    edit_until_saved(cx, &items, EDIT_HEADER, |_, edited| {
         (annotation_patch(edited), MERGE_PATCH)
     })
     .await

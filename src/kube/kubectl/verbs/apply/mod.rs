@@ -11,8 +11,8 @@ use crate::client::{APPLY_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
-use crate::print::{DryRun, Results, dry_run};
+use crate::flags::{self, usage_error};
+use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
@@ -52,7 +52,7 @@ pub static APPLY: Command = Command {
 };
 
 /// Maximum number of attempts when a patch hits a conflict.
-const MOST_TRIES: usize = 5;
+const MAX_ATTEMPTS: usize = 5;
 
 /// Runs `kubectl apply`.
 ///
@@ -60,18 +60,18 @@ const MOST_TRIES: usize = 5;
 /// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.args().is_empty() {
-        return usage(
+        return usage_error(
             "apply",
             format!("Unexpected args: [{}]", cx.args().join(" ")),
         );
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
-    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     let allowed = match cx.bool("prune") {
-        true => prune::allowed(cx).await?,
+        true => prune::allowlist(cx).await?,
         false => Vec::new(),
     };
     check(cx, dry_run)?;
@@ -91,7 +91,7 @@ async fn run(cx: &Cx) -> Outcome {
         };
         match done {
             Ok((object, happened)) => {
-                if !results.are_objects() {
+                if !results.prints_objects() {
                     results.print(&item.res, &object, happened)?;
                 }
                 applied.push((item, object));
@@ -100,9 +100,9 @@ async fn run(cx: &Cx) -> Outcome {
         }
     }
     Error::collect(errors)?;
-    if results.are_objects() {
+    if results.prints_objects() {
         let objects = applied.iter().map(|(_, object)| object.clone());
-        results.print_together(objects.collect())?;
+        results.print_list(objects.collect())?;
     }
     if cx.bool("prune") {
         prune::prune(cx, allowed, &applied, dry_run, &results).await?;
@@ -243,7 +243,7 @@ async fn client_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &
     loop {
         tries += 1;
         match patch_existing(cx, item, &modified, &current, dry_run).await {
-            Err(e) if e.is_conflict() && tries < MOST_TRIES => {
+            Err(e) if e.is_conflict() && tries < MAX_ATTEMPTS => {
                 current = cx.client()?.get(&item.path()).await?
             }
             Err(e) if (e.is_conflict() || e.reason() == "Invalid") && cx.bool("force") => {
@@ -266,7 +266,7 @@ fn explain_get(item: &Item, e: Error) -> Error {
             status["message"] = Value::from(message);
             Error::Status(status)
         }
-        other => other.behind(&words),
+        other => other.context(&words),
     }
 }
 
@@ -352,14 +352,14 @@ async fn replace_by_force(
         dry_run: DryRun::None,
     };
     let uid = delete::delete_one(cx, item, &options).await?;
-    super::until::gone(cx, item, &uid, std::time::Duration::from_secs(300)).await?;
+    super::until::deleted(cx, item, &uid, std::time::Duration::from_secs(300)).await?;
     match create(cx, item, modified, DryRun::None).await {
         Ok((object, _)) => Ok((object, "configured")),
         Err(refused) => Err(match create(cx, item, original, DryRun::None).await {
             Ok(_) => refused,
             Err(lost) => Error::Many(vec![
                 refused,
-                lost.behind("failed to restore the original object:"),
+                lost.context("failed to restore the original object:"),
             ]),
         }),
     }

@@ -4,8 +4,8 @@
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::mapping::{self, Res};
-use crate::print::{DryRun, Results};
+use crate::mapping::{self, SharedResource};
+use crate::print::{DryRun, ResultPrinter};
 use crate::source::{self, Item};
 use crate::verbs::LAST_APPLIED;
 use crate::verbs::delete;
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// The types pruned without `--prune-allowlist`: namespaced ones, then cluster-scoped ones.
-static USUAL: &[&LazyLock<Res>] = &[
+static DEFAULT_ALLOWLIST: &[&LazyLock<SharedResource>] = &[
     &resources::CONFIG_MAPS,
     &resources::ENDPOINTS,
     &resources::PERSISTENT_VOLUME_CLAIMS,
@@ -60,7 +60,7 @@ pub(super) fn check(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// An entry isn't GROUP/VERSION/KIND, or the server doesn't have the type.
-pub async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
+pub async fn allowlist(cx: &Cx) -> Outcome<Vec<SharedResource>> {
     let mut found = Vec::new();
     for word in cx.flags.list("prune-allowlist") {
         let [group, version, kind] = word.split('/').collect::<Vec<_>>()[..] else {
@@ -82,13 +82,13 @@ pub async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
     Ok(found)
 }
 
-/// Deletes what was applied once and is not among what was applied now.
+/// Deletes the objects that were applied earlier but not this time.
 pub(super) async fn prune(
     cx: &Cx,
-    allowed: Vec<Res>,
+    allowed: Vec<SharedResource>,
     applied: &[(&Item, Value)],
     dry_run: DryRun,
-    results: &Results<'_>,
+    results: &ResultPrinter<'_>,
 ) -> Outcome {
     let options = delete::Options {
         grace: cx.flags.int("grace-period"),
@@ -107,7 +107,7 @@ pub(super) async fn prune(
 /// The objects that pruning deletes.
 pub async fn obsolete(
     cx: &Cx,
-    allowed: Vec<Res>,
+    allowed: Vec<SharedResource>,
     applied: &[(&Item, Value)],
 ) -> Outcome<Vec<Item>> {
     let kinds = if allowed.is_empty() {
@@ -115,7 +115,10 @@ pub async fn obsolete(
             "{} Deprecated: kubectl apply will no longer prune non-namespaced resources by default when used with the --namespace flag in a future release. To preserve the current behaviour, list the resources you want to target explicitly in the --prune-allowlist flag.",
             go::klog::header('W', "prune.go:71")
         );
-        USUAL.iter().map(|res| Res::clone(res)).collect()
+        DEFAULT_ALLOWLIST
+            .iter()
+            .map(|res| SharedResource::clone(res))
+            .collect()
     } else {
         allowed
     };
@@ -157,6 +160,6 @@ pub async fn obsolete(
 }
 
 /// `apps/v1`, and `/v1` for the core group.
-fn go_version(res: &Res) -> String {
+fn go_version(res: &SharedResource) -> String {
     format!("{}/{}", res.group, res.version)
 }

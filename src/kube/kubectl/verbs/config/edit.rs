@@ -2,10 +2,10 @@
 //! entries.
 
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, write_line, write_out};
 use crate::error::{Outcome, fail};
-use crate::files::{Kubeconfig, write_whole};
-use crate::flags::usage;
+use crate::files::{Kubeconfig, write_atomically};
+use crate::flags::usage_error;
 use go::quote;
 use kube_api::kubeconfig::{self, Section};
 use kube_api::object::text;
@@ -76,7 +76,7 @@ pub(super) fn default_file(config: &Kubeconfig) -> PathBuf {
 }
 
 /// The file that has the entry, otherwise the default one.
-pub(super) fn home(config: &Kubeconfig, section: Section, name: &str) -> PathBuf {
+pub(super) fn file_with_entry(config: &Kubeconfig, section: Section, name: &str) -> PathBuf {
     let mut files = config.files.iter();
     files
         .find(|(_, value)| kubeconfig::entry(value, section, name).is_some())
@@ -84,7 +84,7 @@ pub(super) fn home(config: &Kubeconfig, section: Section, name: &str) -> PathBuf
 }
 
 /// Edits a file, creating it if necessary. Doesn't write if nothing changed.
-pub(super) fn change(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> Outcome {
+pub(super) fn edit_file(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> Outcome {
     let mut value = match std::fs::read_to_string(path) {
         Ok(text) => kubeconfig::parse(&path.to_string_lossy(), &text)?,
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => kubeconfig::empty(),
@@ -105,7 +105,7 @@ pub(super) fn change(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> O
     if value == before {
         return Ok(());
     }
-    write_whole(path, go::yaml::to_string(&value).as_bytes())
+    write_atomically(path, go::yaml::to_string(&value).as_bytes())
 }
 
 /// Stores an entry in its file. Paths inside that file's directory are made relative.
@@ -115,25 +115,25 @@ pub(super) fn put_entry(
     name: &str,
     mut body: Value,
 ) -> Outcome {
-    let path = home(config, section, name);
+    let path = file_with_entry(config, section, name);
     if let Some(directory) = std::path::absolute(&path)?.parent() {
-        kubeconfig::loosen_files(&mut body, section, directory);
+        kubeconfig::make_paths_relative(&mut body, section, directory);
     }
-    change(&path, |value| {
+    edit_file(&path, |value| {
         kubeconfig::set_entry(value, section, name, body);
         Ok(())
     })
 }
 
 /// The wrong number of arguments: upstream kubectl prints its help, too.
-pub(super) fn unexpected<T>(cx: &Cx, words: &str) -> Outcome<T> {
-    put(&super::help(cx))?;
+pub(super) fn unexpected_arguments<T>(cx: &Cx, words: &str) -> Outcome<T> {
+    write_out(&super::help(cx))?;
     fail(format!("{words} args: [{}]", cx.args().join(" ")))
 }
 
 fn use_context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
-        return unexpected(cx, "Unexpected");
+        return unexpected_arguments(cx, "Unexpected");
     };
     if name.is_empty() {
         return fail("empty context names are not allowed");
@@ -141,16 +141,16 @@ fn use_context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     if kubeconfig::entry(&config.merged, Section::Contexts, name).is_none() {
         return fail(format!("no context exists with the name: {}", quote(name)));
     }
-    change(&default_file(config), |value| {
+    edit_file(&default_file(config), |value| {
         value["current-context"] = Value::from(name.as_str());
         Ok(())
     })?;
-    say(format!("Switched to context {}.", quote(name)))
+    write_line(format!("Switched to context {}.", quote(name)))
 }
 
 fn rename(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [old, new] = cx.args() else {
-        return unexpected(cx, "Unexpected");
+        return unexpected_arguments(cx, "Unexpected");
     };
     let shown = default_file(config);
     let Some(body) = kubeconfig::entry(&config.merged, Section::Contexts, old).cloned() else {
@@ -168,26 +168,26 @@ fn rename(cx: &Cx, config: &Kubeconfig) -> Outcome {
             shown.display()
         ));
     }
-    change(&home(config, Section::Contexts, old), |value| {
+    edit_file(&file_with_entry(config, Section::Contexts, old), |value| {
         kubeconfig::remove_entry(value, Section::Contexts, old);
         kubeconfig::set_entry(value, Section::Contexts, new, body);
         Ok(())
     })?;
     if text(&config.merged, "current-context") == old {
-        change(&default_file(config), |value| {
+        edit_file(&default_file(config), |value| {
             value["current-context"] = Value::from(new.as_str());
             Ok(())
         })?;
     }
-    say(format!("Context {} renamed to {}.", quote(old), quote(new)))
+    write_line(format!("Context {} renamed to {}.", quote(old), quote(new)))
 }
 
 fn delete(cx: &Cx, config: &Kubeconfig, section: Section) -> Outcome {
     let [name] = cx.args() else {
         if section == Section::Users {
-            return usage(cx.command, "user to delete is required");
+            return usage_error(cx.command, "user to delete is required");
         }
-        return put(&super::help(cx));
+        return write_out(&super::help(cx));
     };
     let shown = default_file(config);
     if kubeconfig::entry(&config.merged, section, name).is_none() {
@@ -202,11 +202,11 @@ fn delete(cx: &Cx, config: &Kubeconfig, section: Section) -> Outcome {
             "warning: this removed your active context, use \"kubectl config use-context\" to select a different one"
         );
     }
-    change(&home(config, section, name), |value| {
+    edit_file(&file_with_entry(config, section, name), |value| {
         kubeconfig::remove_entry(value, section, name);
         Ok(())
     })?;
-    say(format!(
+    write_line(format!(
         "deleted {} {name} from {}",
         section.body(),
         shown.display()

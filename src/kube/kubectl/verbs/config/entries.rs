@@ -1,9 +1,9 @@
 //! `kubectl config set-context`, `set-cluster`, `set-credentials`.
 
-use super::edit::{put_entry, unexpected};
+use super::edit::{put_entry, unexpected_arguments};
 use super::embed;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
 use go::pflag::{Flag, Kind};
@@ -97,7 +97,7 @@ fn context(cx: &Cx, config: &Kubeconfig) -> Outcome {
             return fail("you must specify a non-empty context name or --current");
         }
         [_] => return fail("you cannot specify both a context name and --current"),
-        _ => return unexpected(cx, "Unexpected"),
+        _ => return unexpected_arguments(cx, "Unexpected"),
     };
     if name.is_empty() {
         return fail("no current context is set");
@@ -107,7 +107,7 @@ fn context(cx: &Cx, config: &Kubeconfig) -> Outcome {
         .cloned()
         .unwrap_or_else(|| json!({"cluster": "", "user": ""}));
     for field in ["cluster", "user", "namespace"] {
-        if cx.flags.given(field) {
+        if cx.flags.is_given(field) {
             body[field] = Value::from(cx.text(field));
         }
     }
@@ -122,7 +122,7 @@ fn context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     } else {
         "created"
     };
-    say(format!("Context {} {done}.", quote(name)))
+    write_line(format!("Context {} {done}.", quote(name)))
 }
 
 /// The present body of an entry, or an empty one.
@@ -134,7 +134,7 @@ fn body(config: &Kubeconfig, section: Section, name: &str) -> Map<String, Value>
 
 /// Sets the string fields that were given, and removes the empty ones.
 fn text_fields(cx: &Cx, body: &mut Map<String, Value>, fields: &[&str]) {
-    for field in fields.iter().filter(|field| cx.flags.given(field)) {
+    for field in fields.iter().filter(|field| cx.flags.is_given(field)) {
         match cx.text(field) {
             "" => body.remove(*field),
             text => body.insert((*field).to_owned(), Value::from(text)),
@@ -168,7 +168,7 @@ fn check_embedded(cx: &Cx, fields: &[&str]) -> Outcome {
 
 /// A flag that names a file: kept as an absolute name, or its content embedded.
 fn file_field(cx: &Cx, body: &mut Map<String, Value>, field: &str) -> Outcome {
-    if !cx.flags.given(field) {
+    if !cx.flags.is_given(field) {
         return Ok(());
     }
     let path = std::path::absolute(cx.text(field))?;
@@ -185,7 +185,7 @@ fn file_field(cx: &Cx, body: &mut Map<String, Value>, field: &str) -> Outcome {
 
 fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
-        return unexpected(cx, "Unexpected");
+        return unexpected_arguments(cx, "Unexpected");
     };
     if name.is_empty() {
         return fail("you must specify a non-empty cluster name");
@@ -198,7 +198,7 @@ fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     }
     check_embedded(cx, &["certificate-authority"])?;
     let mut body = body(config, Section::Clusters, name);
-    if cx.flags.given("server") {
+    if cx.flags.is_given("server") {
         // The old name was the old server's.
         body.remove("tls-server-name");
     }
@@ -213,12 +213,12 @@ fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     }
     file_field(cx, &mut body, "certificate-authority")?;
     put_entry(config, Section::Clusters, name, Value::Object(body))?;
-    say(format!("Cluster {} set.", quote(name)))
+    write_line(format!("Cluster {} set.", quote(name)))
 }
 
 fn user(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
-        return unexpected(cx, "unexpected");
+        return unexpected_arguments(cx, "unexpected");
     };
     if name.is_empty() {
         return fail("you must specify a non-empty user name");
@@ -241,10 +241,10 @@ fn user(cx: &Cx, config: &Kubeconfig) -> Outcome {
     } else if basic {
         body.remove("token");
     }
-    provider(cx, &mut body)?;
-    program(cx, &mut body)?;
+    auth_provider(cx, &mut body)?;
+    exec_plugin(cx, &mut body)?;
     put_entry(config, Section::Users, name, Value::Object(body))?;
-    say(format!("User {} set.", quote(name)))
+    write_line(format!("User {} set.", quote(name)))
 }
 
 /// `key=value` sets, `key-` removes.
@@ -262,14 +262,14 @@ fn pairs<'a>(cx: &'a Cx, flag: &str) -> Outcome<Vec<(&'a str, Option<&'a str>)>>
 }
 
 fn unexpected_pair<T>(cx: &Cx, flag: &str, word: &str) -> Outcome<T> {
-    crate::cx::put(&super::help(cx))?;
+    crate::cx::write_out(&super::help(cx))?;
     fail(format!("invalid {flag} format: {word}"))
 }
 
-fn provider(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
+fn auth_provider(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
     let name = cx.text("auth-provider");
     let known = body.get("auth-provider").map(|provider| &provider["name"]);
-    if cx.flags.given("auth-provider") && known != Some(&Value::from(name)) {
+    if cx.flags.is_given("auth-provider") && known != Some(&Value::from(name)) {
         body.insert(
             "auth-provider".to_owned(),
             json!({"config": {}, "name": name}),
@@ -288,13 +288,13 @@ fn provider(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
 }
 
 /// Configures an exec credential plugin.
-fn program(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
+fn exec_plugin(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
     let modes = ["", "Never", "IfAvailable", "Always"];
     if !modes.contains(&cx.text("exec-interactive-mode")) {
         return fail("invalid interactive mode type, can be only IfAvailable, Never, Always");
     }
     let variables = pairs(cx, "exec-env")?;
-    if cx.flags.given("exec-command") {
+    if cx.flags.is_given("exec-command") {
         let new = json!({"args": null, "env": null, "provideClusterInfo": false});
         let exec = body.entry("exec").or_insert(new);
         exec["command"] = Value::from(cx.text("exec-command"));
@@ -307,14 +307,14 @@ fn program(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
         ("exec-api-version", "apiVersion"),
         ("exec-interactive-mode", "interactiveMode"),
     ] {
-        if cx.flags.given(flag) {
+        if cx.flags.is_given(flag) {
             exec[field] = Value::from(cx.text(flag));
         }
     }
-    if cx.flags.given("exec-arg") {
+    if cx.flags.is_given("exec-arg") {
         exec["args"] = json!(cx.flags.list("exec-arg"));
     }
-    if cx.flags.given("exec-provide-cluster-info") {
+    if cx.flags.is_given("exec-provide-cluster-info") {
         exec["provideClusterInfo"] = Value::from(cx.bool("exec-provide-cluster-info"));
     }
     if variables.is_empty() {

@@ -7,10 +7,10 @@ mod entries;
 mod property;
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, write_line, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::files::{self, Kubeconfig};
-use crate::flags::{self, usage};
+use crate::flags::{self, usage_error};
 use crate::print::Format;
 use crate::print::tabwriter::LIST;
 use go::pflag::{Flag, Kind};
@@ -119,13 +119,13 @@ fn help(cx: &Cx) -> String {
         .children
         .iter()
         .find(|child| child.path == cx.command);
-    crate::command::help::of(command.unwrap_or(&&CONFIG))
+    crate::command::help::for_command(command.unwrap_or(&&CONFIG))
 }
 
 fn current_context(config: &Kubeconfig) -> Outcome {
     match current(config) {
         "" => fail("current-context is not set"),
-        name => say(name),
+        name => write_line(name),
     }
 }
 
@@ -135,7 +135,7 @@ fn current(config: &Kubeconfig) -> &str {
 
 fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
     if !cx.args().is_empty() {
-        return usage(
+        return usage_error(
             "config view",
             format!("unexpected arguments: [{}]", cx.args().join(" ")),
         );
@@ -162,8 +162,8 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
         shown = kubeconfig::redacted(&shown);
     }
     match Format::from_flags(cx, false)? {
-        Format::Plain => put(&go::yaml::to_string(&shown)),
-        other => put(&other.render(cx, &shown)?),
+        Format::Plain => write_out(&go::yaml::to_string(&shown)),
+        other => write_out(&other.render(cx, &shown)?),
     }
 }
 
@@ -239,15 +239,15 @@ fn get_contexts(cx: &Cx, config: &Kubeconfig) -> Outcome {
             text(body, "namespace")
         ));
     }
-    put(&LIST.format(&rows))?;
+    write_out(&LIST.format(&rows))?;
     Error::collect(errors)
 }
 
 fn names(config: &Kubeconfig, section: Section, head: &str) -> Outcome {
     let all = list(&config.merged, section.list());
-    say(head)?;
+    write_line(head)?;
     for entry in all {
-        say(text(entry, "name"))?;
+        write_line(text(entry, "name"))?;
     }
     Ok(())
 }

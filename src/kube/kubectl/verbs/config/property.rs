@@ -1,8 +1,8 @@
 //! `kubectl config set`, `unset`: single values by their path.
 
-use super::edit::{change, default_file, home, unexpected};
+use super::edit::{default_file, edit_file, file_with_entry, unexpected_arguments};
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
 
@@ -107,7 +107,7 @@ impl<'p> Property<'p> {
 }
 
 /// The text as the field's type.
-fn typed(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
+fn typed_value(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
     match field {
         "insecure-skip-tls-verify" | "disable-compression" => {
             match go::strconv::parse_bool(text.as_bytes())? {
@@ -122,7 +122,7 @@ fn typed(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
             Ok(_) => Ok(Value::from(text)),
             Err(e) => fail(format!(
                 "error decoding input value: {}",
-                go_words(&e, text)
+                base64_error(&e, text)
             )),
         },
         _ => Ok(Value::from(text)),
@@ -130,7 +130,7 @@ fn typed(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
 }
 
 /// Go's message for invalid base64.
-fn go_words(e: &base64::DecodeError, text: &str) -> String {
+fn base64_error(e: &base64::DecodeError, text: &str) -> String {
     let at = match e {
         base64::DecodeError::InvalidByte(at, _) => *at,
         // Go reports the start of the incomplete four-character group.
@@ -141,19 +141,19 @@ fn go_words(e: &base64::DecodeError, text: &str) -> String {
 
 fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [path, new] = cx.args() else {
-        return unexpected(cx, "Unexpected");
+        return unexpected_arguments(cx, "Unexpected");
     };
     if new.is_empty() {
         return fail("you cannot use set to unset a property");
     }
     match Property::parse(path)? {
-        Property::CurrentContext => change(&default_file(config), |value| {
+        Property::CurrentContext => edit_file(&default_file(config), |value| {
             value["current-context"] = Value::from(new.as_str());
             Ok(())
         })?,
         Property::Field(section, name, field) => {
-            let new = typed(cx, field, new)?;
-            change(&home(config, section, name), |value| {
+            let new = typed_value(cx, field, new)?;
+            edit_file(&file_with_entry(config, section, name), |value| {
                 let known = kubeconfig::entry(value, section, name).cloned();
                 let mut body = known.unwrap_or_else(|| match section {
                     Section::Clusters => json!({"server": ""}),
@@ -175,17 +175,17 @@ fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {
             ));
         }
     }
-    say(format!("Property {} set.", quote(path)))
+    write_line(format!("Property {} set.", quote(path)))
 }
 
 fn unset(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [path] = cx.args() else {
-        return unexpected(cx, "Unexpected");
+        return unexpected_arguments(cx, "Unexpected");
     };
     match Property::parse(path)? {
         Property::CurrentContext => {
             for (file, _) in &config.files {
-                change(file, |value| {
+                edit_file(file, |value| {
                     value["current-context"] = Value::from("");
                     Ok(())
                 })?;
@@ -193,19 +193,21 @@ fn unset(cx: &Cx, config: &Kubeconfig) -> Outcome {
         }
         Property::Section(section) => {
             for (file, _) in &config.files {
-                change(file, |value| {
+                edit_file(file, |value| {
                     value[section.list()] = Value::Null;
                     Ok(())
                 })?;
             }
         }
-        Property::Entry(section, name) => change(&home(config, section, name), |value| {
-            kubeconfig::remove_entry(value, section, name);
-            Ok(())
-        })?,
+        Property::Entry(section, name) => {
+            edit_file(&file_with_entry(config, section, name), |value| {
+                kubeconfig::remove_entry(value, section, name);
+                Ok(())
+            })?
+        }
         Property::Field(section, name, field) => {
             let missing = || Error::Message(format!("current map key `{name}` is invalid"));
-            change(&home(config, section, name), |value| {
+            edit_file(&file_with_entry(config, section, name), |value| {
                 let known = kubeconfig::entry(value, section, name).cloned();
                 let mut body = known.ok_or_else(missing)?;
                 match (field, body.as_object_mut()) {
@@ -219,7 +221,7 @@ fn unset(cx: &Cx, config: &Kubeconfig) -> Outcome {
             })?;
         }
     }
-    say(format!("Property {} unset.", quote(path)))
+    write_line(format!("Property {} unset.", quote(path)))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! `create rolebinding`, `create clusterrolebinding`.
 
-use super::{begin, finish, one_name};
+use super::{create_and_print, single_name, skeleton};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
@@ -54,7 +54,7 @@ const GROUP: &str = "rbac.authorization.k8s.io";
 
 async fn binding(cx: &Cx) -> Outcome {
     let cluster = cx.command == "create clusterrolebinding";
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let cluster_role = cx.text("clusterrole");
     let role = if cluster { "" } else { cx.text("role") };
     if cluster_role.is_empty() == role.is_empty() {
@@ -65,7 +65,7 @@ async fn binding(cx: &Cx) -> Outcome {
     } else {
         "RoleBinding"
     };
-    let mut object = begin(&format!("{GROUP}/v1"), kind, name);
+    let mut object = skeleton(&format!("{GROUP}/v1"), kind, name);
     object["roleRef"] = if role.is_empty() {
         json!({"apiGroup": GROUP, "kind": "ClusterRole", "name": cluster_role})
     } else {
@@ -80,7 +80,7 @@ async fn binding(cx: &Cx) -> Outcome {
     } else {
         "failed to create rolebinding:"
     };
-    finish(cx, object, failure).await
+    create_and_print(cx, object, failure).await
 }
 
 fn subjects(cx: &Cx) -> Outcome<Vec<Value>> {

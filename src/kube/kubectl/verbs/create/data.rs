@@ -1,6 +1,6 @@
 //! `create configmap`, `create secret …`.
 
-use super::{begin, one_name};
+use super::{single_name, skeleton};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
@@ -231,7 +231,7 @@ fn from_file(source: &str, entries: &mut Entries) -> Outcome {
 }
 
 async fn configmap(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let (mut data, mut binary) = (Map::new(), Map::new());
     for (key, content) in gather(cx)? {
         let problems = kube_api::names::config_key(&key).join(",");
@@ -251,7 +251,7 @@ async fn configmap(cx: &Cx) -> Outcome {
             Err(bytes) => binary.insert(key, Value::from(STANDARD.encode(bytes.as_bytes()))),
         };
     }
-    let mut object = begin("v1", "ConfigMap", name);
+    let mut object = skeleton("v1", "ConfigMap", name);
     if !data.is_empty() {
         object["data"] = Value::Object(data);
     }
@@ -285,7 +285,7 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
             .collect();
         object["metadata"]["name"] = json!(format!("{name}-{hash}"));
     }
-    super::finish(cx, object, failure).await
+    super::create_and_print(cx, object, failure).await
 }
 
 fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
@@ -311,7 +311,7 @@ fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
 }
 
 async fn generic(cx: &Cx) -> Outcome {
-    let mut object = begin("v1", "Secret", one_name(cx)?);
+    let mut object = skeleton("v1", "Secret", single_name(cx)?);
     let data = encode(gather(cx)?)?;
     if !data.is_empty() {
         object["data"] = Value::Object(data);
@@ -323,7 +323,7 @@ async fn generic(cx: &Cx) -> Outcome {
 }
 
 async fn tls(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     if cx.text("key").is_empty() || cx.text("cert").is_empty() {
         return fail("key and cert must be specified");
     }
@@ -337,7 +337,7 @@ async fn tls(cx: &Cx) -> Outcome {
     };
     let (certificate, key) = (file(cx.text("cert"))?, file(cx.text("key"))?);
     check_pair(&certificate, &key)?;
-    let mut object = begin("v1", "Secret", name);
+    let mut object = skeleton("v1", "Secret", name);
     object["data"] = Value::Object(encode(vec![
         ("tls.crt".to_owned(), certificate),
         ("tls.key".to_owned(), key),
@@ -356,10 +356,10 @@ fn check_pair(certificate: &[u8], key: &[u8]) -> Outcome {
 }
 
 async fn registry(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
-    let mut object = begin("v1", "Secret", name);
+    let name = single_name(cx)?;
+    let mut object = skeleton("v1", "Secret", name);
     object["type"] = Value::from("kubernetes.io/dockerconfigjson");
-    if cx.flags.given("from-file") {
+    if cx.flags.is_given("from-file") {
         let mut entries = Entries::new();
         for source in cx.flags.list("from-file") {
             from_file(source, &mut entries)?;

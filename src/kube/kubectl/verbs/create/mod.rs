@@ -13,10 +13,10 @@ mod workload;
 pub use policy::selector;
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
+use crate::flags::{self, usage_error};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::Item;
 use crate::source::manifest;
@@ -114,11 +114,11 @@ pub static TOKEN: Command = Command {
 };
 
 /// The one NAME of a generator.
-fn one_name(cx: &Cx) -> Outcome<&str> {
+fn single_name(cx: &Cx) -> Outcome<&str> {
     let before_dash = &cx.args()[..cx.flags.dash.unwrap_or(cx.args().len())];
     match before_dash {
         [name] => Ok(name),
-        other => usage(
+        other => usage_error(
             cx.command,
             format!("exactly one NAME is required, got {}", other.len()),
         ),
@@ -131,7 +131,7 @@ fn after_dash(cx: &Cx) -> &[String] {
 }
 
 /// An object's skeleton, as a typed struct prints it.
-fn begin(api_version: &str, kind: &str, name: &str) -> Value {
+fn skeleton(api_version: &str, kind: &str, name: &str) -> Value {
     json!({
         "apiVersion": api_version,
         "kind": kind,
@@ -149,15 +149,15 @@ pub fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
         _ => "Strict",
     };
     with_dry_run(Target::new(collection), dry_run)
-        .with_some("fieldManager", cx.text("field-manager"))
+        .with_non_empty("fieldManager", cx.text("field-manager"))
         .with("fieldValidation", validation)
 }
 
 /// Creates a generated object (or does a dry run) and prints the result. `failure` prefixes the
 /// server's error, for generators that wrap it.
-async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
+async fn create_and_print(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
     manifest::validates(cx)?;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     let (version, kind) = (
         kube_api::object::text(&object, "apiVersion"),
@@ -192,7 +192,7 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
         .await
         .map_err(|e| match failure {
             "" => e,
-            words => e.behind(words),
+            words => e.context(words),
         })?;
     results.print(res, &created, "created")
 }
@@ -211,7 +211,7 @@ pub fn save_config(object: &mut Value) {
 
 /// Like [`save_config`], for a generated object, whose fields are in struct order.
 pub fn save_typed_config(object: &mut Value) {
-    let pretty = kube_api::typed::json_pretty(object);
+    let pretty = kube_api::struct_order::json_pretty(object);
     let lines = pretty
         .lines()
         .map(str::trim)
@@ -242,11 +242,11 @@ async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         return raw(cx, Method::POST).await;
     }
-    if cx.args().is_empty() && !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if cx.args().is_empty() && !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {
-        return usage(
+        return usage_error(
             "create",
             format!("Unexpected args: [{}]", cx.args().join(" ")),
         );
@@ -254,7 +254,7 @@ async fn files(cx: &Cx) -> Outcome {
     if cx.bool("edit") {
         return fail("--edit is not supported: edit the file, then create from it");
     }
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     let (items, mut errors) = manifest::read(cx).await?;
     if items.is_empty() && errors.is_empty() {
@@ -295,23 +295,23 @@ pub async fn raw(cx: &Cx, method: Method) -> Outcome {
         .client()?
         .bytes(method, cx.flags.raw_path()?, &headers, body)
         .await?;
-    crate::cx::put_bytes(&answer)
+    crate::cx::write_out_bytes(&answer)
 }
 
 async fn namespace(cx: &Cx) -> Outcome {
-    let mut object = begin("v1", "Namespace", one_name(cx)?);
+    let mut object = skeleton("v1", "Namespace", single_name(cx)?);
     object["spec"] = json!({});
     object["status"] = json!({});
-    finish(cx, object, "").await
+    create_and_print(cx, object, "").await
 }
 
 async fn service_account(cx: &Cx) -> Outcome {
-    let object = begin("v1", "ServiceAccount", one_name(cx)?);
-    finish(cx, object, "failed to create serviceaccount:").await
+    let object = skeleton("v1", "ServiceAccount", single_name(cx)?);
+    create_and_print(cx, object, "failed to create serviceaccount:").await
 }
 
 async fn token(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let Some(duration) = cx.flags.duration("duration") else {
         return fail("--duration must be greater than or equal to 0");
     };
@@ -358,7 +358,7 @@ async fn token(cx: &Cx) -> Outcome {
         .client()?
         .post(&path, &request)
         .await
-        .map_err(|e| e.behind("failed to create token:"))?;
+        .map_err(|e| e.context("failed to create token:"))?;
     let token = kube_api::object::text(&answer, "status.token");
     if token.is_empty() {
         return fail("failed to create token: no token in server response");
@@ -366,11 +366,11 @@ async fn token(cx: &Cx) -> Outcome {
     if cx.text("output").is_empty() {
         // A line break is only for people.
         return if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
-            say(token)
+            write_line(token)
         } else {
-            crate::cx::put(token)
+            crate::cx::write_out(token)
         };
     }
     let format = crate::print::Format::from_flags(cx, false)?;
-    crate::cx::put(&format.render(cx, &answer)?)
+    crate::cx::write_out(&format.render(cx, &answer)?)
 }

@@ -1,6 +1,6 @@
 //! `create service …`, `create ingress`.
 
-use super::{begin, finish, one_name};
+use super::{create_and_print, single_name, skeleton};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
@@ -119,7 +119,7 @@ pub static SERVICE_NODEPORT: Command = Command {
 };
 
 async fn service(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let kind = match cx.command {
         "create service clusterip" => "ClusterIP",
         "create service nodeport" => "NodePort",
@@ -143,7 +143,7 @@ async fn service(cx: &Cx) -> Outcome {
         }
         ports.push(port);
     }
-    let mut object = begin("v1", "Service", name);
+    let mut object = skeleton("v1", "Service", name);
     object["metadata"]["labels"] = json!({"app": name});
     object["spec"] = json!({"selector": {"app": name}, "type": kind});
     if !ports.is_empty() {
@@ -160,7 +160,7 @@ async fn service(cx: &Cx) -> Outcome {
         object["spec"]["externalName"] = Value::from(cx.text("external-name"));
     }
     object["status"] = json!({"loadBalancer": {}});
-    finish(cx, object, &format!("failed to create {kind} service:")).await
+    create_and_print(cx, object, &format!("failed to create {kind} service:")).await
 }
 
 fn number(text: &str) -> Outcome<u64> {
@@ -191,7 +191,7 @@ fn backend(service: &str, port: &str) -> Value {
 }
 
 async fn ingress(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let rules = cx.flags.list("rule");
     let default = cx.text("default-backend");
     if rules.is_empty() && default.is_empty() {
@@ -199,7 +199,7 @@ async fn ingress(cx: &Cx) -> Outcome {
             "not enough information provided: every ingress has to either specify a default-backend (which catches all traffic) or a list of rules (which catch specific paths)",
         );
     }
-    let mut object = begin("networking.k8s.io/v1", "Ingress", name);
+    let mut object = skeleton("networking.k8s.io/v1", "Ingress", name);
     object["spec"] = json!({});
     if !cx.text("class").is_empty() {
         object["spec"]["ingressClassName"] = Value::from(cx.text("class"));
@@ -241,7 +241,7 @@ async fn ingress(cx: &Cx) -> Outcome {
         object["spec"]["tls"] = Value::Array(tls);
     }
     object["status"] = json!({"loadBalancer": {}});
-    finish(cx, object, "failed to create ingress:").await
+    create_and_print(cx, object, "failed to create ingress:").await
 }
 
 /// `host/path=service:port[,tls[=secret]]`; a trailing `*` makes it a prefix.

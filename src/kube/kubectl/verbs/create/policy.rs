@@ -1,6 +1,6 @@
 //! `create role`, `clusterrole`, `quota`, `priorityclass`, `poddisruptionbudget`.
 
-use super::{begin, finish, one_name};
+use super::{create_and_print, single_name, skeleton};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::discovery;
@@ -166,20 +166,20 @@ fn aggregated(cx: &Cx) -> Outcome<Option<Value>> {
 
 async fn role(cx: &Cx) -> Outcome {
     let cluster = cx.command == "create clusterrole";
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let kind = if cluster { "ClusterRole" } else { "Role" };
-    let mut object = begin("rbac.authorization.k8s.io/v1", kind, name);
+    let mut object = skeleton("rbac.authorization.k8s.io/v1", kind, name);
     let failure = "";
     if cluster && let Some(rule) = aggregated(cx)? {
         let others = ["verb", "resource", "resource-name", "non-resource-url"];
-        if others.iter().any(|flag| cx.flags.given(flag)) {
+        if others.iter().any(|flag| cx.flags.is_given(flag)) {
             return fail(
                 "aggregation rule must be specified without nonResourceURLs, verbs, resources or resourceNames",
             );
         }
         object["aggregationRule"] = rule;
         object["rules"] = Value::Null;
-        return finish(cx, object, failure).await;
+        return create_and_print(cx, object, failure).await;
     }
     let mut verbs = unique(cx.flags.list("verb"));
     if verbs.is_empty() {
@@ -214,7 +214,7 @@ async fn role(cx: &Cx) -> Outcome {
         rules.push(url_rule(urls, &verbs)?);
     }
     object["rules"] = Value::Array(rules);
-    finish(cx, object, failure).await
+    create_and_print(cx, object, failure).await
 }
 
 fn url_rule(urls: Vec<String>, verbs: &[String]) -> Outcome<Value> {
@@ -238,7 +238,7 @@ fn url_rule(urls: Vec<String>, verbs: &[String]) -> Outcome<Value> {
 }
 
 /// Verbs that only apply to certain resources, given as group and plural.
-const SPECIAL: &[(&str, &[(&str, &str)])] = &[
+const SPECIAL_VERBS: &[(&str, &[(&str, &str)])] = &[
     (
         "use",
         &[
@@ -273,7 +273,7 @@ async fn named(cx: &Cx, word: &str) -> Outcome<(String, String)> {
 
 /// One rule for each API group, by the groups' names.
 async fn resource_rules(cx: &Cx, resources: &[&str], verbs: &[String]) -> Outcome<Vec<Value>> {
-    discovery::ensure(cx, 2).await?;
+    discovery::ensure_cached(cx, 2).await?;
     let resources: &[&str] = if resources.contains(&"*") {
         &["*"]
     } else {
@@ -299,7 +299,7 @@ async fn resource_rules(cx: &Cx, resources: &[&str], verbs: &[String]) -> Outcom
         };
         let known = found.as_ref().unwrap_or(&as_typed);
         let mut special = false;
-        for (verb, places) in SPECIAL
+        for (verb, places) in SPECIAL_VERBS
             .iter()
             .filter(|(verb, _)| checked && has(verbs, verb))
         {
@@ -339,7 +339,7 @@ fn has(verbs: &[String], verb: &str) -> bool {
 }
 
 async fn quota(cx: &Cx) -> Outcome {
-    let mut object = begin("v1", "ResourceQuota", one_name(cx)?);
+    let mut object = skeleton("v1", "ResourceQuota", single_name(cx)?);
     let mut hard = Map::new();
     for statement in cx.text("hard").split(',').filter(|s| !s.is_empty()) {
         let Some((resource, amount)) = statement.split_once('=') else {
@@ -367,12 +367,12 @@ async fn quota(cx: &Cx) -> Outcome {
         object["spec"]["scopes"] = json!(scopes);
     }
     object["status"] = json!({});
-    finish(cx, object, "failed to create quota:").await
+    create_and_print(cx, object, "failed to create quota:").await
 }
 
 async fn priority_class(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
-    let mut object = begin("scheduling.k8s.io/v1", "PriorityClass", name);
+    let name = single_name(cx)?;
+    let mut object = skeleton("scheduling.k8s.io/v1", "PriorityClass", name);
     object["value"] = Value::from(cx.flags.int("value"));
     object["preemptionPolicy"] = Value::from(cx.text("preemption-policy"));
     if cx.bool("global-default") {
@@ -381,7 +381,7 @@ async fn priority_class(cx: &Cx) -> Outcome {
     if !cx.text("description").is_empty() {
         object["description"] = Value::from(cx.text("description"));
     }
-    finish(cx, object, "failed to create priorityclass:").await
+    create_and_print(cx, object, "failed to create priorityclass:").await
 }
 
 /// Parses a selector into a `LabelSelector`.
@@ -438,7 +438,7 @@ pub fn selector(text: &str) -> Outcome<Value> {
 }
 
 async fn disruption_budget(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let (least, most) = (cx.text("min-available"), cx.text("max-unavailable"));
     if cx.text("selector").is_empty() {
         return fail("a selector must be specified");
@@ -462,7 +462,7 @@ async fn disruption_budget(cx: &Cx) -> Outcome {
             return fail(format!("invalid format specified for {flag}"));
         }
     }
-    let mut object = begin("policy/v1", "PodDisruptionBudget", name);
+    let mut object = skeleton("policy/v1", "PodDisruptionBudget", name);
     object["spec"] = json!({"selector": selector(cx.text("selector"))?});
     for (field, text) in [("minAvailable", least), ("maxUnavailable", most)] {
         if !text.is_empty() {
@@ -470,7 +470,7 @@ async fn disruption_budget(cx: &Cx) -> Outcome {
         }
     }
     object["status"] = json!({"currentHealthy": 0, "desiredHealthy": 0, "disruptionsAllowed": 0, "expectedPods": 0});
-    finish(cx, object, "failed to create poddisruptionbudgets:").await
+    create_and_print(cx, object, "failed to create poddisruptionbudgets:").await
 }
 
 #[cfg(test)]

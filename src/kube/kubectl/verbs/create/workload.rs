@@ -1,6 +1,6 @@
 //! `create deployment`, `create job`, `create cronjob`.
 
-use super::{after_dash, begin, finish, one_name};
+use super::{after_dash, create_and_print, single_name, skeleton};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
@@ -83,7 +83,7 @@ fn container_name(image: &str) -> String {
 }
 
 async fn deployment(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let images = cx.flags.list("image");
     let command = after_dash(cx);
     if images.len() > 1 && !command.is_empty() {
@@ -102,7 +102,7 @@ async fn deployment(cx: &Cx) -> Outcome {
         }
     }
 
-    let mut object = begin("apps/v1", "Deployment", name);
+    let mut object = skeleton("apps/v1", "Deployment", name);
     let labels = json!({"app": name});
     object["metadata"]["labels"] = labels.clone();
     object["spec"] = json!({
@@ -115,7 +115,7 @@ async fn deployment(cx: &Cx) -> Outcome {
         },
     });
     object["status"] = json!({});
-    finish(cx, object, "failed to create deployment:").await
+    create_and_print(cx, object, "failed to create deployment:").await
 }
 
 fn job_container(cx: &Cx, name: &str) -> Value {
@@ -127,7 +127,7 @@ fn job_container(cx: &Cx, name: &str) -> Value {
 }
 
 async fn job(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let from = cx.text("from");
     if cx.text("image").is_empty() == from.is_empty() {
         return fail("either --image or --from must be specified");
@@ -135,7 +135,7 @@ async fn job(cx: &Cx) -> Outcome {
     if !from.is_empty() && !after_dash(cx).is_empty() {
         return fail("cannot specify --from and command");
     }
-    let mut object = begin("batch/v1", "Job", name);
+    let mut object = skeleton("batch/v1", "Job", name);
     if from.is_empty() {
         object["spec"] = json!({
             "template": {
@@ -147,14 +147,14 @@ async fn job(cx: &Cx) -> Outcome {
         from_cronjob(cx, from, &mut object).await?;
     }
     object["status"] = json!({});
-    finish(cx, object, "failed to create job:").await
+    create_and_print(cx, object, "failed to create job:").await
 }
 
 async fn from_cronjob(cx: &Cx, from: &str, object: &mut Value) -> Outcome {
     if !from.contains('/') {
         return fail("resource(s) were provided, but no name was specified");
     }
-    crate::discovery::ensure(cx, 4).await?;
+    crate::discovery::ensure_cached(cx, 4).await?;
     let item = crate::source::fetch(cx, &kube_api::resources::CRON_JOBS, from).await?;
     if item.res.kind != "CronJob" {
         return fail(format!(
@@ -182,12 +182,12 @@ async fn from_cronjob(cx: &Cx, from: &str, object: &mut Value) -> Outcome {
 }
 
 async fn cronjob(cx: &Cx) -> Outcome {
-    let name = one_name(cx)?;
+    let name = single_name(cx)?;
     let restart = match cx.text("restart") {
         "" => "OnFailure",
         other => other,
     };
-    let mut object = begin("batch/v1", "CronJob", name);
+    let mut object = skeleton("batch/v1", "CronJob", name);
     object["spec"] = json!({
         "jobTemplate": {
             "metadata": {"name": name},
@@ -199,7 +199,7 @@ async fn cronjob(cx: &Cx) -> Outcome {
         "schedule": cx.text("schedule"),
     });
     object["status"] = json!({});
-    finish(cx, object, "failed to create cronjob:").await
+    create_and_print(cx, object, "failed to create cronjob:").await
 }
 
 #[cfg(test)]

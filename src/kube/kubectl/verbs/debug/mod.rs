@@ -7,11 +7,11 @@ mod profile;
 use super::{attach, pods, remote};
 use crate::client::STRATEGIC_PATCH;
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Outcome, fail};
 use crate::{flags, source};
 use go::pflag::{Flag, Kind};
-use kube_api::image::well_formed;
+use kube_api::image::is_well_formed;
 use kube_api::object::{self, list, name, namespace, text};
 use kube_api::resources::PODS;
 use profile::Profile;
@@ -75,11 +75,11 @@ fn pairs<'a>(cx: &'a Cx, flag: &str) -> Outcome<BTreeMap<&'a str, &'a str>> {
     cx.flags.list(flag).into_iter().map(parse).collect()
 }
 
-fn inform(cx: &Cx, message: String) -> Outcome {
+fn print_unless_quiet(cx: &Cx, message: String) -> Outcome {
     if cx.bool("quiet") {
         Ok(())
     } else {
-        say(message)
+        write_line(message)
     }
 }
 
@@ -98,7 +98,7 @@ fn validate(cx: &Cx) -> Outcome {
         (!copies && cx.bool("same-node"), "--same-node may only be used with --copy-to."),
         (!copies && !images.is_empty(), "--set-image may only be used with --copy-to."),
         (!copies && image.is_empty(), "you must specify --image when not using --copy-to."),
-        (!image.is_empty() && !well_formed(image), &format!("invalid image name {image:?}: invalid reference format")),
+        (!image.is_empty() && !is_well_formed(image), &format!("invalid image name {image:?}: invalid reference format")),
         (targets.is_empty() && !cx.flags.has_files(), "NAME or filename is required for debug"),
         (!matches!(policy, "" | "Always" | "IfNotPresent" | "Never"), &format!("invalid image pull policy: {policy}")),
         (copies && !cx.text("target").is_empty(), "--target is incompatible with --copy-to. Use --share-processes instead."),
@@ -107,7 +107,7 @@ fn validate(cx: &Cx) -> Outcome {
     if let Some((_, message)) = rules.into_iter().find(|(is_broken, _)| *is_broken) {
         return fail(message);
     }
-    match images.iter().find(|(_, image)| !well_formed(image)) {
+    match images.iter().find(|(_, image)| !is_well_formed(image)) {
         Some((name, image)) => fail(format!(
             "invalid image name {image:?} for container {name:?}: invalid reference format"
         )),
@@ -124,7 +124,7 @@ async fn run(cx: &Cx) -> Outcome {
              because the container runtime doesn't support this feature.",
             cx.text("target")
         );
-        inform(cx, notice)?;
+        print_unless_quiet(cx, notice)?;
     }
     let mut items = if cx.flags.has_files() {
         source::from_files(cx).await?
@@ -149,7 +149,7 @@ async fn run(cx: &Cx) -> Outcome {
             }
         };
         if !container.is_empty()
-            && cx.bool(if cx.flags.given("attach") {
+            && cx.bool(if cx.flags.is_given("attach") {
                 "attach"
             } else {
                 "stdin"
@@ -166,7 +166,7 @@ fn container_name(cx: &Cx) -> Outcome<String> {
         return Ok(cx.text("container").to_owned());
     }
     let name = format!("debugger-{}", component::random_suffix(5));
-    inform(cx, format!("Defaulting debug container name to {name}."))?;
+    print_unless_quiet(cx, format!("Defaulting debug container name to {name}."))?;
     Ok(name)
 }
 
@@ -228,7 +228,7 @@ async fn on_node(cx: &Cx, profile: &Profile<'_>, node: &str) -> Outcome<(Value, 
         "" => "debugger",
         container => container,
     };
-    inform(
+    print_unless_quiet(
         cx,
         format!("Creating debugging pod {name} with container {container} on node {node}."),
     )?;
@@ -267,7 +267,7 @@ async fn copy(cx: &Cx, profile: &Profile<'_>, original: &Value) -> Outcome<(Valu
                 *container = profile.in_pod(configure(cx, container.take())?, original)?;
             }
         }
-    } else if !cx.flags.given("set-image") {
+    } else if !cx.flags.is_given("set-image") {
         return fail("you must specify image when creating new container");
     }
     let created = cx
@@ -293,7 +293,7 @@ fn plain_copy(cx: &Cx, original: &Value) -> Outcome<Value> {
     if !cx.bool("same-node") {
         object::remove(&mut pod, "spec.nodeName");
     }
-    if cx.flags.given("share-processes") {
+    if cx.flags.is_given("share-processes") {
         object::set(
             &mut pod,
             "spec.shareProcessNamespace",
@@ -336,7 +336,7 @@ async fn attach_when_started(cx: &Cx, pod: &Value, container: &str) -> Outcome {
         state["running"].is_object() || state["terminated"].is_object()
     };
     let pod = attach::wait(cx, pod, START_TIMEOUT, &has_started).await?;
-    attach::to_new(
+    attach::attach_to_new(
         cx,
         &pod,
         container,

@@ -1,6 +1,6 @@
 //! Jobs and CronJobs.
 
-use super::page::{Page, capital, count, date, or, or_none};
+use super::page::{Page, capitalized_bool, count, date, or_none, value_or};
 use super::pod;
 use kube_api::object::{list, text};
 use kube_api::selector::selector_text;
@@ -12,12 +12,12 @@ pub(super) fn job(page: &mut Page, object: &Value) {
     page.field("Selector", selector_text(&spec["selector"]));
     page.meta(object);
     pod::controlled_by(page, object);
-    page.given("Parallelism", &spec["parallelism"]);
-    page.field("Completions", or(&spec["completions"], "<unset>"));
-    page.given("Completion Mode", &spec["completionMode"]);
-    page.given("Suspend", &spec["suspend"]);
-    page.given("Backoff Limit", &spec["backoffLimit"]);
-    page.given(
+    page.optional_field("Parallelism", &spec["parallelism"]);
+    page.field("Completions", value_or(&spec["completions"], "<unset>"));
+    page.optional_field("Completion Mode", &spec["completionMode"]);
+    page.optional_field("Suspend", &spec["suspend"]);
+    page.optional_field("Backoff Limit", &spec["backoffLimit"]);
+    page.optional_field(
         "TTL Seconds After Finished",
         &spec["ttlSecondsAfterFinished"],
     );
@@ -72,14 +72,16 @@ fn indexes(all: &str) -> String {
 
 pub(super) fn cron_job(page: &mut Page, object: &Value) {
     let (spec, status) = (&object["spec"], &object["status"]);
-    let unset = |value: &Value| or(value, "<unset>");
+    let unset = |value: &Value| value_or(value, "<unset>");
     page.name(object);
     page.meta(object);
     page.field("Schedule", text(spec, "schedule"));
     page.field("Concurrency Policy", text(spec, "concurrencyPolicy"));
     page.field(
         "Suspend",
-        spec["suspend"].as_bool().map_or("<unset>", capital),
+        spec["suspend"]
+            .as_bool()
+            .map_or("<unset>", capitalized_bool),
     );
     page.field("Time Zone", unset(&spec["timeZone"]));
     page.field(

@@ -1,6 +1,6 @@
 //! The parts of a PersistentVolumeClaim that Pods and StatefulSets show too.
 
-use super::page::{Page, amount, annotation_rows, or, pairs};
+use super::page::{Page, amount, annotation_rows, pairs, value_or};
 use kube_api::object::{annotation, list, text};
 use serde_json::Value;
 
@@ -12,13 +12,16 @@ pub(super) fn claim_template(page: &mut Page, template: &Value) {
         &template["metadata"]["labels"],
         &template["metadata"]["annotations"],
     );
-    page.rows("    Labels", &further_in(pairs(labels)));
-    page.rows("    Annotations", &further_in(annotation_rows(annotations)));
+    page.rows("    Labels", &indent_rows(pairs(labels)));
+    page.rows(
+        "    Annotations",
+        &indent_rows(annotation_rows(annotations)),
+    );
     size(page, "    ", template);
 }
 
 /// Upstream kubectl indents these values, too, but for continued ones.
-fn further_in(mut rows: Vec<String>) -> Vec<String> {
+fn indent_rows(mut rows: Vec<String>) -> Vec<String> {
     if rows.is_empty() {
         rows.push("<none>".to_owned());
     }
@@ -38,12 +41,12 @@ pub(super) fn size(page: &mut Page, space: &str, claim: &Value) {
     }
     page.field(&format!("{space}Capacity"), capacity);
     page.field(&format!("{space}Access Modes"), modes);
-    page.given(&format!("{space}VolumeMode"), &spec["volumeMode"]);
+    page.optional_field(&format!("{space}VolumeMode"), &spec["volumeMode"]);
     let source = &spec["dataSource"];
     if source.is_object() {
         page.line(format_args!("{space}DataSource:"));
         for (title, part) in [("APIGroup", "apiGroup"), ("Kind", "kind"), ("Name", "name")] {
-            page.given(&format!("{space}  {title}"), &source[part]);
+            page.optional_field(&format!("{space}  {title}"), &source[part]);
         }
     }
 }
@@ -67,7 +70,10 @@ pub(super) fn claim_templates(page: &mut Page, templates: &[Value]) {
             amount(asked)
         };
         page.field("  Capacity", asked);
-        page.field("  Access Modes", or(&template["spec"]["accessModes"], "[]"));
+        page.field(
+            "  Access Modes",
+            value_or(&template["spec"]["accessModes"], "[]"),
+        );
     }
 }
 

@@ -53,7 +53,7 @@ pub(super) fn service_account(page: &mut Page, object: &Value) {
     page.rows("Image pull secrets", &secrets.collect::<Vec<_>>());
 }
 
-pub(super) fn request(page: &mut Page, object: &Value) -> Outcome {
+pub(super) fn signing_request(page: &mut Page, object: &Value) -> Outcome {
     let spec = &object["spec"];
     let request = match Request::parse(&decoded(&spec["request"])) {
         Ok(request) => request,
@@ -64,7 +64,7 @@ pub(super) fn request(page: &mut Page, object: &Value) -> Outcome {
     page.field("Annotations", all_pairs(&object["metadata"]["annotations"]));
     page.created(object);
     page.field("Requesting User", text(spec, "username"));
-    page.given("Signer", &spec["signerName"]);
+    page.optional_field("Signer", &spec["signerName"]);
     if let Some(seconds) = int(spec, "expirationSeconds") {
         page.field(
             "Requested Duration",
@@ -75,16 +75,16 @@ pub(super) fn request(page: &mut Page, object: &Value) -> Outcome {
     page.line("Subject:");
     page.field("\tCommon Name", &request.common_name);
     page.field("\tSerial Number", &request.serial_number);
-    parts(page, &request.subject_parts());
+    subject_fields(page, &request.subject_parts());
     let names = request.alternative_names();
     if !names.is_empty() {
         page.line("Subject Alternative Names:");
     }
-    parts(page, &names);
+    subject_fields(page, &names);
     Ok(())
 }
 
-fn parts(page: &mut Page, parts: &[(&str, Vec<String>)]) {
+fn subject_fields(page: &mut Page, parts: &[(&str, Vec<String>)]) {
     for (title, values) in parts {
         page.field(&format!("\t{title}"), values.join("\n\t\t"));
     }

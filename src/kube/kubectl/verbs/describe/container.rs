@@ -1,12 +1,12 @@
 //! Containers of Pods and of Pod templates.
 
-use super::page::{Page, amount, capital, count, date, or};
+use super::page::{Page, amount, capitalized_bool, count, date, value_or};
 use kube_api::object::{flag, list, text};
 use kube_api::quantity::Quantity;
 use serde_json::Value;
 
 /// The containers of a Pod, with their states.
-pub(super) fn all_of(page: &mut Page, pod: &Value) {
+pub(super) fn pod_containers(page: &mut Page, pod: &Value) {
     for (title, field, statuses) in [
         ("Init Containers", "initContainers", "initContainerStatuses"),
         ("Containers", "containers", "containerStatuses"),
@@ -24,13 +24,13 @@ pub(super) fn all_of(page: &mut Page, pod: &Value) {
             let statuses = list(&pod["status"], statuses).iter();
             let status = statuses.clone().find(|s| s["name"] == container["name"]);
             page.line(format_args!("  {}:", text(container, "name")));
-            one(page, container, status, Some(pod));
+            describe_container(page, container, status, Some(pod));
         }
     }
 }
 
 /// The containers of a Pod template.
-pub(super) fn all_of_template(page: &mut Page, spec: &Value) {
+pub(super) fn template_containers(page: &mut Page, spec: &Value) {
     for (title, field) in [
         ("  Init Containers", "initContainers"),
         ("  Containers", "containers"),
@@ -41,7 +41,7 @@ pub(super) fn all_of_template(page: &mut Page, spec: &Value) {
         }
         for container in containers {
             page.line(format_args!("   {}:", text(container, "name")));
-            one(page, container, None, None);
+            describe_container(page, container, None, None);
         }
     }
 }
@@ -51,7 +51,12 @@ fn heading(page: &mut Page, title: &str, containers: &[Value]) {
     page.line(format_args!("{title}:{none}"));
 }
 
-fn one(page: &mut Page, container: &Value, status: Option<&Value>, pod: Option<&Value>) {
+fn describe_container(
+    page: &mut Page,
+    container: &Value,
+    status: Option<&Value>,
+    pod: Option<&Value>,
+) {
     if let Some(status) = status {
         page.field("    Container ID", text(status, "containerID"));
     }
@@ -76,7 +81,7 @@ fn one(page: &mut Page, container: &Value, status: Option<&Value>, pod: Option<&
         if status["lastState"]["terminated"].is_object() {
             state(page, "Last State", &status["lastState"]);
         }
-        page.field("    Ready", capital(flag(status, "ready")));
+        page.field("    Ready", capitalized_bool(flag(status, "ready")));
         page.field("    Restart Count", count(status, "restartCount"));
     }
     resources(page, "    ", &container["resources"]);
@@ -128,8 +133,8 @@ fn state(page: &mut Page, title: &str, state: &Value) {
     } else if state["terminated"].is_object() {
         let ended = &state["terminated"];
         page.field(&title, "Terminated");
-        page.given("      Reason", &ended["reason"]);
-        page.given("      Message", &ended["message"]);
+        page.optional_field("      Reason", &ended["reason"]);
+        page.optional_field("      Message", &ended["message"]);
         page.field("      Exit Code", count(ended, "exitCode"));
         if count(ended, "signal") > 0 {
             page.field("      Signal", count(ended, "signal"));
@@ -138,7 +143,7 @@ fn state(page: &mut Page, title: &str, state: &Value) {
         page.field("      Finished", date(text(ended, "finishedAt")));
     } else {
         page.field(&title, "Waiting");
-        page.given("      Reason", &state["waiting"]["reason"]);
+        page.optional_field("      Reason", &state["waiting"]["reason"]);
     }
 }
 
@@ -167,16 +172,16 @@ fn probe(probe: &Value) -> String {
     let (exec, get) = (&probe["exec"], &probe["httpGet"]);
     let (socket, grpc) = (&probe["tcpSocket"], &probe["grpc"]);
     if exec.is_object() {
-        format!("exec {} {attributes}", or(&exec["command"], "[]"))
+        format!("exec {} {attributes}", value_or(&exec["command"], "[]"))
     } else if get.is_object() {
         format!(
             "http-get {}://{}{} {attributes}",
             text(get, "scheme").to_lowercase(),
-            host_port(text(get, "host"), &or(&get["port"], "0")),
+            host_port(text(get, "host"), &value_or(&get["port"], "0")),
             path(text(get, "path"))
         )
     } else if socket.is_object() {
-        let (host, port) = (text(socket, "host"), or(&socket["port"], "0"));
+        let (host, port) = (text(socket, "host"), value_or(&socket["port"], "0"));
         format!("tcp-socket {host}:{port} {attributes}")
     } else if grpc.is_object() {
         let (port, service) = (count(grpc, "port"), text(grpc, "service"));
@@ -256,7 +261,7 @@ fn value(variable: &Value, container: &Value, pod: Option<&Value>) -> Vec<String
         let resource = text(from, "resourceFieldRef.resource");
         format!(
             "{} ({resource})",
-            share(&from["resourceFieldRef"], container)
+            resource_value(&from["resourceFieldRef"], container)
         )
     } else if from["secretKeyRef"].is_object() {
         key(&from["secretKeyRef"], "in secret")
@@ -279,12 +284,12 @@ fn key(of: &Value, place: &str) -> String {
 }
 
 /// A request or limit of the container, in units of the divisor.
-fn share(of: &Value, container: &Value) -> String {
+fn resource_value(of: &Value, container: &Value) -> String {
     let resource = text(of, "resource");
     let Some((kind, name)) = resource.split_once('.') else {
         return String::new();
     };
-    let parse = |value: &Value| Quantity::parse(&or(value, "0")).unwrap_or(Quantity::ZERO);
+    let parse = |value: &Value| Quantity::parse(&value_or(value, "0")).unwrap_or(Quantity::ZERO);
     let own = parse(&container["resources"][kind][name]);
     let divisor = parse(&of["divisor"]);
     // The divisor defaults to 1, and the result is rounded up.

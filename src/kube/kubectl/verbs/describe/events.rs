@@ -17,25 +17,25 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 ///
 /// # Errors
 /// A request fails.
-pub(super) async fn of(cx: &Cx, item: &Item) -> Outcome<Vec<Value>> {
+pub(super) async fn for_object(cx: &Cx, item: &Item) -> Outcome<Vec<Value>> {
     let (kind, own) = (item.res.kind.as_str(), uid(&item.object));
     match (item.res.group.as_str(), kind) {
         ("", "Pod") => {
             let mirror = annotation(&item.object, MIRROR);
             let uid = if mirror.is_empty() { own } else { mirror };
-            about(cx, item, "", uid).await
+            search(cx, item, "", uid).await
         }
         ("", "Node") => {
             // Controllers write a node's UID, the kubelet its name.
-            let mut events = about(cx, item, kind, own).await?;
-            events.extend(about(cx, item, kind, &item.name).await?);
+            let mut events = search(cx, item, kind, own).await?;
+            events.extend(search(cx, item, kind, &item.name).await?);
             Ok(events)
         }
-        _ => about(cx, item, kind, own).await,
+        _ => search(cx, item, kind, own).await,
     }
 }
 
-async fn about(cx: &Cx, item: &Item, kind: &str, uid: &str) -> Outcome<Vec<Value>> {
+async fn search(cx: &Cx, item: &Item, kind: &str, uid: &str) -> Outcome<Vec<Value>> {
     let mut selector = format!(
         "involvedObject.name={},involvedObject.namespace={}",
         item.name, item.namespace
@@ -46,7 +46,7 @@ async fn about(cx: &Cx, item: &Item, kind: &str, uid: &str) -> Outcome<Vec<Value
         }
     }
     let path = resources::EVENTS.path(&item.namespace, "");
-    super::all(cx, &path, &selector, "").await
+    super::list_matching(cx, &path, &selector, "").await
 }
 
 /// The table of events, oldest first.
@@ -98,7 +98,7 @@ pub fn interval(event: &Value) -> String {
 }
 
 /// Whether a kind's description includes events.
-pub(super) fn shown_for(group: &str, kind: &str) -> bool {
+pub(super) fn are_shown_for(group: &str, kind: &str) -> bool {
     !matches!(
         (group, kind),
         ("", "LimitRange" | "Namespace" | "ResourceQuota" | "Secret")

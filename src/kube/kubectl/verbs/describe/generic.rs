@@ -11,7 +11,7 @@ const SKIPPED: &[&str] = &[
     ".metadata.annotations",
 ];
 
-pub(super) fn any(page: &mut Page, object: &Value) {
+pub(super) fn unstructured(page: &mut Page, object: &Value) {
     page.name(object);
     page.meta(object);
     if let Some(map) = object.as_object() {
@@ -26,7 +26,7 @@ fn content(page: &mut Page, level: usize, map: &Map<String, Value>, path: &str) 
         if SKIPPED.contains(&here.as_str()) {
             continue;
         }
-        let title = format!("{indentation}{}", label(field));
+        let title = format!("{indentation}{}", field_label(field));
         match value {
             Value::Object(inner) => {
                 page.line(format_args!("{title}:"));
@@ -49,13 +49,13 @@ fn content(page: &mut Page, level: usize, map: &Map<String, Value>, path: &str) 
 }
 
 /// `restartPolicy` → `Restart Policy`; names with other characters stay.
-fn label(field: &str) -> String {
+fn field_label(field: &str) -> String {
     if field.chars().any(|c| !c.is_alphabetic() && c != '-') {
         return field.to_owned();
     }
     let mut words: Vec<String> = Vec::new();
     let mut joins = false;
-    for word in split(field) {
+    for word in split_camel_case(field) {
         let capital = word.starts_with(char::is_uppercase);
         match words.last_mut() {
             // The plural of an acronym: `podCIDRs`.
@@ -83,7 +83,7 @@ fn label(field: &str) -> String {
 }
 
 /// Splits camel case; the last capital of a run begins the next word.
-fn split(field: &str) -> Vec<String> {
+fn split_camel_case(field: &str) -> Vec<String> {
     let chars: Vec<char> = field.chars().collect();
     let mut words: Vec<String> = Vec::new();
     for (i, &c) in chars.iter().enumerate() {
@@ -107,7 +107,7 @@ fn split(field: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::label;
+    use super::field_label;
 
     #[test]
     fn labels_are_readable() {
@@ -119,7 +119,7 @@ mod tests {
             ("podCIDRs", "Pod CIDRs"),
             ("a.b", "a.b"),
         ] {
-            assert_eq!(label(field), want);
+            assert_eq!(field_label(field), want);
         }
     }
 }

@@ -23,7 +23,7 @@ mod volume;
 mod workload;
 
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::source::{self, Item, Selection};
@@ -62,7 +62,7 @@ pub static DESCRIBE: Command = Command {
 async fn run(cx: &Cx) -> Outcome {
     let (items, mut errors) = selected(cx).await?;
     // Several objects come without their events, unless these are asked for.
-    let events = if cx.flags.given("show-events") {
+    let events = if cx.flags.is_given("show-events") {
         cx.bool("show-events")
     } else {
         errors.is_empty() && items.len() <= 1
@@ -75,7 +75,7 @@ async fn run(cx: &Cx) -> Outcome {
             return Error::collect(errors);
         }
         for item in found {
-            put(&format!("{}\n", describe(cx, &item, events).await?))?;
+            write_out(&format!("{}\n", describe(cx, &item, events).await?))?;
         }
         return Ok(());
     }
@@ -90,7 +90,7 @@ async fn run(cx: &Cx) -> Outcome {
     for item in &items {
         match describe(cx, item, events).await {
             Ok(page) => {
-                put(&format!("{between}{page}"))?;
+                write_out(&format!("{between}{page}"))?;
                 between = "\n\n";
             }
             Err(e)
@@ -105,7 +105,7 @@ async fn run(cx: &Cx) -> Outcome {
 
 /// The objects that the command line names, and what went wrong with others.
 async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let from_files = cx.flags.has_files() || cx.flags.given("kustomize");
+    let from_files = cx.flags.has_files() || cx.flags.is_given("kustomize");
     let named = if from_files {
         if !cx.args().is_empty() {
             return fail(
@@ -166,9 +166,9 @@ async fn by_prefix(cx: &Cx, kind: &str, prefix: &str) -> Outcome<Vec<Item>> {
 async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
     let mut page = Page::default();
     let (group, kind) = (item.res.group.as_str(), item.res.kind.as_str());
-    fill(cx, &mut page, item).await?;
-    if events && events::shown_for(group, kind) {
-        let found = match events::of(cx, item).await {
+    describe_body(cx, &mut page, item).await?;
+    if events && events::are_shown_for(group, kind) {
+        let found = match events::for_object(cx, item).await {
             Err(e) if kind == "ConfigMap" => return Err(e),
             // As in upstream kubectl, which looks at this error for ConfigMaps only.
             found => found.unwrap_or_default(),
@@ -179,7 +179,7 @@ async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
 }
 
 /// Everything but the events.
-async fn fill(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
+async fn describe_body(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
     let object = &item.object;
     match (item.res.group.as_str(), item.res.kind.as_str()) {
         ("", "ConfigMap") => config::config_map(page, object),
@@ -204,7 +204,9 @@ async fn fill(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
         ("autoscaling", "HorizontalPodAutoscaler") => scaling::autoscaler(cx, page, item).await?,
         ("batch", "CronJob") => batch::cron_job(page, object),
         ("batch", "Job") => batch::job(page, object),
-        ("certificates.k8s.io", "CertificateSigningRequest") => config::request(page, object)?,
+        ("certificates.k8s.io", "CertificateSigningRequest") => {
+            config::signing_request(page, object)?
+        }
         ("discovery.k8s.io", "EndpointSlice") => service::slice(page, object),
         ("networking.k8s.io", "Ingress") => network::ingress(cx, page, object).await,
         ("networking.k8s.io", "IngressClass") => network::ingress_class(page, object),
@@ -220,21 +222,21 @@ async fn fill(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
         ("storage.k8s.io", "CSINode") => storage::csi_node(page, object),
         ("storage.k8s.io", "StorageClass") => storage::class(page, object),
         ("storage.k8s.io", "VolumeAttributesClass") => storage::attributes_class(page, object),
-        _ => generic::any(page, object),
+        _ => generic::unstructured(page, object),
     }
     Ok(())
 }
 
 /// Lists the objects that match the selectors. Empty selectors match everything.
-async fn all(cx: &Cx, path: &str, fields: &str, labels: &str) -> Outcome<Vec<Value>> {
+async fn list_matching(cx: &Cx, path: &str, fields: &str, labels: &str) -> Outcome<Vec<Value>> {
     let mut objects = Vec::new();
     let mut more = String::new();
     loop {
         let target = Target::new(path)
-            .with_some("fieldSelector", fields)
-            .with_some("labelSelector", labels)
+            .with_non_empty("fieldSelector", fields)
+            .with_non_empty("labelSelector", labels)
             .with("limit", cx.text("chunk-size"))
-            .with_some("continue", &more);
+            .with_non_empty("continue", &more);
         let answer = cx.client()?.get(&target.finish()).await?;
         objects.extend_from_slice(list(&answer, "items"));
         text(&answer, "metadata.continue").clone_into(&mut more);
@@ -244,9 +246,9 @@ async fn all(cx: &Cx, path: &str, fields: &str, labels: &str) -> Outcome<Vec<Val
     }
 }
 
-/// Those of [`all`] that the object controls.
-async fn controlled(cx: &Cx, owner: &Value, path: &str, labels: &str) -> Outcome<Vec<Value>> {
-    let mut objects = all(cx, path, "", labels).await?;
+/// Those of [`list_matching`] that the object controls.
+async fn list_controlled(cx: &Cx, owner: &Value, path: &str, labels: &str) -> Outcome<Vec<Value>> {
+    let mut objects = list_matching(cx, path, "", labels).await?;
     let uid = kube_api::object::uid(owner);
     objects.retain(|object| controller_of(object).is_some_and(|o| text(o, "uid") == uid));
     Ok(objects)

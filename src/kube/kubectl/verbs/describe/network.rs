@@ -1,7 +1,7 @@
 //! Ingresses, IngressClasses, ServiceCIDRs and IPAddresses.
 
-use super::page::{Page, date, joined, or};
-use super::service::{behind, slices};
+use super::page::{Page, date, joined, value_or};
+use super::service::{ready_addresses, slices};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
@@ -30,10 +30,13 @@ pub(super) async fn ingress(cx: &Cx, page: &mut Page, object: &Value) {
         "Address",
         addresses.into_iter().collect::<Vec<_>>().join(","),
     );
-    page.field("Ingress Class", or(&spec["ingressClassName"], "<none>"));
+    page.field(
+        "Ingress Class",
+        value_or(&spec["ingressClassName"], "<none>"),
+    );
     let default = match &spec["defaultBackend"] {
         Value::Null => "<default>".to_owned(),
-        backend => described(cx, place, backend).await,
+        backend => backend_with_addresses(cx, place, backend).await,
     };
     page.field("Default backend", &default);
     if !list(spec, "tls").is_empty() {
@@ -51,7 +54,7 @@ pub(super) async fn ingress(cx: &Cx, page: &mut Page, object: &Value) {
         page.line(format_args!("  {does} {}", hosts.join(",")));
     }
     page.line("Rules:");
-    page.head("  Host\tPath\tBackends");
+    page.table_header("  Host\tPath\tBackends");
     let rules = list(spec, "rules")
         .iter()
         .filter(|rule| rule["http"].is_object());
@@ -65,7 +68,7 @@ pub(super) async fn ingress(cx: &Cx, page: &mut Page, object: &Value) {
             if host.is_empty() { "*" } else { host }
         ));
         for path in list(rule, "http.paths") {
-            let backend = described(cx, place, &path["backend"]).await;
+            let backend = backend_with_addresses(cx, place, &path["backend"]).await;
             page.line(format_args!("    \t{} \t{backend}", text(path, "path")));
         }
     }
@@ -73,7 +76,7 @@ pub(super) async fn ingress(cx: &Cx, page: &mut Page, object: &Value) {
 }
 
 /// `web:80 (10.244.1.2:80)`
-async fn described(cx: &Cx, namespace: &str, backend: &Value) -> String {
+async fn backend_with_addresses(cx: &Cx, namespace: &str, backend: &Value) -> String {
     let (service, other) = (&backend["service"], &backend["resource"]);
     if service.is_object() {
         let wanted = &service["port"];
@@ -82,7 +85,7 @@ async fn described(cx: &Cx, namespace: &str, backend: &Value) -> String {
         } else {
             &wanted["number"]
         };
-        let shown = format!("{}:{}", text(service, "name"), or(port, ""));
+        let shown = format!("{}:{}", text(service, "name"), value_or(port, ""));
         match addresses(cx, namespace, service).await {
             Ok(addresses) => format!("{shown} ({addresses})"),
             Err(e) => format!("{shown} (<error: {e}>)"),
@@ -90,7 +93,7 @@ async fn described(cx: &Cx, namespace: &str, backend: &Value) -> String {
     } else if other.is_object() {
         format!(
             "APIGroup: {}, Kind: {}, Name: {}",
-            or(&other["apiGroup"], "<none>"),
+            value_or(&other["apiGroup"], "<none>"),
             text(other, "kind"),
             text(other, "name")
         )
@@ -109,7 +112,10 @@ async fn addresses(cx: &Cx, namespace: &str, backend: &Value) -> Outcome<String>
         let numbered = !wanted["number"].is_null() && wanted["number"] == port["port"];
         numbered || !wanted["name"].is_null() && wanted["name"] == port["name"]
     });
-    Ok(behind(&slices, port.map_or("", |port| text(port, "name"))))
+    Ok(ready_addresses(
+        &slices,
+        port.map_or("", |port| text(port, "name")),
+    ))
 }
 
 pub(super) fn ingress_class(page: &mut Page, object: &Value) {
@@ -119,7 +125,7 @@ pub(super) fn ingress_class(page: &mut Page, object: &Value) {
     let parameters = &object["spec"]["parameters"];
     if parameters.is_object() {
         page.line("Parameters:");
-        page.given("  APIGroup", &parameters["apiGroup"]);
+        page.optional_field("  APIGroup", &parameters["apiGroup"]);
         page.field("  Kind", text(parameters, "kind"));
         page.field("  Name", text(parameters, "name"));
     }
@@ -140,7 +146,7 @@ pub(super) fn conditions(page: &mut Page, object: &Value) {
     let conditions = list(object, "status.conditions");
     if !conditions.is_empty() {
         page.line("Conditions:");
-        page.head("  Type\tStatus\tLastTransitionTime\tReason\tMessage");
+        page.table_header("  Type\tStatus\tLastTransitionTime\tReason\tMessage");
     }
     for condition in conditions {
         page.line(format_args!(

@@ -1,7 +1,7 @@
 //! Nodes.
 
-use super::all;
-use super::page::{Page, amount, date, joined, or, since};
+use super::list_matching;
+use super::page::{Page, amount, date, joined, since, value_or};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
@@ -18,12 +18,12 @@ pub(super) async fn node(cx: &Cx, page: &mut Page, node: &Value) -> Outcome {
     page.meta(node);
     page.created(node);
     page.rows("Taints", &taints(list(spec, "taints")));
-    page.field("Unschedulable", or(&spec["unschedulable"], "false"));
+    page.field("Unschedulable", value_or(&spec["unschedulable"], "false"));
     lease(cx, page, name(node)).await?;
     let conditions = list(status, "conditions");
     if !conditions.is_empty() {
         page.line("Conditions:");
-        page.head("  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage");
+        page.table_header("  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage");
     }
     for condition in conditions {
         page.line(format_args!(
@@ -66,16 +66,16 @@ pub(super) async fn node(cx: &Cx, page: &mut Page, node: &Value) -> Outcome {
     ] {
         page.field(title, text(&status["nodeInfo"], field));
     }
-    page.given("PodCIDR", &spec["podCIDR"]);
+    page.optional_field("PodCIDR", &spec["podCIDR"]);
     if !list(spec, "podCIDRs").is_empty() {
         page.field("PodCIDRs", joined(list(spec, "podCIDRs"), ","));
     }
-    page.given("ProviderID", &spec["providerID"]);
+    page.optional_field("ProviderID", &spec["providerID"]);
     let here = format!(
         "spec.nodeName={},status.phase!=Failed,status.phase!=Succeeded",
         name(node)
     );
-    match all(cx, &resources::PODS.path("", ""), &here, "").await {
+    match list_matching(cx, &resources::PODS.path("", ""), &here, "").await {
         Ok(found) => pods(page, &found, status),
         Err(e) if e.reason() == "Forbidden" => page.field("Pods", "not authorized"),
         Err(e) => return Err(e),
@@ -125,16 +125,19 @@ async fn lease(cx: &Cx, page: &mut Page, name: &str) -> Outcome {
         time => date(time),
     };
     page.line("Lease:");
-    page.field("  HolderIdentity", or(&spec["holderIdentity"], "<unset>"));
+    page.field(
+        "  HolderIdentity",
+        value_or(&spec["holderIdentity"], "<unset>"),
+    );
     page.field("  AcquireTime", time("acquireTime"));
     page.field("  RenewTime", time("renewTime"));
     Ok(())
 }
 
 /// An amount with its share of what the node has: `100m (10%)`.
-fn share(amounts: &Amounts, of: &Value, resource: &str) -> String {
+fn with_percentage(amounts: &Amounts, of: &Value, resource: &str) -> String {
     let amount = amounts.get(resource).copied().unwrap_or(Quantity::ZERO);
-    let whole = Quantity::parse(&or(&of[resource], "0")).unwrap_or(Quantity::ZERO);
+    let whole = Quantity::parse(&value_or(&of[resource], "0")).unwrap_or(Quantity::ZERO);
     let (part, whole) = match resource {
         "cpu" => (amount.milli(), whole.milli()),
         _ => (amount.value(), whole.value()),
@@ -156,7 +159,9 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
         "Non-terminated Pods",
         format_args!("({} in total)", pods.len()),
     );
-    page.head("  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge");
+    page.table_header(
+        "  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge",
+    );
     let (mut requests, mut limits) = (Amounts::new(), Amounts::new());
     for pod in pods {
         let (asks, may) = (pod_resources::requests(pod), pod_resources::limits(pod));
@@ -164,10 +169,10 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
             "  {}\t{}\t\t{}\t{}\t{}\t{}\t{}",
             namespace(pod),
             name(pod),
-            share(&asks, has, "cpu"),
-            share(&may, has, "cpu"),
-            share(&asks, has, "memory"),
-            share(&may, has, "memory"),
+            with_percentage(&asks, has, "cpu"),
+            with_percentage(&may, has, "cpu"),
+            with_percentage(&asks, has, "memory"),
+            with_percentage(&may, has, "memory"),
             since(text(pod, "metadata.creationTimestamp"))
         ));
         pod_resources::add(&mut requests, &asks);
@@ -175,7 +180,7 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
     }
     page.line("Allocated resources:");
     page.line("  (Total limits may be over 100 percent, i.e., overcommitted.)");
-    page.head("  Resource\tRequests\tLimits");
+    page.table_header("  Resource\tRequests\tLimits");
     let standard = ["cpu", "memory", "ephemeral-storage"];
     let others = || {
         has.as_object()
@@ -186,8 +191,8 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
     let pages = others().filter(|resource| resource.starts_with("hugepages-"));
     for resource in standard.into_iter().chain(pages) {
         let (requests, limits) = (
-            share(&requests, has, resource),
-            share(&limits, has, resource),
+            with_percentage(&requests, has, resource),
+            with_percentage(&limits, has, resource),
         );
         page.line(format_args!("  {resource}\t{requests}\t{limits}"));
     }

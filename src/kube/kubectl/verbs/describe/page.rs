@@ -8,13 +8,13 @@ use serde_json::Value;
 use std::fmt::{Display, Write as _};
 
 /// Annotations longer than this go on lines of their own.
-const LONGEST: usize = 140;
+const MAX_INLINE_ANNOTATION: usize = 140;
 
 /// Titles are given with their indentation: `page.field("    Image", …)`.
 #[derive(Debug, Default)]
 pub struct Page {
     text: String,
-    /// What is laid out already: later lines do not widen its columns.
+    /// Text that is already aligned: later lines do not widen its columns.
     done: String,
 }
 
@@ -33,14 +33,14 @@ impl Page {
     }
 
     /// Adds a field unless the value is missing.
-    pub fn given(&mut self, title: &str, value: &Value) {
+    pub fn optional_field(&mut self, title: &str, value: &Value) {
         if !value.is_null() && value != "" {
             self.field(title, go::fmt::verb_v(value));
         }
     }
 
     /// A table's header: the titles, and dashes below them.
-    pub fn head(&mut self, titles: &str) {
+    pub fn table_header(&mut self, titles: &str) {
         self.line(titles);
         let indentation = titles.len() - titles.trim_start_matches(' ').len();
         let below = titles[indentation..].replace(|c: char| c != '\t', "-");
@@ -109,7 +109,7 @@ impl Page {
 }
 
 /// The value as Go prints it, or the text for a missing one.
-pub fn or(value: &Value, missing: &str) -> String {
+pub fn value_or(value: &Value, missing: &str) -> String {
     if value.is_null() {
         missing.to_owned()
     } else {
@@ -124,7 +124,7 @@ pub fn count(object: &Value, path: &str) -> i64 {
 
 /// A quantity in its canonical form; a missing one is 0.
 pub fn amount(value: &Value) -> String {
-    let written = or(value, "0");
+    let written = value_or(value, "0");
     quantity::canonical(&written).unwrap_or(written)
 }
 
@@ -137,10 +137,12 @@ pub fn annotation_rows(annotations: &Value) -> Vec<String> {
         }
         let value = value.as_str().unwrap_or_default();
         let value = value.strip_suffix('\n').unwrap_or(value);
-        if value.len() + key.len() + 2 > LONGEST || value.contains('\n') {
+        if value.len() + key.len() + 2 > MAX_INLINE_ANNOTATION || value.contains('\n') {
             rows.push(format!("{key}:"));
             let lines = value.split('\n');
-            rows.extend(lines.map(|line| format!("  {}", shorten(line, LONGEST - 2))));
+            rows.extend(
+                lines.map(|line| format!("  {}", shorten(line, MAX_INLINE_ANNOTATION - 2))),
+            );
         } else {
             rows.push(format!("{key}: {value}"));
         }
@@ -184,12 +186,12 @@ pub fn since(time: &str) -> String {
 /// `Mon, 02 Jan 2006 15:04:05 -0700` in the local zone; Go's zero time when
 /// there is none.
 pub fn date(time: &str) -> String {
-    local(time, "%a, %d %b %Y %H:%M:%S %z")
+    local_time(time, "%a, %d %b %Y %H:%M:%S %z")
         .unwrap_or_else(|| "Mon, 01 Jan 0001 00:00:00 +0000".to_owned())
 }
 
 /// A time of the API in the local zone; `None` if it can't be read.
-pub fn local(time: &str, format: &str) -> Option<String> {
+pub fn local_time(time: &str, format: &str) -> Option<String> {
     let at = time.parse::<jiff::Timestamp>().ok()?;
     let zoned = at.to_zoned(jiff::tz::TimeZone::system());
     Some(zoned.strftime(format).to_string())
@@ -205,6 +207,6 @@ pub fn shorten(text: &str, most: usize) -> String {
 }
 
 /// `True` or `False`.
-pub fn capital(value: bool) -> &'static str {
+pub fn capitalized_bool(value: bool) -> &'static str {
     if value { "True" } else { "False" }
 }

@@ -9,10 +9,10 @@ use serde_json::Value;
 pub(super) fn pod(page: &mut Page, pod: &Value) {
     let (spec, status) = (&pod["spec"], &pod["status"]);
     page.name(pod);
-    page.given("Priority", &spec["priority"]);
-    page.given("Priority Class Name", &spec["priorityClassName"]);
-    page.given("Runtime Class Name", &spec["runtimeClassName"]);
-    page.given("Service Account", &spec["serviceAccountName"]);
+    page.optional_field("Priority", &spec["priority"]);
+    page.optional_field("Priority Class Name", &spec["priorityClassName"]);
+    page.optional_field("Runtime Class Name", &spec["runtimeClassName"]);
+    page.optional_field("Service Account", &spec["serviceAccountName"]);
     match text(spec, "nodeName") {
         "" => page.field("Node", "<none>"),
         node => page.field("Node", format_args!("{node}/{}", text(status, "hostIP"))),
@@ -30,8 +30,8 @@ pub(super) fn pod(page: &mut Page, pod: &Value) {
         page.field("Status", terminating(deleted));
         page.field("Termination Grace Period", format_args!("{grace}s"));
     }
-    page.given("Reason", &status["reason"]);
-    page.given("Message", &status["message"]);
+    page.optional_field("Reason", &status["reason"]);
+    page.optional_field("Message", &status["message"]);
     container::seccomp(page, "", "", spec);
     page.field("IP", text(status, "podIP"));
     match list(status, "podIPs") {
@@ -44,12 +44,12 @@ pub(super) fn pod(page: &mut Page, pod: &Value) {
         }
     }
     controlled_by(page, pod);
-    page.given("NominatedNodeName", &status["nominatedNodeName"]);
+    page.optional_field("NominatedNodeName", &status["nominatedNodeName"]);
     if spec["resources"].is_object() {
         page.line("Resources:");
         container::resources(page, "  ", &spec["resources"]);
     }
-    container::all_of(page, pod);
+    container::pod_containers(page, pod);
     gates(page, pod);
     let conditions = list(status, "conditions");
     if !conditions.is_empty() {
@@ -59,7 +59,7 @@ pub(super) fn pod(page: &mut Page, pod: &Value) {
             page.line(format_args!("  {kind} \t{status} "));
         }
     }
-    volume::all(page, "", list(spec, "volumes"));
+    volume::pod_volumes(page, "", list(spec, "volumes"));
     page.field("QoS Class", text(status, "qosClass"));
     page.labels("Node-Selectors", &spec["nodeSelector"]);
     page.rows("Tolerations", &tolerations(list(spec, "tolerations")));
@@ -103,11 +103,11 @@ pub fn template(page: &mut Page, template: &Value) {
     {
         page.annotations("  Annotations", &meta["annotations"]);
     }
-    page.given("  Service Account", &spec["serviceAccountName"]);
-    container::all_of_template(page, spec);
-    volume::all(page, "  ", list(spec, "volumes"));
+    page.optional_field("  Service Account", &spec["serviceAccountName"]);
+    container::template_containers(page, spec);
+    volume::pod_volumes(page, "  ", list(spec, "volumes"));
     spread(page, "  ", list(spec, "topologySpreadConstraints"));
-    page.given("  Priority Class Name", &spec["priorityClassName"]);
+    page.optional_field("  Priority Class Name", &spec["priorityClassName"]);
     page.labels("  Node-Selectors", &spec["nodeSelector"]);
     page.rows("  Tolerations", &tolerations(list(spec, "tolerations")));
     scheduling_group(page, "  ", spec);

@@ -1,6 +1,6 @@
 //! NetworkPolicies and PodDisruptionBudgets.
 
-use super::page::{Page, count, joined, local, or, or_none};
+use super::page::{Page, count, joined, local_time, or_none, value_or};
 use kube_api::object::{list, text};
 use kube_api::selector::selector_text;
 use serde_json::Value;
@@ -9,7 +9,7 @@ pub(super) fn network(page: &mut Page, object: &Value) {
     let spec = &object["spec"];
     page.name(object);
     let created = text(object, "metadata.creationTimestamp");
-    let created = local(created, "%Y-%m-%d %H:%M:%S %z %Z");
+    let created = local_time(created, "%Y-%m-%d %H:%M:%S %z %Z");
     page.field("Created on", created.unwrap_or_else(|| "<nil>".to_owned()));
     page.meta(object);
     page.line("Spec:");
@@ -48,8 +48,8 @@ fn rules(page: &mut Page, rules: &[Value], direction: &str, side: &str, end: &st
             page.line("    To Port: <any> (traffic allowed to all ports)");
         }
         for port in ports {
-            let protocol = or(&port["protocol"], "TCP");
-            let number = or(&port["port"], "<nil>");
+            let protocol = value_or(&port["protocol"], "TCP");
+            let number = value_or(&port["port"], "<nil>");
             page.line(match port["endPort"].as_i64() {
                 None => format!("    To Port: {number}/{protocol}"),
                 Some(last) => format!("    To Port Range: {number}-{last}/{protocol}"),
@@ -97,9 +97,9 @@ pub(super) fn disruption(page: &mut Page, object: &Value) {
     let (spec, status) = (&object["spec"], &object["status"]);
     page.name(object);
     if spec["minAvailable"].is_null() {
-        page.given("Max unavailable", &spec["maxUnavailable"]);
+        page.optional_field("Max unavailable", &spec["maxUnavailable"]);
     } else {
-        page.given("Min available", &spec["minAvailable"]);
+        page.optional_field("Min available", &spec["minAvailable"]);
     }
     page.field(
         "Selector",

@@ -1,8 +1,8 @@
 //! Namespaces, ResourceQuotas, LimitRanges and PriorityClasses.
 
-use super::all;
+use super::list_matching;
 use super::network::conditions;
-use super::page::{Page, all_pairs, amount, joined, or};
+use super::page::{Page, all_pairs, amount, joined, value_or};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, text};
@@ -15,7 +15,7 @@ pub(super) async fn namespace(cx: &Cx, page: &mut Page, object: &Value) -> Outco
     page.meta(object);
     page.field("Status", text(object, "status.phase"));
     conditions(page, object);
-    let quotas = all(
+    let quotas = list_matching(
         cx,
         &resources::RESOURCE_QUOTAS.path(name(object), ""),
         "",
@@ -37,13 +37,13 @@ pub(super) async fn namespace(cx: &Cx, page: &mut Page, object: &Value) -> Outco
             page.line(format_args!("  {resource}\t{used}\t{}", amount(hard)));
         }
     }
-    let ranges = all(cx, &resources::LIMIT_RANGES.path(name(object), ""), "", "").await?;
+    let ranges = list_matching(cx, &resources::LIMIT_RANGES.path(name(object), ""), "", "").await?;
     page.line("");
     if ranges.is_empty() {
         page.line("No LimitRange resource.");
     } else {
         page.line("Resource Limits");
-        page.head(&format!(" {LIMITS}"));
+        page.table_header(&format!(" {LIMITS}"));
     }
     for range in &ranges {
         limits(page, " ", range);
@@ -56,7 +56,7 @@ const LIMITS: &str =
 
 pub(super) fn limit_range(page: &mut Page, object: &Value) {
     page.name(object);
-    page.head(LIMITS);
+    page.table_header(LIMITS);
     limits(page, "", object);
 }
 
@@ -91,14 +91,15 @@ fn limits(page: &mut Page, space: &str, range: &Value) {
 pub(super) fn quota(page: &mut Page, object: &Value) {
     page.name(object);
     scopes(page, "", " * ", object);
-    page.head("Resource\tUsed\tHard");
+    page.table_header("Resource\tUsed\tHard");
     for (resource, hard) in object["status"]["hard"].as_object().into_iter().flatten() {
         let used = &object["status"]["used"][resource];
-        let parse = |value: &Value| Quantity::parse(&or(value, "0")).unwrap_or(Quantity::ZERO);
+        let parse =
+            |value: &Value| Quantity::parse(&value_or(value, "0")).unwrap_or(Quantity::ZERO);
         let (used, hard) = (parse(used), parse(hard));
         page.line(format_args!(
             "{resource}\t{}\t{hard}",
-            used.in_form_of(hard)
+            used.to_format_of(hard)
         ));
     }
 }
@@ -133,8 +134,8 @@ fn scopes(page: &mut Page, space: &str, bullet: &str, quota: &Value) {
 
 pub(super) fn priority(page: &mut Page, object: &Value) {
     page.field("Name", name(object));
-    page.field("Value", or(&object["value"], "0"));
-    page.field("GlobalDefault", or(&object["globalDefault"], "false"));
+    page.field("Value", value_or(&object["value"], "0"));
+    page.field("GlobalDefault", value_or(&object["globalDefault"], "false"));
     page.field("PreemptionPolicy", text(object, "preemptionPolicy"));
     page.field("Description", text(object, "description"));
     page.field("Annotations", all_pairs(&object["metadata"]["annotations"]));

@@ -8,7 +8,7 @@ pub(super) fn role(page: &mut Page, object: &Value) {
     page.field("Name", kube_api::object::name(object));
     page.meta(object);
     page.line("PolicyRule:");
-    page.head("  Resources\tNon-Resource URLs\tResource Names\tVerbs");
+    page.table_header("  Resources\tNon-Resource URLs\tResource Names\tVerbs");
     for rule in rules(list(object, "rules")) {
         let (plural, sub) = match rule.resource.split_once('/') {
             Some((plural, sub)) => (plural, format!("/{sub}")),
@@ -101,7 +101,7 @@ pub(super) fn binding(page: &mut Page, object: &Value) {
     page.field("  Kind", text(object, "roleRef.kind"));
     page.field("  Name", text(object, "roleRef.name"));
     page.line("Subjects:");
-    page.head("  Kind\tName\tNamespace");
+    page.table_header("  Kind\tName\tNamespace");
     for subject in list(object, "subjects") {
         let cells = ["kind", "name", "namespace"].map(|field| text(subject, field));
         page.line(format_args!("  {}", cells.join("\t")));

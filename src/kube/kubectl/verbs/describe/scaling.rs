@@ -1,7 +1,7 @@
 //! HorizontalPodAutoscalers.
 
 use super::Page;
-use super::page::{amount, count, or};
+use super::page::{amount, count, value_or};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use crate::source::Item;
@@ -35,7 +35,7 @@ pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome
         let now = list(status, "currentMetrics").get(at).unwrap_or(&none);
         page.line(format_args!("  {}", metric(wanted, now)));
     }
-    page.field("Min replicas", or(&spec["minReplicas"], "<unset>"));
+    page.field("Min replicas", value_or(&spec["minReplicas"], "<unset>"));
     page.field("Max replicas", count(spec, "maxReplicas"));
     if spec["behavior"].is_object() {
         page.line("Behavior:");
@@ -53,7 +53,7 @@ pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome
     let conditions = list(status, "conditions");
     if !conditions.is_empty() {
         page.line("Conditions:");
-        page.head("  Type\tStatus\tReason\tMessage");
+        page.table_header("  Type\tStatus\tReason\tMessage");
     }
     for condition in conditions {
         let cells = ["type", "status", "reason", "message"].map(|field| text(condition, field));
@@ -131,7 +131,7 @@ fn behavior(page: &mut Page, title: &str, rules: &Value) {
     if !policies.is_empty() {
         page.line(format_args!(
             "    Select Policy: {}",
-            or(&rules["selectPolicy"], "Max")
+            value_or(&rules["selectPolicy"], "Max")
         ));
         page.line("    Policies:");
     }

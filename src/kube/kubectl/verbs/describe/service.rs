@@ -1,8 +1,8 @@
 //! Services, Endpoints and EndpointSlices.
 
-use super::all;
 use super::container::host_port;
-use super::page::{Page, all_pairs, count, joined, or};
+use super::list_matching;
+use super::page::{Page, all_pairs, count, joined, value_or};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
@@ -15,17 +15,17 @@ pub(super) async fn service(cx: &Cx, page: &mut Page, object: &Value) {
     page.meta(object);
     page.field("Selector", all_pairs(&spec["selector"]));
     page.field("Type", text(spec, "type"));
-    page.given("IP Family Policy", &spec["ipFamilyPolicy"]);
+    page.optional_field("IP Family Policy", &spec["ipFamilyPolicy"]);
     page.field("IP Families", joined(list(spec, "ipFamilies"), ","));
     page.field("IP", text(spec, "clusterIP"));
     page.field("IPs", joined(list(spec, "clusterIPs"), ","));
     if !list(spec, "externalIPs").is_empty() {
         page.field("External IPs", joined(list(spec, "externalIPs"), ","));
     }
-    page.given("Desired LoadBalancer IP", &spec["loadBalancerIP"]);
-    page.given("External Name", &spec["externalName"]);
+    page.optional_field("Desired LoadBalancer IP", &spec["loadBalancerIP"]);
+    page.optional_field("External Name", &spec["externalName"]);
     let balancers = list(object, "status.loadBalancer.ingress").iter();
-    let balancers: Vec<String> = balancers.map(balancer).collect();
+    let balancers: Vec<String> = balancers.map(load_balancer).collect();
     if !balancers.is_empty() {
         page.field("LoadBalancer Ingress", balancers.join(", "));
     }
@@ -38,27 +38,27 @@ pub(super) async fn service(cx: &Cx, page: &mut Page, object: &Value) {
             name => name,
         };
         let protocol = text(port, "protocol");
-        let number = |field: &str| format!("{}/{protocol}", or(&port[field], "0"));
+        let number = |field: &str| format!("{}/{protocol}", value_or(&port[field], "0"));
         page.field("Port", format_args!("{title}\t{}", number("port")));
         page.field("TargetPort", number("targetPort"));
-        page.given("AppProtocol", &port["appProtocol"]);
+        page.optional_field("AppProtocol", &port["appProtocol"]);
         if count(port, "nodePort") != 0 {
             page.field("NodePort", format_args!("{title}\t{}", number("nodePort")));
         }
-        page.field("Endpoints", behind(&slices, text(port, "name")));
+        page.field("Endpoints", ready_addresses(&slices, text(port, "name")));
     }
     page.field("Session Affinity", text(spec, "sessionAffinity"));
-    page.given("External Traffic Policy", &spec["externalTrafficPolicy"]);
-    page.given("Internal Traffic Policy", &spec["internalTrafficPolicy"]);
-    page.given("HealthCheck NodePort", &spec["healthCheckNodePort"]);
+    page.optional_field("External Traffic Policy", &spec["externalTrafficPolicy"]);
+    page.optional_field("Internal Traffic Policy", &spec["internalTrafficPolicy"]);
+    page.optional_field("HealthCheck NodePort", &spec["healthCheckNodePort"]);
     if !list(spec, "loadBalancerSourceRanges").is_empty() {
         let ranges = joined(list(spec, "loadBalancerSourceRanges"), ",");
         page.field("LoadBalancer Source Ranges", ranges);
     }
-    page.given("Traffic Distribution", &spec["trafficDistribution"]);
+    page.optional_field("Traffic Distribution", &spec["trafficDistribution"]);
 }
 
-fn balancer(of: &Value) -> String {
+fn load_balancer(of: &Value) -> String {
     match (text(of, "ip"), text(of, "ipMode")) {
         ("", _) => text(of, "hostname").to_owned(),
         (ip, "") => ip.to_owned(),
@@ -69,7 +69,7 @@ fn balancer(of: &Value) -> String {
 /// The EndpointSlices of a Service.
 pub(super) async fn slices(cx: &Cx, namespace: &str, service: &str) -> Outcome<Vec<Value>> {
     let path = resources::ENDPOINT_SLICES.path(namespace, "");
-    all(
+    list_matching(
         cx,
         &path,
         "",
@@ -79,7 +79,7 @@ pub(super) async fn slices(cx: &Cx, namespace: &str, service: &str) -> Outcome<V
 }
 
 /// At most three ready addresses of a port. Slices of Services without ports have none.
-pub(super) fn behind(slices: &[Value], port: &str) -> String {
+pub(super) fn ready_addresses(slices: &[Value], port: &str) -> String {
     if slices.is_empty() {
         return "<none>".to_owned();
     }
@@ -93,7 +93,7 @@ pub(super) fn behind(slices: &[Value], port: &str) -> String {
             found.extend(addresses.iter().map(|address| (*address).to_owned()));
         }
         for number in ports.iter().filter(|p| text(p, "name") == port) {
-            let number = or(&number["port"], "0");
+            let number = value_or(&number["port"], "0");
             found.extend(addresses.iter().map(|address| host_port(address, &number)));
         }
     }
@@ -127,14 +127,14 @@ pub(super) fn endpoints(page: &mut Page, object: &Value) {
 fn ports(page: &mut Page, space: &str, ports: &[Value]) {
     if !ports.is_empty() {
         page.line(format_args!("{space}Ports:"));
-        page.head(&format!("{space}  Name\tPort\tProtocol"));
+        page.table_header(&format!("{space}  Name\tPort\tProtocol"));
     }
     for port in ports {
         let name = match text(port, "name") {
             "" => "<unset>",
             name => name,
         };
-        let (number, protocol) = (or(&port["port"], "<unset>"), text(port, "protocol"));
+        let (number, protocol) = (value_or(&port["port"], "<unset>"), text(port, "protocol"));
         page.line(format_args!("{space}  {name}\t{number}\t{protocol}"));
     }
 }
@@ -154,7 +154,7 @@ pub(super) fn slice(page: &mut Page, object: &Value) {
         "Endpoints:"
     });
     for endpoint in endpoints {
-        let unset = |value: &Value| or(value, "<unset>");
+        let unset = |value: &Value| value_or(value, "<unset>");
         page.field("  - Addresses", joined(list(endpoint, "addresses"), ", "));
         page.line("    Conditions:");
         page.field("      Ready", unset(&endpoint["conditions"]["ready"]));

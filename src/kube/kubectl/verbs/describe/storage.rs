@@ -1,11 +1,11 @@
 //! PersistentVolumes, their claims, and the classes of both.
 
 use super::claim::{access_modes, class_of, size};
-use super::page::{Page, all_pairs, amount, capital, count, date, joined, or};
-use super::{all, pod, volume};
+use super::page::{Page, all_pairs, amount, capitalized_bool, count, date, joined, value_or};
+use super::{list_matching, pod, volume};
 use crate::cx::Cx;
 use crate::error::Outcome;
-use kube_api::object::{annotation, deleting, list, text, uid};
+use kube_api::object::{annotation, is_deleting, list, text, uid};
 use kube_api::resources;
 use serde_json::Value;
 
@@ -13,7 +13,10 @@ pub(super) fn volume(page: &mut Page, object: &Value) {
     let spec = &object["spec"];
     page.field("Name", kube_api::object::name(object));
     page.meta(object);
-    page.field("Finalizers", or(&object["metadata"]["finalizers"], "[]"));
+    page.field(
+        "Finalizers",
+        value_or(&object["metadata"]["finalizers"], "[]"),
+    );
     page.field("StorageClass", class_of(object));
     page.field("Status", status(object));
     let claim = &spec["claimRef"];
@@ -30,7 +33,7 @@ pub(super) fn volume(page: &mut Page, object: &Value) {
         text(spec, "persistentVolumeReclaimPolicy"),
     );
     page.field("Access Modes", access_modes(list(spec, "accessModes")));
-    page.given("VolumeMode", &spec["volumeMode"]);
+    page.optional_field("VolumeMode", &spec["volumeMode"]);
     page.field("Capacity", amount(&spec["capacity"]["storage"]));
     node_affinity(page, &spec["nodeAffinity"]["required"]);
     page.field("Message", text(object, "status.message"));
@@ -74,10 +77,13 @@ pub(super) async fn claim(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
     page.field("Status", status(object));
     page.field("Volume", text(object, "spec.volumeName"));
     page.meta(object);
-    page.field("Finalizers", or(&object["metadata"]["finalizers"], "[]"));
+    page.field(
+        "Finalizers",
+        value_or(&object["metadata"]["finalizers"], "[]"),
+    );
     size(page, "", object);
     let path = resources::PODS.path(kube_api::object::namespace(object), "");
-    let mut users = all(cx, &path, "", "").await?;
+    let mut users = list_matching(cx, &path, "", "").await?;
     let owners = list(object, "metadata.ownerReferences");
     users.retain(|pod| {
         let claims = list(pod, "spec.volumes").iter();
@@ -111,7 +117,7 @@ pub(super) async fn claim(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
 }
 
 fn status(object: &Value) -> String {
-    if deleting(object) {
+    if is_deleting(object) {
         pod::terminating(text(object, "metadata.deletionTimestamp"))
     } else {
         text(object, "status.phase").to_owned()
@@ -134,7 +140,10 @@ pub(super) fn class(page: &mut Page, object: &Value) {
     page.field("Provisioner", text(object, "provisioner"));
     page.field("Parameters", all_pairs(&object["parameters"]));
     let expands = object["allowVolumeExpansion"].as_bool();
-    page.field("AllowVolumeExpansion", expands.map_or("<unset>", capital));
+    page.field(
+        "AllowVolumeExpansion",
+        expands.map_or("<unset>", capitalized_bool),
+    );
     let options = list(object, "mountOptions");
     if options.is_empty() {
         page.field("MountOptions", "<none>");
@@ -144,8 +153,8 @@ pub(super) fn class(page: &mut Page, object: &Value) {
     for option in options.iter().filter_map(Value::as_str) {
         page.line(format_args!("  {option}"));
     }
-    page.given("ReclaimPolicy", &object["reclaimPolicy"]);
-    page.given("VolumeBindingMode", &object["volumeBindingMode"]);
+    page.optional_field("ReclaimPolicy", &object["reclaimPolicy"]);
+    page.optional_field("VolumeBindingMode", &object["volumeBindingMode"]);
     let topologies = list(object, "allowedTopologies");
     if !topologies.is_empty() {
         page.field("AllowedTopologies", "");
@@ -179,6 +188,6 @@ pub(super) fn csi_node(page: &mut Page, object: &Value) {
             page.line("      Allocatables:");
             page.field("        Count", count(driver, "allocatable.count"));
         }
-        page.given("      Topology Keys", &driver["topologyKeys"]);
+        page.optional_field("      Topology Keys", &driver["topologyKeys"]);
     }
 }

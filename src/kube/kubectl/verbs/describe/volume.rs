@@ -1,12 +1,12 @@
 //! Pod volumes and PersistentVolume sources.
 
 use super::claim;
-use super::page::{Page, amount, count, or, pairs, shorten};
+use super::page::{Page, amount, count, pairs, shorten, value_or};
 use kube_api::object::{at, flag, list, text};
 use serde_json::Value;
 
 /// The volumes of a Pod or, further in, of a Pod template.
-pub(super) fn all(page: &mut Page, space: &str, volumes: &[Value]) {
+pub(super) fn pod_volumes(page: &mut Page, space: &str, volumes: &[Value]) {
     if volumes.is_empty() {
         page.field(&format!("{space}Volumes"), "<none>");
         return;
@@ -15,13 +15,13 @@ pub(super) fn all(page: &mut Page, space: &str, volumes: &[Value]) {
     let before = if space.is_empty() { "  " } else { "   " };
     for volume in volumes {
         page.line(format_args!("{before}{}:", text(volume, "name")));
-        source(page, volume, OF_PODS, "LocalObjectReference");
+        source(page, volume, POD_SOURCES, "LocalObjectReference");
     }
 }
 
 /// The source of a PersistentVolume.
 pub(super) fn persistent(page: &mut Page, spec: &Value) {
-    source(page, spec, OF_PERSISTENT, "SecretReference");
+    source(page, spec, PERSISTENT_SOURCES, "SecretReference");
 }
 
 /// A kind of source: its field, what it is, and its lines: title, field, and what a
@@ -33,7 +33,7 @@ type Source = (
 );
 
 fn source(page: &mut Page, holder: &Value, own: &[Source], reference: &str) {
-    let mut known = own.iter().chain(SHARED);
+    let mut known = own.iter().chain(SHARED_SOURCES);
     let Some((field, kind, lines)) = known.find(|(field, ..)| holder[*field].is_object()) else {
         page.line("  <unknown>");
         return;
@@ -59,7 +59,7 @@ fn source(page: &mut Page, holder: &Value, own: &[Source], reference: &str) {
                 names.join(", ")
             }
             (limit, "sizeLimit") if amount(limit) == "0" => (*missing).to_owned(),
-            (value, _) => or(value, missing),
+            (value, _) => value_or(value, missing),
         };
         if *title == "ISCSIInterface" {
             // Upstream kubectl forgot the colon.
@@ -120,7 +120,7 @@ fn parts(page: &mut Page, sources: &[Value]) {
 }
 
 /// Sources that only Pods have, or that have other fields there.
-const OF_PODS: &[Source] = &[
+const POD_SOURCES: &[Source] = &[
     (
         "emptyDir",
         "EmptyDir (a temporary directory that shares a pod's lifetime)",
@@ -225,7 +225,7 @@ const OF_PODS: &[Source] = &[
 ];
 
 /// Sources that only PersistentVolumes have, or that have other fields there.
-const OF_PERSISTENT: &[Source] = &[
+const PERSISTENT_SOURCES: &[Source] = &[
     (
         "local",
         "LocalVolume (a persistent volume backed by local storage on a node)",
@@ -280,7 +280,7 @@ const OF_PERSISTENT: &[Source] = &[
 ];
 
 /// Sources that Pods and PersistentVolumes have alike.
-const SHARED: &[Source] = &[
+const SHARED_SOURCES: &[Source] = &[
     (
         "hostPath",
         "HostPath (bare host directory volume)",

@@ -1,7 +1,7 @@
 //! Workloads: Deployments, ReplicaSets, StatefulSets, DaemonSets and ReplicationControllers.
 
-use super::page::{Page, all_pairs, count, or, or_none, pairs};
-use super::{claim, controlled, pod};
+use super::page::{Page, all_pairs, count, or_none, pairs, value_or};
+use super::{claim, list_controlled, pod};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
@@ -30,8 +30,8 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
     page.field("MinReadySeconds", count(spec, "minReadySeconds"));
     let rolling = &spec["strategy"]["rollingUpdate"];
     if rolling.is_object() {
-        let unavailable = or(&rolling["maxUnavailable"], "<nil>");
-        let surge = or(&rolling["maxSurge"], "<nil>");
+        let unavailable = value_or(&rolling["maxUnavailable"], "<nil>");
+        let surge = value_or(&rolling["maxSurge"], "<nil>");
         page.field(
             "RollingUpdateStrategy",
             format_args!("{unavailable} max unavailable, {surge} max surge"),
@@ -42,7 +42,7 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
     let path = resources::REPLICA_SETS.path(namespace(object), "");
     let selector = selector_text(&spec["selector"]);
     // Like upstream kubectl, omit the ReplicaSets if they can't be listed.
-    let mut sets = controlled(cx, object, &path, &selector)
+    let mut sets = list_controlled(cx, object, &path, &selector)
         .await
         .unwrap_or_default();
     if !sets.is_empty() {
@@ -113,15 +113,15 @@ pub(super) async fn stateful_set(cx: &Cx, page: &mut Page, object: &Value) -> Ou
     page.created(object);
     page.field("Selector", &selector);
     page.meta(object);
-    page.given("Service Name", &spec["serviceName"]);
-    page.given("Pod Management Policy", &spec["podManagementPolicy"]);
+    page.optional_field("Service Name", &spec["serviceName"]);
+    page.optional_field("Pod Management Policy", &spec["podManagementPolicy"]);
     let (wanted, made) = (count(spec, "replicas"), count(object, "status.replicas"));
     page.field("Replicas", format_args!("{wanted} desired | {made} total"));
     page.field("Update Strategy", text(spec, "updateStrategy.type"));
     let rolling = &spec["updateStrategy"]["rollingUpdate"];
     if !rolling["partition"].is_null() {
-        page.given("  Partition", &rolling["partition"]);
-        page.given("  MaxUnavailable", &rolling["maxUnavailable"]);
+        page.optional_field("  Partition", &rolling["partition"]);
+        page.optional_field("  MaxUnavailable", &rolling["maxUnavailable"]);
     }
     let kept = &spec["persistentVolumeClaimRetentionPolicy"];
     if kept.is_object() {
@@ -185,7 +185,7 @@ fn replicas(page: &mut Page, object: &Value) {
 /// Summarises the status of the Pods that the object controls.
 async fn pods(cx: &Cx, object: &Value, selector: &str) -> Outcome<String> {
     let path = resources::PODS.path(namespace(object), "");
-    let pods = controlled(cx, object, &path, selector).await?;
+    let pods = list_controlled(cx, object, &path, selector).await?;
     let count = |phase: &str| {
         pods.iter()
             .filter(|p| text(p, "status.phase") == phase)
@@ -204,7 +204,7 @@ fn conditions(page: &mut Page, status: &Value) {
     let conditions = list(status, "conditions");
     if !conditions.is_empty() {
         page.line("Conditions:");
-        page.head("  Type\tStatus\tReason");
+        page.table_header("  Type\tStatus\tReason");
     }
     for condition in conditions {
         let (kind, status) = (text(condition, "type"), text(condition, "status"));

@@ -2,7 +2,7 @@
 
 use super::{owned_revisions, revisions, targets};
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::print::Format;
@@ -41,18 +41,18 @@ async fn run(cx: &Cx) -> Outcome {
     let format = Format::from_flags(cx, false)?;
     let (items, mut errors) = targets(cx).await?;
     for item in items {
-        match one(cx, &item, revision, &format).await {
-            Ok(text) => put(&text)?,
+        match print_history(cx, &item, revision, &format).await {
+            Ok(text) => write_out(&text)?,
             Err(e) => errors.push(e),
         }
     }
     Error::collect(errors)
 }
 
-async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<String> {
+async fn print_history(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<String> {
     let kind = match item.res.kind.as_str() {
         "Deployment" => &resources::REPLICA_SETS,
-        _ if revisions::are_kept_for(item) => &resources::CONTROLLER_REVISIONS,
+        _ if revisions::has_controller_revisions(item) => &resources::CONTROLLER_REVISIONS,
         _ => return fail(super::no_revisions(item, "history")),
     };
     let sets = owned_revisions(cx, item, kind).await?;
@@ -87,7 +87,7 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
         };
         let mut shown = snapshot(item, set)["spec"]["template"].take();
         let cause = annotation(set, CHANGE_CAUSE);
-        if !cause.is_empty() && !revisions::are_kept_for(item) {
+        if !cause.is_empty() && !revisions::has_controller_revisions(item) {
             shown["metadata"]["annotations"][CHANGE_CAUSE] = Value::from(cause);
         }
         return Ok(format!(
@@ -106,8 +106,8 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
 
 /// What is shown for a revision: the ReplicaSet, or else the owner with that template.
 fn snapshot(item: &Item, revision: &Value) -> Value {
-    if !revisions::are_kept_for(item) {
-        return crate::source::fetched(&resources::REPLICA_SETS, revision.clone()).object;
+    if !revisions::has_controller_revisions(item) {
+        return crate::source::from_list_entry(&resources::REPLICA_SETS, revision.clone()).object;
     }
     let mut owner = item.object.clone();
     owner["spec"]["template"] = revisions::template(revision);

@@ -12,8 +12,8 @@ use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::{DryRun, Results, dry_run};
-use crate::source::{self, Item, Wanted};
+use crate::print::{DryRun, ResultPrinter, dry_run};
+use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
@@ -118,7 +118,7 @@ fn check_usage(cx: &Cx) -> Outcome {
 }
 
 async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: true,
     };
@@ -129,7 +129,7 @@ async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
 /// `pause`, `resume`, `restart`.
 async fn change(cx: &Cx) -> Outcome {
     check_usage(cx)?;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let (items, mut errors) = targets(cx).await?;
     if items.is_empty() && errors.is_empty() {
         eprintln!("No resources found in {} namespace.", cx.namespace()?);
@@ -150,7 +150,7 @@ async fn change(cx: &Cx) -> Outcome {
 }
 
 /// `error: deployments.apps "web" is already paused`
-fn wrong(item: &Item, why: &str) -> Error {
+fn object_error(item: &Item, why: &str) -> Error {
     Error::Verbatim(format!(
         "error: {} {} {why}",
         item.res.qualified(),
@@ -169,7 +169,7 @@ async fn send(cx: &Cx, item: &Item, media_type: &str, patch: &Value) -> Outcome<
 
 async fn pause(cx: &Cx, item: &Item, pause: bool) -> Outcome<(Value, &'static str)> {
     if item.res.kind != "Deployment" {
-        return Err(wrong(
+        return Err(object_error(
             item,
             if pause {
                 "pausing is not supported"
@@ -180,8 +180,8 @@ async fn pause(cx: &Cx, item: &Item, pause: bool) -> Outcome<(Value, &'static st
     }
     let paused = item.object["spec"]["paused"] == true;
     match (pause, paused) {
-        (true, true) => return Err(wrong(item, "is already paused")),
-        (false, false) => return Err(wrong(item, "is not paused")),
+        (true, true) => return Err(object_error(item, "is already paused")),
+        (false, false) => return Err(object_error(item, "is not paused")),
         _ => {}
     }
     let patch = if pause {
@@ -196,13 +196,13 @@ async fn pause(cx: &Cx, item: &Item, pause: bool) -> Outcome<(Value, &'static st
 async fn restart(cx: &Cx, item: &Item) -> Outcome<(Value, &'static str)> {
     match item.res.kind.as_str() {
         "Deployment" if item.object["spec"]["paused"] == true => {
-            return Err(wrong(
+            return Err(object_error(
                 item,
                 "can't restart paused deployment (run rollout resume first)",
             ));
         }
         "Deployment" | "DaemonSet" | "StatefulSet" => {}
-        _ => return Err(wrong(item, "restarting is not supported")),
+        _ => return Err(object_error(item, "restarting is not supported")),
     }
     let now = jiff::Zoned::now()
         .strftime("%Y-%m-%dT%H:%M:%S%:z")
@@ -230,7 +230,7 @@ async fn owned_revisions(
     let uid = kube_api::object::uid(&owner.object);
     let selector = selector_text(&owner.object["spec"]["selector"]);
     let path = Target::new(kind.path(&owner.namespace, ""))
-        .with_some("labelSelector", &selector)
+        .with_non_empty("labelSelector", &selector)
         .finish();
     let all = cx.client()?.get(&path).await?;
     let mut owned: Vec<(i64, Value)> = list(&all, "items")
@@ -249,7 +249,7 @@ async fn owned_revisions(
 
 async fn undo(cx: &Cx) -> Outcome {
     check_usage(cx)?;
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
     let (items, mut errors) = targets(cx).await?;
     for item in items {
@@ -286,7 +286,7 @@ fn no_revisions(item: &Item, lacks: &str) -> String {
 }
 
 async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
-    if revisions::are_kept_for(item) {
+    if revisions::has_controller_revisions(item) {
         return revisions::undo(cx, item, dry_run).await;
     }
     if item.res.kind != "Deployment" {

@@ -9,7 +9,7 @@ use kube_api::request::Target;
 use kube_api::{object, resources};
 use serde_json::Value;
 
-pub(super) fn are_kept_for(item: &Item) -> bool {
+pub(super) fn has_controller_revisions(item: &Item) -> bool {
     matches!(item.res.kind.as_str(), "DaemonSet" | "StatefulSet")
 }
 

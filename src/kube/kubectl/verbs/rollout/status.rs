@@ -2,7 +2,7 @@
 
 use super::targets;
 use crate::command::{Action, Arguments, Command};
-use crate::cx::{Cx, put};
+use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::source::Item;
@@ -43,17 +43,17 @@ async fn run(cx: &Cx) -> Outcome {
         eprintln!("No resources found in {} namespace.", cx.namespace()?);
     }
     for item in items {
-        if let Err(e) = one(cx, &item, revision).await {
+        if let Err(e) = watch_status(cx, &item, revision).await {
             errors.push(e);
         }
     }
     Error::collect(errors)
 }
 
-async fn one(cx: &Cx, item: &Item, revision: i64) -> Outcome {
+async fn watch_status(cx: &Cx, item: &Item, revision: i64) -> Outcome {
     if !cx.bool("watch") {
         let (message, _) = state(item, &item.object, revision)?;
-        return put(&message);
+        return write_out(&message);
     }
     let limit = cx
         .flags
@@ -70,7 +70,7 @@ async fn one(cx: &Cx, item: &Item, revision: i64) -> Outcome {
             };
             let (message, done) = state(item, object, revision)?;
             if message != last {
-                put(&message)?;
+                write_out(&message)?;
                 last = message;
             }
             Ok(if done { Verdict::Done } else { Verdict::NotYet })
@@ -239,7 +239,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_deployments_progress_in_words() {
+    fn a_deployments_progress_is_described() {
         let state = |updated, total, available| {
             let object = json!({"metadata": {"name": "web", "generation": 2}, "spec": {"replicas": 3},
                 "status": {"observedGeneration": 2, "updatedReplicas": updated, "replicas": total, "availableReplicas": available}});

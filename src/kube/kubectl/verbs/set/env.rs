@@ -1,12 +1,12 @@
 //! `kubectl set env`.
 
 use super::template::{pod_spec, selected};
-use super::{NO_RESOURCES, Words, each, from_files, items};
+use super::{Messages, NO_RESOURCES, from_files, items, update_each};
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use base64::Engine as _;
 use go::pflag::{Flag, Kind};
 use go::quote;
@@ -67,7 +67,7 @@ async fn run(cx: &Cx) -> Outcome {
     if listed && !cx.text("output").is_empty() {
         return fail("--list and --output may not be specified together");
     }
-    if cx.flags.given("keys") && cx.text("from").is_empty() {
+    if cx.flags.is_given("keys") && cx.text("from").is_empty() {
         return fail("when specifying --keys, a configmap or secret must be provided with --from");
     }
     let given = cx.flags.list("env").into_iter();
@@ -81,11 +81,11 @@ async fn run(cx: &Cx) -> Outcome {
     if listed {
         return print(cx, resources, &change).await;
     }
-    let words = Words {
+    let words = Messages {
         done: "env updated",
         failure: "failed to patch env update to pod template:",
     };
-    each(cx, resources, words, |item, object| {
+    update_each(cx, resources, words, |item, object| {
         update(cx, item, pod_spec(item, object)?, &change)
             .map_err(|e| Error::Message(format!("{}/{} {e}\n", item.res.plural, item.name)))
     })
@@ -132,7 +132,7 @@ fn variable(name: &str, value: &str) -> Value {
 
 /// References to the keys of the ConfigMap or Secret of `--from`.
 async fn imported(cx: &Cx) -> Outcome<Vec<Value>> {
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: true,
     };
@@ -207,7 +207,7 @@ async fn print(cx: &Cx, resources: &[String], change: &Change) -> Outcome {
         let mut failed = false;
         for container in &containers {
             let name = text(container, "name");
-            say(format!(
+            write_line(format!(
                 "# {} {}, container {name}",
                 item.res.kind, item.name
             ))?;
@@ -228,19 +228,19 @@ async fn print_container(cx: &Cx, item: &Item, container: &Value) -> Outcome<boo
     for variable in list(container, "env") {
         let (name, from) = (text(variable, "name"), &variable["valueFrom"]);
         if from.is_null() {
-            say(format!("{name}={}", text(variable, "value")))?;
+            write_line(format!("{name}={}", text(variable, "value")))?;
             continue;
         }
         if cx.bool("resolve") {
             match value_of(cx, item, from).await {
                 Ok(value) => {
-                    say(format!("{name}={value}"))?;
+                    write_line(format!("{name}={value}"))?;
                     continue;
                 }
                 Err(e) => failures.entry(e.to_string()).or_default().push(name),
             }
         }
-        say(format!("# {name} from {}", reference(from)))?;
+        write_line(format!("# {name} from {}", reference(from)))?;
     }
     for (why, names) in &failures {
         eprintln!("error retrieving reference for {}: {why}", names.join(", "));
@@ -304,7 +304,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn words_change_variables() {
+    fn arguments_set_and_remove_variables() {
         let change = read(["A=b=c", "D-", "E="].into_iter()).unwrap();
         assert_eq!(change.set[0], json!({"name": "A", "value": "b=c"}));
         assert_eq!(change.remove, ["D"]);
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn references_have_upstream_words() {
+    fn references_are_described_as_upstream_does() {
         for (from, words) in [
             (
                 json!({"configMapKeyRef": {"name": "a", "key": "b"}}),

@@ -11,9 +11,9 @@ use crate::client::STRATEGIC_PATCH;
 use crate::command::Command;
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
+use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
 use crate::record::record;
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Item, ResolveOptions};
 use kube_api::request::Target;
 use serde_json::{Value, json};
 
@@ -53,7 +53,7 @@ fn check_usage(cx: &Cx) -> Outcome {
 
 /// Whether files name the objects.
 fn from_files(cx: &Cx) -> bool {
-    cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.given("kustomize")
+    cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.is_given("kustomize")
 }
 
 /// The objects that the words or the files name.
@@ -64,7 +64,7 @@ async fn items(cx: &Cx, resources: &[String]) -> Outcome<(Vec<Item>, Vec<Error>)
             "you must specify resources by --filename when --local is set.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'",
         );
     }
-    let wanted = Wanted {
+    let wanted = ResolveOptions {
         by_selector: true,
         fetch: !local,
     };
@@ -72,19 +72,19 @@ async fn items(cx: &Cx, resources: &[String]) -> Outcome<(Vec<Item>, Vec<Error>)
 }
 
 /// The success message, and the prefix for server errors.
-struct Words {
+struct Messages {
     done: &'static str,
     failure: &'static str,
 }
 
-/// Changes each object and sends what is different.
-async fn each(
+/// Changes each object and sends the differences.
+async fn update_each(
     cx: &Cx,
     resources: &[String],
-    words: Words,
+    words: Messages,
     change: impl Fn(&Item, &mut Value) -> Outcome,
 ) -> Outcome {
-    let results = Results::new(cx)?;
+    let results = ResultPrinter::new(cx)?;
     let dry_run = match dry_run(cx)? {
         _ if cx.bool("local") => DryRun::Client,
         other => other,
@@ -103,7 +103,7 @@ async fn each(
             Ok(Some(after)) => results.print(&item.res, &after, words.done)?,
             Ok(None) => {}
             Err(e @ (Error::Status(_) | Error::Unreached(..))) if !words.failure.is_empty() => {
-                errors.push(e.behind(words.failure));
+                errors.push(e.context(words.failure));
             }
             Err(e) => errors.push(e),
         }

@@ -1,6 +1,6 @@
 //! `kubectl set selector`.
 
-use super::{Words, each};
+use super::{Messages, update_each};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
@@ -35,11 +35,11 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("resource(s) were provided, but no name was specified");
     }
     let selector = selector_of(selector)?;
-    let words = Words {
+    let words = Messages {
         done: "selector updated",
         failure: "",
     };
-    each(cx, resources, words, |item, object| {
+    update_each(cx, resources, words, |item, object| {
         if item.res.kind != "Service" {
             return fail("setting a selector is only supported for Services");
         }

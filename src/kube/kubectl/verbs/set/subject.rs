@@ -1,6 +1,6 @@
 //! `kubectl set subject`.
 
-use super::{Words, each};
+use super::{Messages, update_each};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
@@ -35,11 +35,11 @@ async fn run(cx: &Cx) -> Outcome {
     if new.is_empty() {
         return fail("you must specify at least one value of user, group or serviceaccount");
     }
-    let words = Words {
+    let words = Messages {
         done: "subjects updated",
         failure: "failed to patch subjects to rolebinding:",
     };
-    each(cx, cx.args(), words, |item, object| {
+    update_each(cx, cx.args(), words, |item, object| {
         match item.res.kind.as_str() {
             "ClusterRoleBinding" if new.iter().any(|s| s["namespace"] == "") => {
                 return fail(

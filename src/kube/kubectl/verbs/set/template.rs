@@ -1,7 +1,7 @@
 //! `kubectl set image`, `resources`, `serviceaccount`: the containers of Pods and of Pod
 //! templates.
 
-use super::{Words, each};
+use super::{Messages, update_each};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
@@ -72,11 +72,11 @@ async fn run(cx: &Cx) -> Outcome {
             let Some((account, resources)) = args.split_last() else {
                 return fail("serviceaccount is required");
             };
-            let words = Words {
+            let words = Messages {
                 done: "serviceaccount updated",
                 failure: "failed to patch ServiceAccountName",
             };
-            each(cx, resources, words, |item, object| {
+            update_each(cx, resources, words, |item, object| {
                 let spec = pod_spec(item, object)?;
                 // Update the deprecated alias too, since the server keeps both in sync.
                 if !spec["serviceAccount"].is_null() {
@@ -94,11 +94,11 @@ async fn run(cx: &Cx) -> Outcome {
                     "you must specify an update to requests or limits (in the form of --requests/--limits)",
                 );
             }
-            let words = Words {
+            let words = Messages {
                 done: "resource requirements updated",
                 failure: "failed to patch resources update to pod template",
             };
-            each(cx, args, words, |item, object| {
+            update_each(cx, args, words, |item, object| {
                 set_resources(cx, pod_spec(item, object)?)
             })
             .await
@@ -115,12 +115,12 @@ async fn image(cx: &Cx) -> Outcome {
         Error::collect(super::items(cx, resources).await?.1)?;
     }
     check_images(images)?;
-    let words = Words {
+    let words = Messages {
         done: "image updated",
         failure: "failed to patch image update to pod template:",
     };
     let unknown = std::cell::RefCell::new(Vec::new());
-    let result = each(cx, resources, words, |item, object| {
+    let result = update_each(cx, resources, words, |item, object| {
         unknown
             .borrow_mut()
             .extend(set_images(pod_spec(item, object)?, images));

@@ -42,11 +42,11 @@ pub enum Expected {
 }
 
 /// The tolerance for sizes: the database keeps growing, and etcdctl rounds.
-const SIZE_PERCENT: i64 = 15;
+const SIZE_TOLERANCE_PERCENT: i64 = 15;
 
 /// The answer after `label` and a colon, an equals sign or white space; the last one
 /// counts. Upper case and quotes don't matter.
-pub fn line(text: &str, label: &str) -> Option<String> {
+pub fn labelled_answer(text: &str, label: &str) -> Option<String> {
     let plain = |text: &str| text.to_lowercase().replace(['-', '_'], " ");
     let wanted = plain(label);
     text.lines().rev().find_map(|line| {
@@ -96,7 +96,7 @@ pub fn host(text: &str) -> String {
 }
 
 /// Bytes from `2748416`, `2.7 MB`, `2.7MB`, `2.6 MiB`. Without a unit they are bytes.
-fn bytes(text: &str) -> Option<f64> {
+fn parse_bytes(text: &str) -> Option<f64> {
     let text = text.trim().replace(',', "");
     let end = text
         .find(|letter: char| !letter.is_ascii_digit() && letter != '.')
@@ -116,7 +116,7 @@ fn bytes(text: &str) -> Option<f64> {
     Some(number * factor)
 }
 
-fn shown(answer: &str) -> String {
+fn quote_answer(answer: &str) -> String {
     let short: String = answer.trim().chars().take(80).collect();
     match short.is_empty() {
         true => "an empty answer".to_owned(),
@@ -126,7 +126,7 @@ fn shown(answer: &str) -> String {
 
 impl Expected {
     /// Describes what was expected without revealing the answer.
-    pub fn asked(&self) -> String {
+    pub fn describe_expected(&self) -> String {
         match self {
             Self::Text(_) => "the current value".into(),
             Self::Fixed(_) => "a different answer".into(),
@@ -155,11 +155,11 @@ impl Expected {
 }
 
 /// Why `answer` is wrong; `None` if it is right.
-pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
+pub fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
     let right = match truth {
         Expected::Text(text) => unquoted(answer) == *text,
         Expected::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),
-        Expected::Log(all) => return log_objection(all, answer),
+        Expected::Log(all) => return log_mismatch(all, answer),
         Expected::Number(number) => unquoted(answer).parse() == Ok(*number),
         Expected::Path(path) => {
             unquoted(answer).trim_end_matches('/') == path.trim_end_matches('/')
@@ -170,12 +170,12 @@ pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
         }
         Expected::Words(all) => {
             let wanted: BTreeSet<String> = all.iter().cloned().collect();
-            return set_objection(&words(answer), &wanted, answer);
+            return set_mismatch(&words(answer), &wanted, answer);
         }
         Expected::Urls(all) => {
             let wanted = all.iter().map(|one| url(one)).collect();
             let given = words(answer).iter().map(|one| url(one)).collect();
-            return set_objection(&given, &wanted, answer);
+            return set_mismatch(&given, &wanted, answer);
         }
         Expected::Ids(all) => {
             let wanted = all.iter().map(|id| format!("{id:x}")).collect();
@@ -184,7 +184,7 @@ pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
                 .into_iter()
                 .map(|word| known(&word).map_or(word, |id| format!("{id:x}")))
                 .collect();
-            return set_objection(&given, &wanted, answer);
+            return set_mismatch(&given, &wanted, answer);
         }
         Expected::OneMember { id, names } => {
             let answer = unquoted(answer);
@@ -193,12 +193,12 @@ pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
             is_id(&answer, *id) || names.iter().any(is_name)
         }
         Expected::Sizes(sizes) => {
-            let Some(given) = bytes(&unquoted(answer)) else {
-                return Some(format!("{}, which is not a size", shown(answer)));
+            let Some(given) = parse_bytes(&unquoted(answer)) else {
+                return Some(format!("{}, which is not a size", quote_answer(answer)));
             };
             sizes.iter().any(|size| {
                 let size = *size as f64;
-                (given - size).abs() * 100.0 <= size * SIZE_PERCENT as f64
+                (given - size).abs() * 100.0 <= size * SIZE_TOLERANCE_PERCENT as f64
             })
         }
         Expected::Status { hash, revision } => {
@@ -213,7 +213,7 @@ pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
             return (!has(&revision.to_string()))
                 .then(|| format!("no mention of the revision {revision}"));
         }
-        Expected::Lines(all) => return lines_objection(all, answer),
+        Expected::Lines(all) => return lines_mismatch(all, answer),
         Expected::Deployment { is_pod } => {
             let answer = answer.to_lowercase();
             let says_pod = answer.contains("pod");
@@ -223,10 +223,10 @@ pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
             says_pod != says_service && says_pod == *is_pod
         }
     };
-    (!right).then(|| shown(answer))
+    (!right).then(|| quote_answer(answer))
 }
 
-fn set_objection(
+fn set_mismatch(
     given: &BTreeSet<String>,
     wanted: &BTreeSet<String>,
     answer: &str,
@@ -236,13 +236,16 @@ fn set_objection(
     }
     let right = given.intersection(wanted).count();
     Some(match wanted.len() {
-        0 | 1 => shown(answer),
+        0 | 1 => quote_answer(answer),
         all if right == given.len() => format!("only {right} of {all}"),
-        all => format!("{}, in which {right} of {all} are right", shown(answer)),
+        all => format!(
+            "{}, in which {right} of {all} are right",
+            quote_answer(answer)
+        ),
     })
 }
 
-fn lines_objection(all: &[String], answer: &str) -> Option<String> {
+fn lines_mismatch(all: &[String], answer: &str) -> Option<String> {
     let wanted: BTreeSet<&str> = all.iter().map(String::as_str).collect();
     let given: BTreeSet<&str> = answer
         .lines()
@@ -261,7 +264,7 @@ fn lines_objection(all: &[String], answer: &str) -> Option<String> {
     Some(format!("`{extra}` is not one of the keys"))
 }
 
-fn log_objection(all: &[String], answer: &str) -> Option<String> {
+fn log_mismatch(all: &[String], answer: &str) -> Option<String> {
     let given = || {
         answer
             .lines()
@@ -269,7 +272,10 @@ fn log_objection(all: &[String], answer: &str) -> Option<String> {
             .filter(|line| !line.is_empty())
     };
     if let Some(extra) = given().find(|line| !all.iter().any(|wanted| line.ends_with(wanted))) {
-        return Some(format!("{}, which doesn't belong there", shown(extra)));
+        return Some(format!(
+            "{}, which doesn't belong there",
+            quote_answer(extra)
+        ));
     }
     let is_given = |wanted: &&String| given().any(|line| line.ends_with(*wanted));
     let count = all.iter().filter(is_given).count();
@@ -281,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_found_however_they_are_written() {
+    fn labelled_lines_are_found_with_any_separator() {
         for (text, label, answer) in [
             ("leader: m2", "leader", Some("m2")),
             ("Leader=m2", "leader", Some("m2")),
@@ -293,12 +299,12 @@ mod tests {
             ("", "leader", None),
             ("ü", "leader", None),
         ] {
-            assert_eq!(line(text, label).as_deref(), answer, "{text}");
+            assert_eq!(labelled_answer(text, label).as_deref(), answer, "{text}");
         }
     }
 
     #[test]
-    fn answers_count_by_what_they_mean() {
+    fn equivalent_answers_are_accepted() {
         let text = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
         let two = Expected::Urls(text(&["https://10.0.0.1:2379", "https://10.0.0.2:2379"]));
         let status = Expected::Status {
@@ -373,15 +379,15 @@ mod tests {
             (Expected::Words(text(&["a1", "b2"])), "b2,a1", true),
             (Expected::Words(text(&["a1"])), "", false),
         ] {
-            let found = objection(&truth, answer);
+            let found = mismatch(&truth, answer);
             assert_eq!(found.is_none(), right, "{truth:?} {answer:?}: {found:?}");
         }
     }
 
     #[test]
-    fn what_lacks_is_counted() {
+    fn missing_items_are_counted() {
         let all = Expected::Lines(vec!["/a".into(), "/b".into(), "/c".into()]);
-        let found = objection(&all, "/b\n").unwrap();
+        let found = mismatch(&all, "/b\n").unwrap();
         assert_eq!(found, "2 of 3 keys are missing, including /a");
     }
 }

@@ -2,7 +2,7 @@
 
 mod compare;
 
-use lab_format::{Cluster, Table, defaults, names::require_object};
+use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use wire::etcdserverpb::Member;
@@ -168,15 +168,15 @@ impl Probe for AnswerProbe {
         let answer = if self.line.is_empty() {
             text
         } else {
-            compare::line(&text, &self.line).ok_or_else(|| {
+            compare::labelled_answer(&text, &self.line).ok_or_else(|| {
                 let found = format!("no line `{}: …`", self.line);
                 Outcome::failed(&location, found, "an answer")
             })?
         };
-        let truth = truth(context, self).await?;
-        match compare::objection(&truth, &answer) {
+        let truth = expected(context, self).await?;
+        match compare::mismatch(&truth, &answer) {
             None => Ok(Outcome::passed("the answer is right")),
-            Some(found) => Err(Outcome::failed(location, found, truth.asked())),
+            Some(found) => Err(Outcome::failed(location, found, truth.describe_expected())),
         }
     }
 }
@@ -186,35 +186,35 @@ fn cannot_check(context: &ProbeContext<'_>, reason: impl Into<String>) -> Outcom
     Outcome::error(location, reason)
 }
 
-async fn truth(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
+async fn expected(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     match probe.fact {
         Fact::Deployment | Fact::DataDir | Fact::CertFile | Fact::KeyFile | Fact::TrustedCaFile => {
-            of_process(context, probe.fact)
+            from_process(context, probe.fact)
         }
         Fact::Keys
         | Fact::ModRevision
         | Fact::CreateRevision
         | Fact::KeyVersion
-        | Fact::KeyValue => of_keys(context, probe).await,
-        Fact::Object => of_object(context, probe).await,
-        Fact::Log | Fact::PreviousLog => of_log(context, probe).await,
+        | Fact::KeyValue => from_keys(context, probe).await,
+        Fact::Object => from_object(context, probe).await,
+        Fact::Log | Fact::PreviousLog => from_log(context, probe).await,
         Fact::Text => Ok(Expected::Fixed(probe.of.clone())),
         Fact::SnapshotStatus => {
             let (hash, revision) = snapshot::status(&context.node, &probe.of)?;
             Ok(Expected::Status { hash, revision })
         }
-        _ => of_cluster(context, probe.fact).await,
+        _ => from_cluster(context, probe.fact).await,
     }
 }
 
 /// Facts that come from the flags of the running etcd.
-fn of_process(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
+fn from_process(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
     let location = format!("the processes on {}", context.node.name);
     let all = process::all(context, &location)?;
     let Some(etcd) = process::newest(&all, "etcd") else {
         return Err(Outcome::error(location, "etcd is not running"));
     };
-    let words = process::words(etcd);
+    let words = process::arguments(etcd);
     let flag = |name: &str| flags::value_of(&words, name).map(str::to_owned);
     let pod = manifest::etcd_data(&context.node);
     let value = match fact {
@@ -243,9 +243,12 @@ fn of_process(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
     }
 }
 
-async fn of_keys(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
+async fn from_keys(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     if probe.fact == Fact::Keys {
-        let keys = context.etcd.below(context.address, &probe.of, false).await;
+        let keys = context
+            .etcd
+            .with_prefix(context.address, &probe.of, false)
+            .await;
         let keys = keys.map_err(|reason| cannot_check(context, reason))?;
         let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
         return Ok(Expected::Lines(
@@ -265,7 +268,7 @@ async fn of_keys(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expe
     })
 }
 
-async fn of_object(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
+async fn from_object(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     let location = probe.of.clone();
     let object = object::get(context, &probe.namespace, &probe.of).await?;
     match value_at(&object, &probe.field) {
@@ -278,7 +281,7 @@ async fn of_object(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Ex
     }
 }
 
-async fn of_log(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
+async fn from_log(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     let mut lines = Vec::new();
     for pod in pods::find(context, &probe.namespace, &probe.of).await? {
         let log = pods::log(
@@ -297,7 +300,7 @@ async fn of_log(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expec
     }
 }
 
-async fn of_cluster(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
+async fn from_cluster(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
     let identity = context.identity(context.address).await;
     let identity = identity.map_err(|reason| cannot_check(context, reason))?;
     let all = &identity.members;
@@ -334,10 +337,10 @@ async fn of_cluster(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> 
             };
             Expected::OneMember {
                 id: leader,
-                names: names_of(context, member),
+                names: member_names(context, member),
             }
         }
-        // What is left needs every member asked.
+        // The remaining facts need a query to every member.
         _ => {
             let (mut sizes, mut silent) = (Vec::new(), Vec::new());
             for member in all {
@@ -367,7 +370,7 @@ async fn of_cluster(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> 
 
 /// All accepted names for a member: its name, addresses and client URLs, including those that use a
 /// node name or localhost.
-fn names_of(context: &ProbeContext<'_>, member: &Member) -> Vec<String> {
+fn member_names(context: &ProbeContext<'_>, member: &Member) -> Vec<String> {
     let mut names = vec![member.name.clone()];
     for url in &member.client_ur_ls {
         names.extend([url.clone(), compare::host(url)]);

@@ -21,10 +21,10 @@ const DROP_TIMEOUT: Duration = Duration::from_millis(150);
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1300);
 /// The limit for anything that the server's process has to do.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-const BODY_BYTES: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 1 << 20;
 
 /// What the client saw.
-pub enum Seen {
+pub enum Observation {
     Answer(Reply),
     Refused,
     Silence(SocketAddr),
@@ -46,7 +46,7 @@ pub struct Reply {
     pub body: String,
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Observation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Answer(reply) => reply.fmt(f),
@@ -81,25 +81,25 @@ pub fn observe(
     url: &Url,
     network: &NetworkView,
     address: Option<SocketAddr>,
-) -> io::Result<Seen> {
+) -> io::Result<Observation> {
     let known = url
         .host
         .parse()
         .ok()
-        .or_else(|| resolve::in_hosts(&network.hosts, &url.host));
+        .or_else(|| resolve::look_up_in_hosts(&network.hosts, &url.host));
     let address = match address.or(known.map(|ip| (ip, url.port).into())) {
         Some(address) if url.scheme != Scheme::Dns => address,
-        _ => match resolve::in_dns(&network.resolv_conf, &url.host)? {
+        _ => match resolve::look_up_in_dns(&network.resolv_conf, &url.host)? {
             Lookup::Found(ips) if url.scheme == Scheme::Dns => {
                 let addresses = ips.iter().map(Ipv4Addr::to_string).collect();
-                return Ok(Seen::Answer(Reply {
+                return Ok(Observation::Answer(Reply {
                     addresses,
                     ..Reply::default()
                 }));
             }
             Lookup::Found(ips) => (ips[0], url.port).into(),
-            Lookup::Unknown(server) => return Ok(Seen::UnknownName(server)),
-            Lookup::Failed(reason) => return Ok(Seen::Broken(reason)),
+            Lookup::Unknown(server) => return Ok(Observation::UnknownName(server)),
+            Lookup::Failed(reason) => return Ok(Observation::Broken(reason)),
         },
     };
     if url.scheme == Scheme::Udp {
@@ -114,7 +114,7 @@ pub fn observe(
         _ => CONNECT_TIMEOUT,
     };
     let mut stream = match TcpStream::connect_timeout(&address, timeout) {
-        Ok(stream) => Limited(stream, Instant::now() + RESPONSE_TIMEOUT),
+        Ok(stream) => DeadlineStream(stream, Instant::now() + RESPONSE_TIMEOUT),
         Err(error) => return classify(error, address),
     };
     if matches!(probe.expect, Expect::Dropped | Expect::Refused) {
@@ -129,7 +129,7 @@ pub fn observe(
     let reply = match &tls {
         None => Reply::default(),
         Some(config) => match handshake(config, &url.host, &mut stream)? {
-            Seen::Answer(reply) if probe.expect == Expect::Answers => reply,
+            Observation::Answer(reply) if probe.expect == Expect::Answers => reply,
             other => return Ok(other),
         },
     };
@@ -143,22 +143,22 @@ pub fn observe(
     )
 }
 
-fn classify(error: io::Error, address: SocketAddr) -> io::Result<Seen> {
+fn classify(error: io::Error, address: SocketAddr) -> io::Result<Observation> {
     match error.kind() {
-        ErrorKind::ConnectionRefused => Ok(Seen::Refused),
-        ErrorKind::TimedOut => Ok(Seen::Silence(address)),
+        ErrorKind::ConnectionRefused => Ok(Observation::Refused),
+        ErrorKind::TimedOut => Ok(Observation::Silence(address)),
         ErrorKind::HostUnreachable
         | ErrorKind::NetworkUnreachable
         | ErrorKind::ConnectionReset
-        | ErrorKind::PermissionDenied => Ok(Seen::Broken(go::errno(&error))),
+        | ErrorKind::PermissionDenied => Ok(Observation::Broken(go::errno(&error))),
         _ => Err(error),
     }
 }
 
 /// A connection with a deadline, so that a server can't stall the grader by trickling data.
-struct Limited(TcpStream, Instant);
+struct DeadlineStream(TcpStream, Instant);
 
-impl io::Read for Limited {
+impl io::Read for DeadlineStream {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let left = self.1.checked_duration_since(Instant::now());
         self.0
@@ -167,7 +167,7 @@ impl io::Read for Limited {
     }
 }
 
-impl io::Write for Limited {
+impl io::Write for DeadlineStream {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
         self.0.write(bytes)
@@ -178,20 +178,20 @@ impl io::Write for Limited {
     }
 }
 
-fn raw_answer(bytes: &[u8]) -> Seen {
-    Seen::Answer(Reply {
+fn raw_answer(bytes: &[u8]) -> Observation {
+    Observation::Answer(Reply {
         body: String::from_utf8_lossy(bytes).into(),
         ..Reply::default()
     })
 }
 
 /// Reads until the expected text has arrived, or nothing more does.
-fn exchange_text(probe: &ConnectProbe, stream: &mut Limited) -> Seen {
+fn exchange_text(probe: &ConnectProbe, stream: &mut DeadlineStream) -> Observation {
     if let Err(error) = stream.write_all(probe.send.as_bytes()) {
-        return Seen::Broken(go::errno(&error));
+        return Observation::Broken(go::errno(&error));
     }
     let (mut bytes, mut buffer) = (Vec::new(), [0; 4096]);
-    while bytes.len() < BODY_BYTES
+    while bytes.len() < MAX_BODY_BYTES
         && !probe
             .contains
             .iter()
@@ -216,7 +216,11 @@ fn tls_config(probe: &ConnectProbe) -> io::Result<ClientConfig> {
     policy.client(Trust::Any, None).map_err(io::Error::other)
 }
 
-fn handshake(config: &ClientConfig, host: &str, stream: &mut Limited) -> io::Result<Seen> {
+fn handshake(
+    config: &ClientConfig,
+    host: &str,
+    stream: &mut DeadlineStream,
+) -> io::Result<Observation> {
     let name = host.to_owned().try_into().map_err(io::Error::other)?;
     let mut session =
         rustls::ClientConnection::new(config.clone(), name).map_err(io::Error::other)?;
@@ -227,20 +231,20 @@ fn handshake(config: &ClientConfig, host: &str, stream: &mut Limited) -> io::Res
         return Ok(
             match error.get_ref().and_then(|inner| inner.downcast_ref()) {
                 Some(rustls::Error::AlertReceived(alert)) => {
-                    Seen::TlsRejected(format!("the server sent the alert {alert:?}"))
+                    Observation::TlsRejected(format!("the server sent the alert {alert:?}"))
                 }
                 Some(rustls::Error::InvalidMessage(_)) => {
-                    Seen::Broken("the server doesn't speak TLS".into())
+                    Observation::Broken("the server doesn't speak TLS".into())
                 }
                 _ if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
-                    too_slow()
+                    response_timeout()
                 }
-                _ => Seen::Broken(format!("the TLS handshake failed: {error}")),
+                _ => Observation::Broken(format!("the TLS handshake failed: {error}")),
             },
         );
     }
     let is_old = session.protocol_version() == Some(TLS12.version);
-    Ok(Seen::Answer(Reply {
+    Ok(Observation::Answer(Reply {
         tls_version: if is_old { "1.2" } else { "1.3" },
         certificate: session
             .peer_certificates()
@@ -249,8 +253,8 @@ fn handshake(config: &ClientConfig, host: &str, stream: &mut Limited) -> io::Res
     }))
 }
 
-fn too_slow() -> Seen {
-    Seen::Broken(format!(
+fn response_timeout() -> Observation {
+    Observation::Broken(format!(
         "a connection, but no response within {} s",
         RESPONSE_TIMEOUT.as_secs()
     ))
@@ -262,7 +266,7 @@ fn get(
     url: &Url,
     mut dialer: net::Dialer,
     mut reply: Reply,
-) -> io::Result<Seen> {
+) -> io::Result<Observation> {
     dialer.server_name = Some(url.host.clone());
     let mut request = http::Request::get(&url.uri);
     for (name, value) in probe.headers.iter().filter_map(|line| line.split_once(':')) {
@@ -282,7 +286,7 @@ fn get(
         if let Some(location) = response.headers().get("location") {
             reply.location = String::from_utf8_lossy(location.as_bytes()).into();
         }
-        let body = net::http::read(response.into_body(), BODY_BYTES).await?;
+        let body = net::http::read(response.into_body(), MAX_BODY_BYTES).await?;
         reply.body = String::from_utf8_lossy(&body).into();
         net::Result::Ok(reply)
     };
@@ -291,9 +295,9 @@ fn get(
         .build()?;
     Ok(
         match runtime.block_on(async { tokio::time::timeout(RESPONSE_TIMEOUT, exchange).await }) {
-            Ok(Ok(reply)) => Seen::Answer(reply),
-            Ok(Err(error)) => Seen::Broken(error.to_string()),
-            Err(_) => too_slow(),
+            Ok(Ok(reply)) => Observation::Answer(reply),
+            Ok(Err(error)) => Observation::Broken(error.to_string()),
+            Err(_) => response_timeout(),
         },
     )
 }

@@ -12,7 +12,7 @@ use kube_api::resources::{NAMESPACES, NODES};
 use serde_json::{Map, Value, json};
 
 use super::ConnectProbe;
-use super::ends::{Source, get};
+use super::endpoints::{Source, get};
 use crate::{
     probe::{ProbeContext, Result},
     verdict::Outcome,
@@ -25,7 +25,7 @@ const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
 
 /// Guests take turns with this many addresses at the top of the node's range, so that none inherits
 /// the labels or tracked connections of the one before.
-const ADDRESSES: u32 = 16;
+const ADDRESS_COUNT: u32 = 16;
 
 /// Waits, once per grading, until Calico enforces the policies that the API has. Otherwise a policy
 /// that was just applied might not count.
@@ -37,14 +37,14 @@ pub fn await_policies(context: &ProbeContext<'_>) -> Result<()> {
     for node in context.nodes() {
         // Without a running calico-node, the rules stay as they are.
         if let Ok(socket) = node.sandbox.connect_in_node(node.name, CALICO_SOCKET) {
-            ask(node.name, Ok(socket), &json!({}))?;
+            send_request(node.name, Ok(socket), &json!({}))?;
         }
     }
     IS_DONE.store(true, Ordering::Relaxed);
     Ok(())
 }
 
-fn ask(node: &str, socket: io::Result<UnixStream>, request: &Value) -> Result<UnixStream> {
+fn send_request(node: &str, socket: io::Result<UnixStream>, request: &Value) -> Result<UnixStream> {
     let exchange = socket.and_then(|mut socket| {
         let mut response = String::new();
         socket.set_read_timeout(Some(CALICO_TIMEOUT))?;
@@ -85,7 +85,7 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
     let (first, last) =
         range.ok_or_else(|| probe.cannot_check(&format!("{home} has no Pod CIDR")))?;
     // If a Pod has this address, the check is retried with the next.
-    let address = Ipv4Addr::from(last - COUNT.fetch_add(1, Ordering::Relaxed) % ADDRESSES);
+    let address = Ipv4Addr::from(last - COUNT.fetch_add(1, Ordering::Relaxed) % ADDRESS_COUNT);
     let link = format!("cali{:08x}", address.to_bits());
     let network = sandbox.guest_network(home, &link, address, first.into());
     let mut network = network.map_err(|error| probe.cannot_check(&error.to_string()))?;
@@ -113,7 +113,7 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
         label: format!("a Pod with {} in namespace {namespace}", probe.from_labels),
         network,
         _registrations: sockets
-            .map(|(node, socket)| ask(node, socket, &request))
+            .map(|(node, socket)| send_request(node, socket, &request))
             .collect::<Result<_>>()?,
     })
 }
@@ -123,7 +123,7 @@ fn pod_range(node: &Value) -> Option<(u32, u32)> {
     let (address, prefix) = text(node, "spec.podCIDR").split_once('/')?;
     let address = address.parse::<Ipv4Addr>().ok()?.to_bits();
     let hosts = u32::MAX.checked_shr(prefix.parse().ok()?)?;
-    (hosts > ADDRESSES).then(|| ((address & !hosts) + 1, (address | hosts) - 1))
+    (hosts > ADDRESS_COUNT).then(|| ((address & !hosts) + 1, (address | hosts) - 1))
 }
 
 /// What the kubelet would write for a Pod with the default DNS policy.

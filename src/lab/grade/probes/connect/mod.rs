@@ -2,7 +2,7 @@
 //! namespace, so a student can't replace it.
 
 mod client;
-mod ends;
+mod endpoints;
 mod guest;
 mod keys;
 mod resolve;
@@ -14,16 +14,16 @@ use net::tls::{Certificate, Names};
 use rustls_pki_types::pem::PemObject as _;
 
 use crate::{
-    probe::{Probe, ProbeContext, Result, SETTLE},
+    probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,
 };
-use client::{Reply, Seen};
-use ends::{Source, Target};
+use client::{Observation, Reply};
+use endpoints::{Source, Target};
 pub use keys::ConnectProbe;
 use keys::{Expect, Scheme, Url};
 
 /// How much of a response is quoted.
-const QUOTE_CHARS: usize = 120;
+const MAX_QUOTED_CHARS: usize = 120;
 
 /// How often each node tries a silent target. A Service may pick a Pod on another node.
 const CONTROL_ATTEMPTS: u32 = 8;
@@ -51,10 +51,10 @@ impl Probe for ConnectProbe {
         guest::await_policies(context)?;
         let try_all = async || {
             let sources = match self.from_labels.as_str() {
-                "" => ends::sources(context, self).await?,
+                "" => endpoints::sources(context, self).await?,
                 _ => vec![guest::create(context, self).await?],
             };
-            let targets = ends::targets(context, self, url.port).await?;
+            let targets = endpoints::targets(context, self, url.port).await?;
             let mut found = String::new();
             for source in &sources {
                 for target in &targets {
@@ -65,7 +65,7 @@ impl Probe for ConnectProbe {
             }
             Ok(Outcome::passed(found))
         };
-        context.retry_budget.until(SETTLE, try_all).await
+        context.retry_budget.retry(SETTLE_TIMEOUT, try_all).await
     }
 }
 
@@ -75,7 +75,12 @@ impl ConnectProbe {
     }
 
     /// What a client at `source` sees. Without an `address`, it resolves the URL's host.
-    fn observe(&self, url: &Url, source: &Source, address: Option<SocketAddr>) -> Result<Seen> {
+    fn observe(
+        &self,
+        url: &Url,
+        source: &Source,
+        address: Option<SocketAddr>,
+    ) -> Result<Observation> {
         let network = &source.network;
         match network.run(&|| client::observe(self, url, network, address)) {
             Ok(seen) => seen.map_err(|error| self.cannot_check(&error.to_string())),
@@ -93,7 +98,7 @@ impl ConnectProbe {
     ) -> Result<String> {
         let location = format!("{}{} from {}", self.connect, target.label, source.label);
         let mut seen = self.observe(url, source, target.address)?;
-        if let (Expect::Dropped, &Seen::Silence(address)) = (self.expect, &seen) {
+        if let (Expect::Dropped, &Observation::Silence(address)) = (self.expect, &seen) {
             if !self.is_alive(context, url, address)? {
                 let found = format!("{address} doesn't answer any node either");
                 return Err(Outcome::failed(
@@ -106,15 +111,15 @@ impl ConnectProbe {
             seen = self.observe(url, source, Some(address))?;
         }
         let expected = match (self.expect, &seen) {
-            (Expect::Answers, Seen::Answer(reply)) => {
+            (Expect::Answers, Observation::Answer(reply)) => {
                 self.check_certificate(context, &location, reply)?;
                 self.check_reply(&location, reply)?;
                 return Ok(seen.to_string());
             }
-            (Expect::Refused, Seen::Refused)
-            | (Expect::Dropped, Seen::Silence(_))
-            | (Expect::TlsRejected, Seen::TlsRejected(_))
-            | (Expect::UnknownName, Seen::UnknownName(_)) => return Ok(seen.to_string()),
+            (Expect::Refused, Observation::Refused)
+            | (Expect::Dropped, Observation::Silence(_))
+            | (Expect::TlsRejected, Observation::TlsRejected(_))
+            | (Expect::UnknownName, Observation::UnknownName(_)) => return Ok(seen.to_string()),
             (Expect::Answers, _) if url.scheme == Scheme::Dns => "an address",
             (Expect::Answers, _) => "an answer",
             (Expect::Refused, _) => "the connection to be refused",
@@ -141,7 +146,7 @@ impl ConnectProbe {
             1
         };
         for node in (0..attempts).flat_map(|_| nodes.iter().rev()) {
-            if let Seen::Answer(_) = self.observe(url, node, Some(address))? {
+            if let Observation::Answer(_) = self.observe(url, node, Some(address))? {
                 return Ok(true);
             }
         }
@@ -169,7 +174,7 @@ impl ConnectProbe {
                 Some(text) => {
                     let body = reply.body.split_whitespace().collect::<Vec<_>>().join(" ");
                     (
-                        format!("the response `{body:.QUOTE_CHARS$}`"),
+                        format!("the response `{body:.MAX_QUOTED_CHARS$}`"),
                         format!("a response with `{text}`"),
                     )
                 }

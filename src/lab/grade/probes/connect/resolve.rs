@@ -10,7 +10,7 @@ use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE, rdata::
 const UDP_ATTEMPTS: u32 = 4;
 
 /// The address of `name` in a hosts file.
-pub fn in_hosts(hosts: &str, name: &str) -> Option<Ipv4Addr> {
+pub fn look_up_in_hosts(hosts: &str, name: &str) -> Option<Ipv4Addr> {
     hosts.lines().find_map(|line| {
         let mut words = line.split('#').next()?.split_whitespace();
         let address = words.next()?.parse().ok()?;
@@ -50,7 +50,7 @@ pub enum Lookup {
     Failed(String),
 }
 
-pub fn in_dns(resolv_conf: &str, name: &str) -> io::Result<Lookup> {
+pub fn look_up_in_dns(resolv_conf: &str, name: &str) -> io::Result<Lookup> {
     let servers = values(resolv_conf, "nameserver").into_iter();
     let servers: Vec<_> = servers
         .filter_map(|server| server.parse().ok())

@@ -30,7 +30,7 @@ const UNSUPPORTED: &[Flag] = &[
 
 /// The parsed command line.
 #[derive(Debug, Default)]
-pub struct Line {
+pub struct CommandLine {
     /// The positional arguments.
     pub plain: Vec<String>,
     pub wants_help: bool,
@@ -44,15 +44,15 @@ pub struct Line {
     pub config: Option<String>,
     pub print_manifest: bool,
     /// The first flag error. It is deferred, so that an unsupported command is reported first.
-    pub trouble: Option<String>,
+    pub error: Option<String>,
 }
 
-impl Line {
+impl CommandLine {
     pub fn parse(words: &[String]) -> Self {
         let mut flags = FlagSet::new(FLAGS, UNSUPPORTED).allow_underscores();
-        let mut trouble = flags.parse(words).err();
+        let mut error = flags.parse(words).err();
         let mut plain = flags.text_args();
-        if trouble.is_some() {
+        if error.is_some() {
             // Parsing stopped at the error, but the command's name may come after it.
             plain.clear();
             let mut rest = words.to_vec();
@@ -61,10 +61,10 @@ impl Line {
             }
         }
         if flags.text("cert-dir").trim_end_matches('/') != PKI {
-            trouble = Some(format!("--cert-dir: kubedrill only supports {PKI}"));
+            error = Some(format!("--cert-dir: kubedrill only supports {PKI}"));
         }
         if let Some(flag) = UNSUPPORTED.iter().find(|flag| flags.changed(flag.name)) {
-            trouble = Some(format!(
+            error = Some(format!(
                 "kubedrill's kubeadm does not support --{}",
                 flag.name
             ));
@@ -79,7 +79,7 @@ impl Line {
             kubeconfig: given("kubeconfig"),
             config: given("config"),
             print_manifest: flags.boolean("print-manifest"),
-            trouble,
+            error,
         }
     }
 }
@@ -88,13 +88,13 @@ impl Line {
 mod tests {
     use super::*;
 
-    fn parse(line: &str) -> Line {
+    fn parse(line: &str) -> CommandLine {
         let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        Line::parse(&words)
+        CommandLine::parse(&words)
     }
 
     #[test]
-    fn values_stand_behind_flags_in_every_form() {
+    fn flag_values_are_parsed_in_every_form() {
         for line in [
             "certs -o json list",
             "certs list -ojson",
@@ -105,18 +105,18 @@ mod tests {
             let parsed = parse(line);
             assert_eq!(parsed.plain, ["certs", "list"], "{line}");
             assert_eq!(parsed.output, "json", "{line}");
-            assert_eq!(parsed.trouble, None, "{line}");
+            assert_eq!(parsed.error, None, "{line}");
         }
         let parsed =
             parse("version --config=/x --kubeconfig /y -h --v 10 --cert-dir /etc/kubernetes/pki/");
         assert!(parsed.config.is_some() && parsed.wants_help);
         assert_eq!(parsed.kubeconfig.as_deref(), Some("/y"));
-        assert_eq!(parsed.trouble, None);
+        assert_eq!(parsed.error, None);
     }
 
     #[test]
-    fn wrong_flags_are_named_as_pflag_names_them() {
-        for (line, trouble) in [
+    fn invalid_flags_get_pflags_messages() {
+        for (line, error) in [
             ("version --nope=1", "unknown flag: --nope"),
             (
                 "init phase addon all --dry-run",
@@ -134,7 +134,7 @@ mod tests {
                 "--cert-dir: kubedrill only supports /etc/kubernetes/pki",
             ),
         ] {
-            assert_eq!(parse(line).trouble.as_deref(), Some(trouble), "{line}");
+            assert_eq!(parse(line).error.as_deref(), Some(error), "{line}");
         }
     }
 }

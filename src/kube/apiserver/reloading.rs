@@ -12,23 +12,23 @@ use go::klog;
 use parking_lot::Mutex;
 
 /// File metadata used to detect changes; `None` if the file is missing.
-type Stamp = Option<(u64, i64, i64, u64)>;
+type FileStamp = Option<(u64, i64, i64, u64)>;
 
-fn stamp(path: &Path) -> Stamp {
+fn stamp(path: &Path) -> FileStamp {
     let meta = fs::metadata(path).ok()?;
     Some((meta.ino(), meta.mtime(), meta.mtime_nsec(), meta.len()))
 }
 
-type Make<T> = Box<dyn Fn() -> Result<T, String> + Send + Sync>;
+type Loader<T> = Box<dyn Fn() -> Result<T, String> + Send + Sync>;
 
 /// A value that is reloaded when its files change.
-pub struct Fresh<T> {
+pub struct Reloading<T> {
     files: Vec<PathBuf>,
-    make: Make<T>,
-    made: Mutex<(Vec<Stamp>, T)>,
+    make: Loader<T>,
+    made: Mutex<(Vec<FileStamp>, T)>,
 }
 
-impl<T: Clone> Fresh<T> {
+impl<T: Clone> Reloading<T> {
     /// Loads the initial value. It is reloaded whenever one of `files` changes.
     pub fn new(
         files: Vec<PathBuf>,
@@ -46,7 +46,7 @@ impl<T: Clone> Fresh<T> {
     /// The current value. While the files are invalid, such as between writing a certificate and
     /// its key, returns the last valid one.
     pub fn current(&self) -> T {
-        let now: Vec<Stamp> = self.files.iter().map(|file| stamp(file)).collect();
+        let now: Vec<FileStamp> = self.files.iter().map(|file| stamp(file)).collect();
         let mut made = self.made.lock();
         if now != made.0 {
             let files: Vec<String> = self.files.iter().map(|f| f.display().to_string()).collect();
@@ -75,12 +75,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_changed_file_is_read_again_if_it_is_good() {
+    fn a_changed_file_is_reloaded_if_it_is_valid() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("a");
         fs::write(&file, "1").unwrap();
         let path = file.clone();
-        let fresh = Fresh::new(vec![file.clone()], move || {
+        let fresh = Reloading::new(vec![file.clone()], move || {
             let text = fs::read_to_string(&path).unwrap_or_default();
             text.parse::<u32>().map_err(|error| error.to_string())
         })

@@ -11,16 +11,16 @@ pub type Choice = (char, &'static str);
 /// Asks until the user picks one of `choices`; an empty line picks the first. Returns its index, or
 /// `None` at the end of input.
 pub fn ask(question: &str, choices: &[Choice]) -> Option<usize> {
-    let question = Page::for_stdout().hang("", "", question.trim_end());
-    ask_of(&mut io::stdin().lock(), &format!("{question} "), choices)
+    let question = Page::for_stdout().wrap_hanging("", "", question.trim_end());
+    ask_from(&mut io::stdin().lock(), &format!("{question} "), choices)
 }
 
 /// Asks a yes-or-no question. An empty line and the end of input mean no.
-pub fn sure(question: &str) -> bool {
+pub fn confirm(question: &str) -> bool {
     ask(&format!("{question} [y/N]"), &[('n', "no"), ('y', "yes")]) == Some(1)
 }
 
-fn ask_of(input: &mut impl BufRead, question: &str, choices: &[Choice]) -> Option<usize> {
+fn ask_from(input: &mut impl BufRead, question: &str, choices: &[Choice]) -> Option<usize> {
     loop {
         eprint!("{question}");
         let _ = io::stderr().flush();
@@ -29,7 +29,7 @@ fn ask_of(input: &mut impl BufRead, question: &str, choices: &[Choice]) -> Optio
             eprintln!();
             return None;
         }
-        if let Some(chosen) = chosen(&line, choices) {
+        if let Some(chosen) = parse_choice(&line, choices) {
             return Some(chosen);
         }
         let words: Vec<String> = choices
@@ -40,7 +40,7 @@ fn ask_of(input: &mut impl BufRead, question: &str, choices: &[Choice]) -> Optio
     }
 }
 
-fn chosen(line: &str, choices: &[Choice]) -> Option<usize> {
+fn parse_choice(line: &str, choices: &[Choice]) -> Option<usize> {
     let answer = line.trim().to_lowercase();
     if answer.is_empty() {
         return Some(0);
@@ -57,7 +57,7 @@ mod tests {
     const CHOICES: &[Choice] = &[('g', "go on"), ('b', "begin")];
 
     #[test]
-    fn only_an_answer_is_one() {
+    fn unrecognised_input_is_not_a_choice() {
         for (input, answer) in [
             ("\n", Some(0)),
             ("G\n", Some(0)),
@@ -69,7 +69,7 @@ mod tests {
             ("", None),
         ] {
             let mut lines = io::Cursor::new(input);
-            assert_eq!(ask_of(&mut lines, "?", CHOICES), answer, "{input:?}");
+            assert_eq!(ask_from(&mut lines, "?", CHOICES), answer, "{input:?}");
         }
     }
 }

@@ -11,7 +11,7 @@ use std::{
 pub const MAX_STATE_BYTES: u64 = 16 << 20;
 
 /// Options for opening a file without following a link to it, or waiting for a FIFO's other end.
-pub fn options() -> fs::OpenOptions {
+pub fn open_options() -> fs::OpenOptions {
     let mut options = File::options();
     options.custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK | libc::O_NOCTTY);
     options
@@ -30,7 +30,7 @@ pub fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         _ => {}
     }
     let mut bytes = Vec::new();
-    let file = options().read(true).open(path)?;
+    let file = open_options().read(true).open(path)?;
     file.take(max_bytes + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max_bytes {
         return refuse(&format!("it is larger than {} KiB", max_bytes >> 10));
@@ -44,18 +44,22 @@ pub fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 /// The new file can't be written. The old one is unchanged.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    put(path, bytes, |_| Ok(()))
+    write_and_rename(path, bytes, |_| Ok(()))
 }
 
 /// Like [`replace`], but also safe if the machine crashes. Syncing takes a few milliseconds.
 ///
 /// # Errors
 /// See [`replace`].
-pub fn replace_for_good(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    put(path, bytes, File::sync_data)
+pub fn replace_durably(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    write_and_rename(path, bytes, File::sync_data)
 }
 
-fn put(path: &Path, bytes: &[u8], sync: impl Fn(&File) -> io::Result<()>) -> io::Result<()> {
+fn write_and_rename(
+    path: &Path,
+    bytes: &[u8],
+    sync: impl Fn(&File) -> io::Result<()>,
+) -> io::Result<()> {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".new");
     let temporary = path.with_file_name(name);

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{program, release::machine};
+use mirror::{architecture, program};
 
 const PACKAGE: &str = "etcd-client";
 /// Debian 13's version number. The programs are the lab's etcd 3.5.16.
@@ -24,7 +24,7 @@ const FAILED: u8 = 100;
 
 /// The parsed command line.
 #[derive(Debug, Default)]
-struct Asked {
+struct Options {
     verb: Option<String>,
     names: Vec<String>,
     /// `--names-only`, `--installed`, `--upgradable`.
@@ -33,22 +33,22 @@ struct Asked {
     upgradable_only: bool,
 }
 
-/// The applet; `words[0]` is its name. `root` is the node's `/`.
+/// The entry point; `words[0]` is its name. `root` is the node's `/`.
 pub fn run(words: &[String], root: &Path) -> u8 {
     let cache = words.first().is_some_and(|name| name == "apt-cache");
     let usage = if cache { CACHE_USAGE } else { USAGE };
-    let asked = match parse(words, usage) {
-        Ok(asked) => asked,
+    let options = match parse(words, usage) {
+        Ok(options) => options,
         Err(status) => return status,
     };
-    let names = &asked.names;
-    match asked.verb.as_deref() {
+    let names = &options.names;
+    match options.verb.as_deref() {
         None => {
             println!("{usage}");
             0
         }
-        Some(verb) if QUESTIONS[usize::from(cache)].contains(&verb) => {
-            query::answer(verb, cache, &asked, root)
+        Some(verb) if QUERY_COMMANDS[usize::from(cache)].contains(&verb) => {
+            query::run(verb, cache, &options, root)
         }
         Some(other) if cache => {
             eprintln!("E: Invalid operation {other}");
@@ -58,7 +58,7 @@ pub fn run(words: &[String], root: &Path) -> u8 {
         Some("install") => install(names, root),
         Some("remove" | "purge" | "autoremove") => remove(names, root),
         Some("upgrade" | "full-upgrade" | "dist-upgrade") => {
-            begin();
+            print_preamble();
             println!("0 upgraded, 0 newly installed, 0 to remove and 0 not upgraded.");
             0
         }
@@ -71,37 +71,37 @@ pub fn run(words: &[String], root: &Path) -> u8 {
 }
 
 /// Parses the command line. `Err` is the status to exit with; its message is already printed.
-fn parse(words: &[String], usage: &str) -> Result<Asked, u8> {
-    let mut asked = Asked::default();
+fn parse(words: &[String], usage: &str) -> Result<Options, u8> {
+    let mut options = Options::default();
     let mut rest = words.iter().skip(1);
     while let Some(word) = rest.next() {
         match word.as_str() {
-            "-n" | "--names-only" => asked.names_only = true,
-            "-i" | "--installed" => asked.installed_only = true,
-            "--upgradable" => asked.upgradable_only = true,
+            "-n" | "--names-only" => options.names_only = true,
+            "-i" | "--installed" => options.installed_only = true,
+            "--upgradable" => options.upgradable_only = true,
             "-o" | "-t" => drop(rest.next()),
             "-h" | "--help" => {
                 println!("{usage}");
                 return Err(0);
             }
             "-v" | "--version" => {
-                println!("apt for kubedrill nodes ({})", machine());
+                println!("apt for kubedrill nodes ({})", architecture());
                 return Err(0);
             }
-            option if WITHOUT_EFFECT.contains(&option) || option.starts_with("-o") => {}
+            option if IGNORED_OPTIONS.contains(&option) || option.starts_with("-o") => {}
             option if option.starts_with('-') => {
                 eprintln!("E: Command line option '{option}' is not understood");
                 return Err(FAILED);
             }
-            word if asked.verb.is_none() => asked.verb = Some(word.to_owned()),
-            name => asked.names.push(name.to_owned()),
+            word if options.verb.is_none() => options.verb = Some(word.to_owned()),
+            name => options.names.push(name.to_owned()),
         }
     }
-    Ok(asked)
+    Ok(options)
 }
 
 /// Options that make no difference with a single package, no dependencies and no prompts.
-const WITHOUT_EFFECT: [&str; 20] = [
+const IGNORED_OPTIONS: [&str; 20] = [
     "-y",
     "--yes",
     "--assume-yes",
@@ -141,35 +141,35 @@ const CACHE_USAGE: &str = "Usage: apt-cache [options] command\n\n\
      madison - Show the available versions";
 
 /// The query commands of `apt` and `apt-cache`, respectively.
-const QUESTIONS: [&[&str]; 2] = [
+const QUERY_COMMANDS: [&[&str]; 2] = [
     &["list", "show", "search", "policy"],
     &["show", "search", "policy", "madison"],
 ];
 
 /// Adds a note to apt's own message, which alone would suggest that the name is misspelt.
-fn nothing_else() {
+fn note_single_package() {
     eprintln!("N: Nodes have no internet access. The only available package is {PACKAGE}.");
 }
 
-fn begin() {
+fn print_preamble() {
     println!("Reading package lists... Done\nBuilding dependency tree... Done");
     println!("Reading state information... Done");
 }
 
 fn update() -> u8 {
     println!("Hit:1 file:/usr/local/lib/kubedrill lab InRelease");
-    begin();
+    print_preamble();
     println!("All packages are up to date.");
     0
 }
 
 /// Whether the package is installed.
-fn installed(root: &Path) -> bool {
+fn is_installed(root: &Path) -> bool {
     root.join(LIST).exists()
 }
 
 /// Whether the host or kubedrill provides a program with this package's name.
-fn of_the_host(name: &str, root: &Path) -> bool {
+fn is_provided_by_host(name: &str, root: &Path) -> bool {
     let plain = !name.is_empty() && !name.contains('/');
     plain
         && (matches!(name, "curl" | "wget")
@@ -179,24 +179,24 @@ fn of_the_host(name: &str, root: &Path) -> bool {
 }
 
 fn install(names: &[String], root: &Path) -> u8 {
-    if let Some(trouble) = locked(root) {
-        eprintln!("{trouble}");
+    if let Some(message) = lock_error(root) {
+        eprintln!("{message}");
         return FAILED;
     }
-    begin();
+    print_preamble();
     let mut wanted = false;
-    for asked in names {
-        let (name, version) = asked.split_once('=').unwrap_or((asked, VERSION));
-        if name != PACKAGE && of_the_host(name, root) {
+    for options in names {
+        let (name, version) = options.split_once('=').unwrap_or((options, VERSION));
+        if name != PACKAGE && is_provided_by_host(name, root) {
             println!("{name} is already the newest version.");
         } else if name != PACKAGE {
             eprintln!("E: Unable to locate package {name}");
-            nothing_else();
+            note_single_package();
             return FAILED;
         } else if version != VERSION {
             eprintln!("E: Version '{version}' for '{name}' was not found");
             return FAILED;
-        } else if installed(root) {
+        } else if is_installed(root) {
             println!("{PACKAGE} is already the newest version ({VERSION}).");
         } else {
             wanted = true;
@@ -208,7 +208,7 @@ fn install(names: &[String], root: &Path) -> u8 {
     }
     println!("The following NEW packages will be installed:\n  {PACKAGE}");
     println!("0 upgraded, 1 newly installed, 0 to remove and 0 not upgraded.");
-    let arch = machine();
+    let arch = architecture();
     println!("Get:1 file:/usr/local/lib/kubedrill lab/main {arch} {PACKAGE} {arch} {VERSION}");
     println!("Selecting previously unselected package {PACKAGE}.");
     println!("Preparing to unpack .../{PACKAGE}_{VERSION}_{arch}.deb ...");
@@ -231,7 +231,7 @@ fn install(names: &[String], root: &Path) -> u8 {
 }
 
 /// apt's lock error, if the user can't write to dpkg's database.
-fn locked(root: &Path) -> Option<String> {
+fn lock_error(root: &Path) -> Option<String> {
     let dir = root.join("var/lib/dpkg");
     let lock = dir.join("lock-frontend");
     let opened = fs::create_dir_all(&dir).and_then(|()| fs::File::create(&lock).map(drop));
@@ -259,7 +259,7 @@ fn unpack(root: &Path) -> Result<(), Failure> {
             }
             _ => {}
         }
-        let installed = match crate::launcher(name, etcd_version::Line::V3_5) {
+        let installed = match mirror::launcher(name, etcd_version::Line::V3_5) {
             Some(script) => fs::write(&path, script).and_then(|()| {
                 fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
             }),
@@ -270,7 +270,7 @@ fn unpack(root: &Path) -> Result<(), Failure> {
     }
     let status = root.join(STATUS);
     let mut text = fs::read_to_string(&status).unwrap_or_default();
-    text += &record();
+    text += &status_paragraph();
     fs::write(&status, text).map_err(at(&status))?;
     let path = root.join(LIST);
     if let Some(parent) = path.parent() {
@@ -280,23 +280,23 @@ fn unpack(root: &Path) -> Result<(), Failure> {
 }
 
 /// The package's paragraph in dpkg's status file.
-fn record() -> String {
+fn status_paragraph() -> String {
     format!(
         "Package: {PACKAGE}\nStatus: install ok installed\nPriority: optional\nSection: net\n\
          Maintainer: kubedrill\nArchitecture: {}\nSource: etcd\nVersion: {VERSION}\n\
          Description: etcd client binaries\n the lab's own etcdctl and etcdutl\n\n",
-        machine()
+        architecture()
     )
 }
 
 fn remove(names: &[String], root: &Path) -> u8 {
-    if let Some(trouble) = locked(root) {
-        eprintln!("{trouble}");
+    if let Some(message) = lock_error(root) {
+        eprintln!("{message}");
         return FAILED;
     }
-    begin();
+    print_preamble();
     for name in names {
-        if name != PACKAGE && of_the_host(name, root) {
+        if name != PACKAGE && is_provided_by_host(name, root) {
             eprintln!("E: {name} belongs to the host and can't be removed from a node");
             return FAILED;
         }
@@ -304,7 +304,7 @@ fn remove(names: &[String], root: &Path) -> u8 {
             eprintln!("E: Unable to locate package {name}");
             return FAILED;
         }
-        if !installed(root) {
+        if !is_installed(root) {
             println!("Package '{name}' is not installed, so not removed");
             continue;
         }
@@ -324,7 +324,7 @@ fn remove(names: &[String], root: &Path) -> u8 {
 fn erase(root: &Path) -> Result<(), Failure> {
     let status = root.join(STATUS);
     let text = fs::read_to_string(&status).unwrap_or_default();
-    fs::write(&status, text.replace(&record(), "")).map_err(|error| (status, error))?;
+    fs::write(&status, text.replace(&status_paragraph(), "")).map_err(|error| (status, error))?;
     let mut paths: Vec<PathBuf> = PROGRAMS
         .iter()
         .map(|name| root.join("usr/bin").join(name))
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn the_client_comes_and_goes() {
+    fn the_package_is_installed_and_removed() {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path();
         fs::create_dir_all(root.join("usr/bin")).expect("made");

@@ -2,50 +2,53 @@
 
 use std::path::Path;
 
-use super::{Asked, FAILED, PACKAGE, VERSION, installed, nothing_else, record};
-use crate::release::machine;
+use mirror::architecture;
+
+use super::{
+    FAILED, Options, PACKAGE, VERSION, is_installed, note_single_package, status_paragraph,
+};
 
 /// The package's one-line description.
 const SUMMARY: &str = "etcd client binaries";
 const ARCHIVE: &str = "file:/usr/local/lib/kubedrill lab/main";
 
 /// Runs a query and returns the exit status. `cache` selects the terser output of `apt-cache`.
-pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
-    let names = &asked.names;
+pub fn run(verb: &str, cache: bool, options: &Options, root: &Path) -> u8 {
+    let names = &options.names;
     let known = |name: &&String| package_of(name) == PACKAGE;
     match verb {
-        "search" => return search(cache, asked, root),
+        "search" => return search(cache, options, root),
         "list" => {
             println!("Listing... Done");
-            let there = installed(root);
+            let there = is_installed(root);
             let fits = |name: &String| glob(name, PACKAGE);
             // There is only one version, so nothing is ever upgradable.
             if (names.is_empty() || names.iter().any(fits))
-                && (there || !asked.installed_only)
-                && !asked.upgradable_only
+                && (there || !options.installed_only)
+                && !options.upgradable_only
             {
                 println!("{}", line(root));
             }
             return 0;
         }
-        _ if asked.names.is_empty() && verb != "policy" => {
+        _ if options.names.is_empty() && verb != "policy" => {
             eprintln!("E: No packages found");
             return FAILED;
         }
-        "policy" if asked.names.is_empty() => {
+        "policy" if options.names.is_empty() => {
             println!("Package files:\n 100 /var/lib/dpkg/status\n     release a=now");
-            println!(" 500 {ARCHIVE} {} Packages", machine());
+            println!(" 500 {ARCHIVE} {} Packages", architecture());
             println!("Pinned packages:");
             return 0;
         }
         _ => {}
     }
     let mut printed = false;
-    for _ in asked.names.iter().filter(known) {
+    for _ in options.names.iter().filter(known) {
         println!("{}", paragraph(verb, root));
         printed = true;
     }
-    let unknown: Vec<&String> = asked.names.iter().filter(|name| !known(name)).collect();
+    let unknown: Vec<&String> = options.names.iter().filter(|name| !known(name)).collect();
     for name in &unknown {
         eprintln!("N: Unable to locate package {}", package_of(name));
     }
@@ -55,7 +58,7 @@ pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
         eprintln!("E: No packages found");
     }
     if !unknown.is_empty() {
-        nothing_else();
+        note_single_package();
     }
     if failed { FAILED } else { 0 }
 }
@@ -66,27 +69,27 @@ fn package_of(word: &str) -> &str {
     &word[..end]
 }
 
-fn search(cache: bool, asked: &Asked, root: &Path) -> u8 {
-    if asked.names.is_empty() {
+fn search(cache: bool, options: &Options, root: &Path) -> u8 {
+    if options.names.is_empty() {
         eprintln!("E: You must give at least one search pattern");
         return FAILED;
     }
     if !cache {
         println!("Sorting... Done\nFull Text Search... Done");
     }
-    let fits = |pattern: &String| found(pattern, asked.names_only);
-    let all = asked.names.iter().all(fits);
+    let fits = |pattern: &String| matches(pattern, options.names_only);
+    let all = options.names.iter().all(fits);
     match (all, cache) {
         (true, true) => println!("{PACKAGE} - {SUMMARY}"),
         (true, false) => println!("{}\n  {SUMMARY}\n", line(root)),
-        (false, _) => nothing_else(),
+        (false, _) => note_single_package(),
     }
     0
 }
 
 /// Whether a pattern matches the package's name or description. The only regular expression syntax
 /// supported is `^` and `$`, which is enough for one package.
-fn found(pattern: &str, names_only: bool) -> bool {
+fn matches(pattern: &str, names_only: bool) -> bool {
     let pattern = pattern.to_lowercase();
     let wanted = pattern.trim_start_matches('^').trim_end_matches('$');
     let fits = |text: &str| {
@@ -113,16 +116,20 @@ fn glob(pattern: &str, name: &str) -> bool {
 
 /// The package's line in `apt list` and `apt search`.
 fn line(root: &Path) -> String {
-    let state = if installed(root) { " [installed]" } else { "" };
-    format!("{PACKAGE}/lab {VERSION} {}{state}", machine())
+    let state = if is_installed(root) {
+        " [installed]"
+    } else {
+        ""
+    };
+    format!("{PACKAGE}/lab {VERSION} {}{state}", architecture())
 }
 
 fn paragraph(verb: &str, root: &Path) -> String {
-    let there = installed(root);
+    let there = is_installed(root);
     match verb {
         "madison" => format!(
             "{PACKAGE} | {VERSION:>10} | {ARCHIVE} {} Packages",
-            machine()
+            architecture()
         ),
         "policy" => {
             let own = if there { VERSION } else { "(none)" };
@@ -130,7 +137,7 @@ fn paragraph(verb: &str, root: &Path) -> String {
             let mut text = format!(
                 "{PACKAGE}:\n  Installed: {own}\n  Candidate: {VERSION}\n  Version table:\n \
                  {mark} {VERSION} 500\n        500 {ARCHIVE} {} Packages",
-                machine()
+                architecture()
             );
             if there {
                 text += "\n        100 /var/lib/dpkg/status";
@@ -138,7 +145,7 @@ fn paragraph(verb: &str, root: &Path) -> String {
             text
         }
         _ => {
-            record()
+            status_paragraph()
                 .replace("Status: install ok installed\n", "")
                 .trim_end()
                 .to_owned()
@@ -152,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_one_package_is_found_by_what_it_is() {
+    fn the_package_is_found_by_name_and_description() {
         for (pattern, names_only, expected) in [
             ("etcd", false, true),
             ("ETCD", true, true),
@@ -164,14 +171,14 @@ mod tests {
             ("etcdutl", false, true),
             ("nano", false, false),
         ] {
-            assert_eq!(found(pattern, names_only), expected, "{pattern}");
+            assert_eq!(matches(pattern, names_only), expected, "{pattern}");
         }
         assert!(glob("etcd*", PACKAGE) && glob("*client*", PACKAGE) && !glob("etcd", PACKAGE));
         assert_eq!(package_of("etcd-client=3.5.16-4"), PACKAGE);
     }
 
     #[test]
-    fn what_is_told_depends_on_what_is_there() {
+    fn query_output_depends_on_whether_it_is_installed() {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path();
         assert!(paragraph("policy", root).contains("Installed: (none)\n  Candidate: 3.5.16-4\n"));

@@ -6,7 +6,7 @@ use super::{age, number, or_none};
 use crate::object::{at, int, list, text};
 
 /// How many targets are shown in full.
-const SHOWN: usize = 2;
+const MAX_SHOWN_TARGETS: usize = 2;
 
 /// The cells after the name, of an autoscaler in the form of `autoscaling/v2`.
 pub(crate) fn cells(object: &Value, now: i64) -> Vec<Value> {
@@ -20,9 +20,9 @@ pub(crate) fn cells(object: &Value, now: i64) -> Vec<Value> {
     let targets: Vec<String> = metrics
         .map(|(index, metric)| target(metric, statuses.get(index).unwrap_or(&Value::Null)))
         .collect();
-    let mut shown = targets[..targets.len().min(SHOWN)].join(", ");
-    if targets.len() > SHOWN {
-        shown.push_str(&format!(" + {} more...", targets.len() - SHOWN));
+    let mut shown = targets[..targets.len().min(MAX_SHOWN_TARGETS)].join(", ");
+    if targets.len() > MAX_SHOWN_TARGETS {
+        shown.push_str(&format!(" + {} more...", targets.len() - MAX_SHOWN_TARGETS));
     }
     let least = int(object, "spec.minReplicas").map_or("<unset>".to_string(), |n| n.to_string());
     vec![

@@ -3,7 +3,7 @@
 
 use crate::resources;
 use crate::schema::{Struct, Type};
-use crate::tags::place;
+use crate::tags::field_position;
 use serde_json::Value;
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -22,14 +22,14 @@ pub fn json_pretty(object: &Value) -> String {
             let fields = ["kind", "apiVersion", "metadata", "items"]
                 .into_iter()
                 .filter_map(|key| object.as_object()?.get_key_value(key));
-            entries(
+            write_entries(
                 fields,
                 |key| (key == "items").then_some(&items),
                 0,
                 &mut out,
             );
         }
-        Some(shape) => structure(object, &shape, 0, &mut out),
+        Some(shape) => write_struct(object, &shape, 0, &mut out),
         None => return go::json::pretty(object),
     }
     out.push('\n');
@@ -37,12 +37,12 @@ pub fn json_pretty(object: &Value) -> String {
 }
 
 /// Starts a line indented by `depth` levels.
-fn line(depth: usize, out: &mut String) {
+fn start_line(depth: usize, out: &mut String) {
     out.push('\n');
     (0..depth).for_each(|_| out.push_str("    "));
 }
 
-fn structure(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String) {
+fn write_struct(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String) {
     let Some(map) = value.as_object().filter(|map| !map.is_empty()) else {
         out.push_str(&go::json::compact(value));
         return;
@@ -52,10 +52,10 @@ fn structure(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String)
         |key| match (shape.fields.contains_key("metadata"), key.as_str()) {
             (true, "kind") => Some((0, 0)),
             (true, "apiVersion") => Some((0, 1)),
-            _ => Some(place(&shape.name, key).unwrap_or((u64::MAX, 0))),
+            _ => Some(field_position(&shape.name, key).unwrap_or((u64::MAX, 0))),
         },
     );
-    entries(
+    write_entries(
         keys.into_iter().map(|key| (key, &map[key])),
         |key| shape.fields.get(key),
         depth,
@@ -63,7 +63,7 @@ fn structure(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String)
     );
 }
 
-fn entries<'v>(
+fn write_entries<'v>(
     all: impl Iterator<Item = (&'v String, &'v Value)>,
     kind: impl Fn(&str) -> Option<&'v Type>,
     depth: usize,
@@ -74,16 +74,16 @@ fn entries<'v>(
         if at > 0 {
             out.push(',');
         }
-        line(depth + 1, out);
+        start_line(depth + 1, out);
         // Writing to a String cannot fail.
         let _ = write!(out, "{}: ", go::json::compact(&Value::from(key.as_str())));
-        any(value, kind(key), depth + 1, out);
+        write_value(value, kind(key), depth + 1, out);
     }
-    line(depth, out);
+    start_line(depth, out);
     out.push('}');
 }
 
-fn any(value: &Value, kind: Option<&Type>, depth: usize, out: &mut String) {
+fn write_value(value: &Value, kind: Option<&Type>, depth: usize, out: &mut String) {
     match (value, kind) {
         (Value::Array(items), kind) if !items.is_empty() => {
             let item = match kind {
@@ -95,19 +95,19 @@ fn any(value: &Value, kind: Option<&Type>, depth: usize, out: &mut String) {
                 if at > 0 {
                     out.push(',');
                 }
-                line(depth + 1, out);
-                any(value, item, depth + 1, out);
+                start_line(depth + 1, out);
+                write_value(value, item, depth + 1, out);
             }
-            line(depth, out);
+            start_line(depth, out);
             out.push(']');
         }
-        (Value::Object(_), Some(Type::Struct(shape))) => structure(value, shape, depth, out),
+        (Value::Object(_), Some(Type::Struct(shape))) => write_struct(value, shape, depth, out),
         (Value::Object(map), kind) if !map.is_empty() => {
             let item = match kind {
                 Some(Type::Map(item)) => Some(&**item),
                 _ => None,
             };
-            entries(map.iter(), |_| item, depth, out);
+            write_entries(map.iter(), |_| item, depth, out);
         }
         _ => out.push_str(&go::json::compact(value)),
     }
@@ -119,7 +119,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn fields_stand_as_in_go() {
+    fn fields_are_in_go_struct_order() {
         let object = json!({
             "apiVersion": "apps/v1", "kind": "Deployment",
             "metadata": {"name": "x", "labels": {"b": "1", "a": "2"}, "creationTimestamp": null},

@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 /// Lines of context around a change.
-const CONTEXT: usize = 3;
+const CONTEXT_LINES: usize = 3;
 /// Matching takes quadratic time, so longer texts aren't compared.
 const MAX_LINES: usize = 3000;
 
 /// A pair of ranges that are either equal or replace each other.
 #[derive(Clone)]
-struct Piece {
+struct Opcode {
     same: bool,
     old: Range<usize>,
     new: Range<usize>,
@@ -24,13 +24,13 @@ pub(super) fn diff(old: &str, new: &str) -> String {
         return "(too large to show the difference)\n".to_owned();
     }
     let mut out = String::new();
-    for group in groups(pieces(&old, &new)) {
+    for group in hunks(opcodes(&old, &new)) {
         let (Some(first), Some(last)) = (group.first(), group.last()) else {
             continue;
         };
         let (was, is) = (
-            place(first.old.start, last.old.end),
-            place(first.new.start, last.new.end),
+            hunk_range(first.old.start, last.old.end),
+            hunk_range(first.new.start, last.new.end),
         );
         let _ = writeln!(out, "@@ -{was} +{is} @@");
         for piece in group {
@@ -51,7 +51,7 @@ pub(super) fn diff(old: &str, new: &str) -> String {
 }
 
 /// Formats a hunk's range: the first line, and the count unless it is one.
-fn place(start: usize, end: usize) -> String {
+fn hunk_range(start: usize, end: usize) -> String {
     match end - start {
         0 => format!("{start},0"),
         1 => (start + 1).to_string(),
@@ -59,7 +59,7 @@ fn place(start: usize, end: usize) -> String {
     }
 }
 
-fn pieces(old: &[&str], new: &[&str]) -> Vec<Piece> {
+fn opcodes(old: &[&str], new: &[&str]) -> Vec<Opcode> {
     let mut places: HashMap<&str, Vec<usize>> = HashMap::new();
     for (index, line) in new.iter().enumerate() {
         places.entry(line).or_default().push(index);
@@ -69,13 +69,13 @@ fn pieces(old: &[&str], new: &[&str]) -> Vec<Piece> {
         places.retain(|_, places| places.len() <= new.len() / 100 + 1);
     }
     let mut same = Vec::new();
-    matches(old, new, &places, 0..old.len(), 0..new.len(), &mut same);
-    let mut pieces: Vec<Piece> = Vec::new();
+    matching_blocks(old, new, &places, 0..old.len(), 0..new.len(), &mut same);
+    let mut pieces: Vec<Opcode> = Vec::new();
     let (mut i, mut j) = (0, 0);
     same.push((old.len(), new.len(), 0));
     for (a, b, length) in same {
         if i < a || j < b {
-            pieces.push(Piece {
+            pieces.push(Opcode {
                 same: false,
                 old: i..a,
                 new: j..b,
@@ -86,7 +86,7 @@ fn pieces(old: &[&str], new: &[&str]) -> Vec<Piece> {
             Some(last) if last.same && last.old.end == a && last.new.end == b => {
                 (last.old.end, last.new.end) = (i, j);
             }
-            _ if length > 0 => pieces.push(Piece {
+            _ if length > 0 => pieces.push(Opcode {
                 same: true,
                 old: a..i,
                 new: b..j,
@@ -98,7 +98,7 @@ fn pieces(old: &[&str], new: &[&str]) -> Vec<Piece> {
 }
 
 /// Finds the longest run of equal lines, then those before and after it.
-fn matches(
+fn matching_blocks(
     old: &[&str],
     new: &[&str],
     places: &HashMap<&str, Vec<usize>>,
@@ -130,9 +130,9 @@ fn matches(
     if length == 0 {
         return;
     }
-    matches(old, new, places, a.start..i, b.start..j, found);
+    matching_blocks(old, new, places, a.start..i, b.start..j, found);
     found.push((i, j, length));
-    matches(
+    matching_blocks(
         old,
         new,
         places,
@@ -143,7 +143,7 @@ fn matches(
 }
 
 /// Groups nearby changes and their context into hunks.
-fn groups(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
+fn hunks(pieces: Vec<Opcode>) -> Vec<Vec<Opcode>> {
     let last = pieces.len().saturating_sub(1);
     if pieces.iter().all(|piece| piece.same) {
         return Vec::new();
@@ -151,12 +151,12 @@ fn groups(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
     let mut groups = vec![Vec::new()];
     for (index, piece) in pieces.into_iter().enumerate() {
         let length = piece.old.len();
-        let cut = |skip: usize, keep: usize| Piece {
+        let cut = |skip: usize, keep: usize| Opcode {
             same: true,
             old: piece.old.start + skip..piece.old.start + skip + keep,
             new: piece.new.start + skip..piece.new.start + skip + keep,
         };
-        let short = length.min(CONTEXT);
+        let short = length.min(CONTEXT_LINES);
         let (head, tail) = (cut(0, short), cut(length - short, short));
         let mut add = |piece| {
             if let Some(group) = groups.last_mut() {
@@ -166,7 +166,7 @@ fn groups(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
         match piece.same {
             true if index == 0 => add(tail),
             true if index == last => add(head),
-            true if length > 2 * CONTEXT => {
+            true if length > 2 * CONTEXT_LINES => {
                 add(head);
                 groups.push(vec![tail]);
             }
@@ -181,7 +181,7 @@ mod tests {
     use super::diff;
 
     #[test]
-    fn changes_have_three_lines_around_them() {
+    fn hunks_have_three_lines_of_context() {
         let text = |change: &str| {
             let lines = (1..=20).map(|n| match n {
                 7 => change.to_string(),

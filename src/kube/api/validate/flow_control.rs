@@ -17,7 +17,7 @@ const VERBS: [&str; 9] = [
 ];
 
 /// A FlowSchema.
-pub(crate) fn schema(schema: &Field<'_>) {
+pub(crate) fn flow_schema(schema: &Field<'_>) {
     let spec = schema.at("spec");
     let rank = spec.at("matchingPrecedence");
     match rank.value.as_i64() {
@@ -165,7 +165,7 @@ fn urls(rule: &Field<'_>) {
 }
 
 /// A PriorityLevelConfiguration.
-pub(crate) fn level(level: &Field<'_>) {
+pub(crate) fn priority_level(level: &Field<'_>) {
     let spec = level.at("spec");
     let kind = spec.at("type");
     let exempt = level.text_at("metadata.name") == "exempt";
@@ -191,12 +191,12 @@ pub(crate) fn level(level: &Field<'_>) {
     if exempt.is_set() && kind.text() != "Exempt" {
         exempt.forbidden("");
     }
-    only(&limited, kind.text() == "Limited");
+    required_iff(&limited, kind.text() == "Limited");
     kind.declared().required("");
 }
 
 /// A field that must be there if, and only if, `wanted`.
-fn only(field: &Field<'_>, wanted: bool) {
+fn required_iff(field: &Field<'_>, wanted: bool) {
     match (wanted, field.is_set()) {
         (true, false) => field.missing(""),
         (false, true) => field.forbidden(""),
@@ -236,6 +236,6 @@ fn limit(limited: &Field<'_>) {
         borrowed.invalid("if specified, must be a non-negative integer");
     }
 
-    only(&queuing.declared(), kind.text() == "Queue");
+    required_iff(&queuing.declared(), kind.text() == "Queue");
     kind.declared().required("");
 }

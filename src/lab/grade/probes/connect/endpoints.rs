@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, os::unix::net::UnixStream};
 
-use kube_api::object::{at, deleting, int, list, name, namespace, text, uid};
+use kube_api::object::{at, int, is_deleting, list, name, namespace, text, uid};
 use kube_api::{resources, selector::LabelSelector};
 use sandbox::NetworkView;
 use serde_json::Value;
@@ -115,7 +115,7 @@ pub async fn pods(
     .to_vec();
     pods.retain(|pod| {
         parsed.matches(at(pod, "metadata.labels"))
-            && !deleting(pod)
+            && !is_deleting(pod)
             && !matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
     });
     if pods.is_empty() {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{age, number, or_none};
 use crate::object::{condition, int, text};
 
-pub(crate) fn schema(object: &Value, now: i64) -> Vec<Value> {
+pub(crate) fn flow_schema(object: &Value, now: i64) -> Vec<Value> {
     vec![
         json!(text(object, "spec.priorityLevelConfiguration.name")),
         number(object, "spec.matchingPrecedence"),
@@ -15,7 +15,7 @@ pub(crate) fn schema(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
-pub(crate) fn level(object: &Value, now: i64) -> Vec<Value> {
+pub(crate) fn priority_level(object: &Value, now: i64) -> Vec<Value> {
     let limit = |path| int(&object["spec"]["limited"], path).map_or(json!("<none>"), Value::from);
     vec![
         json!(text(object, "spec.type")),

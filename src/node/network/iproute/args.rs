@@ -6,9 +6,9 @@ use super::kernel::{INET, INET6};
 use super::{Error, Result, unsupported};
 
 /// The arguments that haven't been read yet.
-pub struct Words<'a>(pub &'a [String]);
+pub struct Args<'a>(pub &'a [String]);
 
-impl<'a> Words<'a> {
+impl<'a> Args<'a> {
     pub fn next(&mut self) -> Option<&'a str> {
         self.0.split_off_first().map(String::as_str)
     }
@@ -92,7 +92,7 @@ impl Names {
     }
 
     /// The names of the bits that are set, if the numbers are bit positions.
-    pub fn of_bits(&self, bits: u32) -> Vec<&'static str> {
+    pub fn for_bits(&self, bits: u32) -> Vec<&'static str> {
         self.0
             .iter()
             .filter(|entry| bits >> entry.0 & 1 == 1)
