@@ -7,7 +7,7 @@ mod cycles;
 mod labs;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
@@ -86,7 +86,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "kube/scheduler",
-        &["base/go", "kube/api", "kube/client", "kube/component"],
+        &["kube/api", "kube/client", "kube/component"],
     ),
     (
         "kube/apiserver",
@@ -178,7 +178,6 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "kube/streaming",
             "node/cri",
-            "node/crictl",
             "node/image",
             "node/sandbox",
         ],
@@ -285,8 +284,8 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// What may lie at the top, beside dotfiles.
-const TOP: &[&str] = &[
+/// The files and folders allowed at the top level, besides dotfiles.
+const TOP_LEVEL: &[&str] = &[
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "Cargo.lock",
@@ -302,33 +301,25 @@ const TOP: &[&str] = &[
     "deny.toml",
     "fixtures",
     "labs",
+    "rust-toolchain.toml",
     "src",
     "tests",
 ];
 
-/// Rooms that talk to the kernel where no safe wrapper exists.
+/// Crates that make system calls for which no safe wrapper exists.
 const MAY_BE_UNSAFE: &[&str] = &["node/sandbox"];
 
-/// Code files longer than this are listed below, each with the length it may grow to.
-const LONG: usize = 600;
-const MAY_BE_LONG: &[(&str, usize)] = &[
-    // One table each.
-    // One protocol, algorithm or state each; to be split when they change next.
-    ("src/kube/controllers/deployment.rs", 900),
-    ("src/etcd/server/run/serving.rs", 800),
-    ("src/etcd/server/server/bootstrap.rs", 900),
-    ("src/kube/api/apply.rs", 800),
-    ("src/kube/kubectl/client.rs", 800),
-];
+/// The most lines that a shipped code file may have.
+const MAX_FILE_LINES: usize = 600;
 
-/// Where a manifest says what a crate depends on.
+/// The sections of a manifest that list dependencies.
 const SECTIONS: [&str; 3] = ["dependencies", "build-dependencies", "dev-dependencies"];
 
-/// Code of the root package beside its tests.
-const TOP_CODE: [&str; 2] = ["build.rs", "src/main.rs"];
+/// The root package's code, apart from its tests.
+const ROOT_SOURCES: [&str; 2] = ["build.rs", "src/main.rs"];
 
-/// What only code that is made during the build uses, by the folder of its crate.
-const IN_WHAT_IS_GENERATED: &[(&str, &str)] = &[
+/// Dependencies that only generated code uses, each with its crate's folder.
+const USED_BY_GENERATED_CODE: &[(&str, &str)] = &[
     ("src/etcd/wire/", "prost"),
     ("src/etcd/wire/", "tonic-prost"),
 ];
@@ -360,7 +351,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &["lab/cli", "lab/format", "lab/grade"],
         words: &["remove_dir_all", "remove_tree", "remove_session"],
-        why: "only `Session::remove` and `Session::clear` delete trees: they check whose they are",
+        why: "only `Session::remove` and `Session::clear` delete trees: they check ownership first",
     },
     Ban {
         crates: &["lab/engine"],
@@ -484,7 +475,7 @@ const BANS: &[Ban] = &[
             "rand::",
             "thread_rng",
         ],
-        why: "its clock and its randomness are given to it, so that a run can be repeated",
+        why: "time and randomness are passed in, so that a run can be repeated",
     },
     Ban {
         crates: &["etcd/bolt", "etcd/mvcc", "etcd/wal", "kube/api", "kube/pki"],
@@ -495,12 +486,12 @@ const BANS: &[Ban] = &[
             "process::Command",
             "async fn",
         ],
-        why: "it decides and does not wait: sockets and spawning belong to its callers",
+        why: "it does no IO: sockets and spawning belong to its callers",
     },
     Ban {
         crates: &["node/systemd", "node/tools"],
         words: &["nix::sched", "nix::mount", "CloneFlags"],
-        why: "namespaces and mounts are the sandbox's; use `sandbox::guest`",
+        why: "namespaces and mounts belong in the sandbox; use `sandbox::guest`",
     },
     Ban {
         crates: &["etcd/bolt"],
@@ -510,7 +501,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &["kube/api", "kube/pki"],
         words: &["std::fs", "fs::read", "fs::write", "std::env", "env::var"],
-        why: "it computes; files and the environment belong to its callers",
+        why: "it is pure; files and the environment belong to its callers",
     },
     Ban {
         crates: &[
@@ -550,7 +541,7 @@ const BANS: &[Ban] = &[
             "pivot_root(",
             "fork()",
         ],
-        why: "namespaces, mounts and forks are the sandbox's",
+        why: "namespaces, mounts and forks belong in the sandbox",
     },
     Ban {
         crates: &[
@@ -565,7 +556,7 @@ const BANS: &[Ban] = &[
             "lab/grade",
         ],
         words: &["process::exit"],
-        why: "only a program may end; a library returns an error",
+        why: "only a program may exit; a library returns an error",
     },
     Ban {
         crates: &[
@@ -579,11 +570,11 @@ const BANS: &[Ban] = &[
             "lab/format",
         ],
         words: &["print!(", "println!("],
-        why: "talking to people is the work of cli and of the programs",
+        why: "only the CLI and the programs print",
     },
 ];
 
-/// Words of unfinished work, split so that this file does not contain them.
+/// Markers of unfinished work, split so that this file does not contain them.
 const UNFINISHED: &[&str] = &[
     concat!("TO", "DO"),
     concat!("FIX", "ME"),
@@ -671,14 +662,14 @@ fn crates() -> Vec<String> {
     crates
 }
 
-/// The name by which code uses a crate: its folder's, with the group's in front where the
-/// folder's alone would say too little (`mvcc`, but `kube_api`).
+/// The two names that code may use for a crate: its folder's, or with the group's in front where
+/// that alone would be unclear (`mvcc`, but `kube_api`).
 fn names_for(folder: &str) -> [String; 2] {
     let name = folder.rsplit('/').next().unwrap_or(folder);
     [name.to_owned(), folder.replace('/', "_")]
 }
 
-/// Names of crates and their folders, as the workspace has them.
+/// The folder of each workspace crate, by the crate's name.
 fn folders() -> BTreeMap<String, String> {
     let workspace = manifest("Cargo.toml");
     let crates = workspace["workspace"]["dependencies"].as_table();
@@ -691,8 +682,8 @@ fn folders() -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Fails with all that was found, so that one run shows everything.
-fn none(found: Vec<String>) {
+/// Fails if there are any findings, and lists them all.
+fn assert_none(found: Vec<String>) {
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }
 
@@ -706,9 +697,8 @@ fn is_for_tests(name: &str) -> bool {
     })
 }
 
-/// The code that ships, with line numbers: no comments, nothing below `#[cfg(test)]`
-/// when a module follows that is written out.
-fn shipped(text: &str) -> Vec<(usize, &str)> {
+/// The shipped lines of a file, with their numbers: without comments and the inline test module.
+fn shipped_lines(text: &str) -> Vec<(usize, &str)> {
     let lines: Vec<&str> = text.lines().collect();
     let end = lines
         .windows(2)
@@ -727,7 +717,7 @@ fn shipped(text: &str) -> Vec<(usize, &str)> {
         .collect()
 }
 
-/// Whether `word` stands in `line`, not as the end of a longer name.
+/// Whether `line` contains `word`, other than as part of a longer name.
 fn contains_word(line: &str, word: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || c == '_';
     line.match_indices(word).any(|(at, _)| {
@@ -765,16 +755,17 @@ fn crates_use_only_allowed_crates() {
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
-#[test]
-fn the_engine_does_not_depend_on_command_line_crates() {
+/// The packages that `package` depends on, directly or not. `Cargo.lock` also lists optional and
+/// test-only dependencies, so this may name too many, but never too few.
+fn transitive_dependencies(package: &str) -> BTreeSet<String> {
     let lock = manifest("Cargo.lock");
     let packages = lock["package"].as_array().expect("packages");
     let mut used = BTreeSet::new();
-    let mut open = vec!["kubedrill-engine"];
-    while let Some(name) = open.pop() {
+    let mut pending = vec![package];
+    while let Some(name) = pending.pop() {
         let versions = packages
             .iter()
             .filter(|one| one["name"].as_str() == Some(name));
@@ -782,10 +773,70 @@ fn the_engine_does_not_depend_on_command_line_crates() {
         let names = lists
             .flatten()
             .filter_map(|one| one.as_str()?.split(' ').next());
-        open.extend(names.filter(|name| used.insert(*name)));
+        pending.extend(names.filter(|name| used.insert((*name).to_owned())));
     }
-    assert!(used.contains("kubedrill-grade") && used.contains("minijinja"));
-    assert!(!used.contains("clap") && !used.contains("owo-colors"));
+    used
+}
+
+#[test]
+fn the_engine_does_not_depend_on_command_line_crates() {
+    let cli = transitive_dependencies("kubedrill-cli");
+    let engine = transitive_dependencies("kubedrill-engine");
+    assert!(engine.contains("minijinja"), "an indirect dependency");
+    for name in ["clap", "clap_builder", "owo-colors"] {
+        assert!(cli.contains(name), "{name} is no longer used");
+        assert!(
+            !engine.contains(name),
+            "the engine depends on {name}; `cargo tree -p kubedrill-engine -i {name}` shows how"
+        );
+    }
+}
+
+/// An exception that nothing needs would let the next mistake pass.
+#[test]
+fn the_tables_in_this_file_have_no_stale_entries() {
+    let (crates, folders) = (crates(), folders());
+    let dependencies = |home: &str| -> Vec<String> {
+        let manifest = manifest(&format!("{home}Cargo.toml"));
+        let sections = SECTIONS.iter();
+        sections.flat_map(|part| names(&manifest, part)).collect()
+    };
+    let mut found = Vec::new();
+    let with_bans = BANS.iter().flat_map(|ban| ban.crates);
+    let with_arrows = ARROWS.iter().map(|(name, _)| name);
+    for name in with_bans.chain(with_arrows).chain(MAY_BE_UNSAFE) {
+        if !crates.iter().any(|folder| folder == name) {
+            found.push(format!("{name} is not a crate"));
+        }
+    }
+    assert_none(std::mem::take(&mut found));
+
+    for (user, allowed) in ARROWS {
+        let used = dependencies(&format!("src/{user}/"));
+        let used: Vec<&String> = used.iter().filter_map(|name| folders.get(name)).collect();
+        for name in allowed
+            .iter()
+            .filter(|name| !used.iter().any(|one| one == name))
+        {
+            found.push(format!("ARROWS: {user} doesn't use {name}"));
+        }
+    }
+    for (home, name) in USED_BY_GENERATED_CODE {
+        if !dependencies(home).iter().any(|used| used == name) {
+            found.push(format!("USED_BY_GENERATED_CODE: {home} doesn't use {name}"));
+        }
+    }
+    for folder in MAY_BE_UNSAFE {
+        let home = format!("src/{folder}/");
+        let mut own = files().iter().filter(|name| name.starts_with(&home));
+        if !own.any(|name| text(name).contains("unsafe {")) {
+            found.push(format!("MAY_BE_UNSAFE: {folder} has no unsafe code"));
+        }
+    }
+    for name in TOP_LEVEL.iter().filter(|name| !root().join(name).exists()) {
+        found.push(format!("TOP_LEVEL: {name} doesn't exist"));
+    }
+    assert_none(found);
 }
 
 /// The table "The crates" of the architecture page has a row for each crate, and no other.
@@ -801,11 +852,11 @@ fn the_architecture_page_lists_the_crates() {
     let there: BTreeSet<&str> = crates.iter().map(String::as_str).collect();
     let missing = there.difference(&listed).map(|name| (name, "is missing"));
     let gone = listed.difference(&there).map(|name| (name, "has no crate"));
-    let say = |(name, what)| format!("book/src/architecture.md: src/{name}/ {what}");
-    none(missing.chain(gone).map(say).collect());
+    let describe = |(name, what)| format!("book/src/architecture.md: src/{name}/ {what}");
+    assert_none(missing.chain(gone).map(describe).collect());
 }
 
-/// `etcdutl` works on files that nobody serves, `etcdctl` asks a server.
+/// `etcdutl` works on data files offline, while `etcdctl` queries a server.
 #[test]
 fn only_etcdutl_opens_data_files() {
     let inside = |name: &str| {
@@ -820,20 +871,20 @@ fn only_etcdutl_opens_data_files() {
         {
             continue;
         }
-        for (line, code) in shipped(&text(name)) {
-            // The words of the v2 API open nothing.
+        for (line, code) in shipped_lines(&text(name)) {
+            // The v2 API's types open no files.
             let code = &code.replace("mvcc::v2::", "");
             if ["bolt::", "mvcc::", "wal::"]
                 .iter()
                 .any(|name| contains_word(code, name))
             {
                 found.push(format!(
-                    "{name}:{line}: data files are opened in src/etcd/ctl/snapshot/ alone: {code}"
+                    "{name}:{line}: data files are opened only in src/etcd/ctl/snapshot/: {code}"
                 ));
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -878,10 +929,10 @@ fn manifests_follow_the_conventions() {
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
-/// What nobody uses is built by everybody all the same.
+/// An unused dependency still costs build time.
 #[test]
 fn every_dependency_is_used() {
     let mut found = Vec::new();
@@ -891,7 +942,7 @@ fn every_dependency_is_used() {
             .iter()
             .filter(|name| name.ends_with(".rs"))
             .filter(|name| match home.as_str() {
-                "" => name.starts_with("tests/") || TOP_CODE.contains(&name.as_str()),
+                "" => name.starts_with("tests/") || ROOT_SOURCES.contains(&name.as_str()),
                 home => name.starts_with(home),
             })
             .map(|name| text(name))
@@ -903,12 +954,12 @@ fn every_dependency_is_used() {
             let is_used = uses
                 .iter()
                 .any(|word| texts.iter().any(|text| contains_word(text, word)));
-            if !is_used && !IN_WHAT_IS_GENERATED.contains(&(&home, &name)) {
+            if !is_used && !USED_BY_GENERATED_CODE.contains(&(&home, &name)) {
                 found.push(format!("{home}Cargo.toml: nothing uses {name}"));
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -917,8 +968,10 @@ fn there_are_no_stray_files() {
     let mut found = Vec::new();
     for name in files() {
         let top = name.split('/').next().unwrap_or_default();
-        if !TOP.contains(&top) && !top.starts_with('.') {
-            found.push(format!("{name}: the top level holds {TOP:?} and dotfiles"));
+        if !TOP_LEVEL.contains(&top) && !top.starts_with('.') {
+            found.push(format!(
+                "{name}: the top level holds {TOP_LEVEL:?} and dotfiles"
+            ));
         }
         let is_in = |folder: &String| name.starts_with(&format!("src/{folder}/"));
         if top == "src" && name != "src/main.rs" && !crates.iter().any(is_in) {
@@ -938,7 +991,7 @@ fn there_are_no_stray_files() {
             found.push(format!("{name}: left over"));
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -963,13 +1016,13 @@ fn crates_avoid_banned_calls() {
         if banned.is_empty() {
             continue;
         }
-        for (line, code) in shipped(&text) {
+        for (line, code) in shipped_lines(&text) {
             for (word, why) in banned.iter().filter(|(word, _)| contains_word(code, word)) {
                 found.push(format!("{name}:{line}: `{word}` in {home}: {why}"));
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 /// Whether a line of code spells out an escape sequence that sets a colour or a text style.
@@ -999,13 +1052,13 @@ fn colours_come_from_owo_colors() {
         if !name.starts_with("src/") || !name.ends_with(".rs") || is_for_tests(name) {
             continue;
         }
-        for (line, code) in shipped(&text(name)) {
+        for (line, code) in shipped_lines(&text(name)) {
             if has_colour_code(code) {
                 found.push(format!("{name}:{line}: a colour code; use owo_colors"));
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -1025,7 +1078,7 @@ fn unsafe_is_forbidden_where_it_is_not_needed() {
             found.push(format!("{name}: lacks #![forbid(unsafe_code)]"));
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -1055,7 +1108,7 @@ fn fixtures_are_small_and_name_the_test_that_records_them() {
             found.push(format!("{name}: contains a temporary path; mask it"));
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -1065,7 +1118,7 @@ fn every_crate_has_a_summary() {
         .filter(|name| !text(&format!("src/{name}/lib.rs")).starts_with("//! "))
         .map(|name| format!("src/{name}/lib.rs: starts with no `//!` sentence"))
         .collect();
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -1088,25 +1141,25 @@ fn nothing_is_left_unfinished() {
             }
         }
     }
-    none(found);
+    assert_none(found);
 }
 
-/// A clone elsewhere must be the same: no path of a machine, no registry but the public one.
+/// The repository must work on any machine.
 #[test]
 fn no_file_names_a_local_path_or_private_registry() {
-    let mut places = vec![root().to_string_lossy().into_owned()];
+    let mut paths = vec![root().to_string_lossy().into_owned()];
     for name in [
         "CARGO_HOME",
         "CARGO_TARGET_DIR",
         "KUBEDRILL_REFERENCE_BINARIES",
     ] {
-        places.extend(
+        paths.extend(
             env::var(name)
                 .ok()
                 .filter(|value| Path::new(value).components().count() > 2),
         );
     }
-    places.extend([
+    paths.extend([
         ".cargo/registry".into(),
         ".rustup/toolchains".into(),
         "replace-with".into(),
@@ -1114,8 +1167,8 @@ fn no_file_names_a_local_path_or_private_registry() {
     let mut found = Vec::new();
     for name in files().iter().filter(|name| *name != "tests/tidy.rs") {
         for (at, line) in text(name).lines().enumerate() {
-            for place in places.iter().filter(|place| line.contains(place.as_str())) {
-                found.push(format!("{name}:{}: {place}", at + 1));
+            for path in paths.iter().filter(|path| line.contains(path.as_str())) {
+                found.push(format!("{name}:{}: {path}", at + 1));
             }
         }
     }
@@ -1135,31 +1188,24 @@ fn no_file_names_a_local_path_or_private_registry() {
             ));
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
 fn files_are_short() {
     let mut found = Vec::new();
-    let exceptions: BTreeMap<_, _> = MAY_BE_LONG.iter().copied().collect();
     for name in files() {
         if !name.starts_with("src/") || !name.ends_with(".rs") || is_for_tests(name) {
             continue;
         }
         let length = text(name).lines().count();
-        let limit = exceptions.get(name.as_str()).copied().unwrap_or(LONG);
-        if length > limit {
+        if length > MAX_FILE_LINES {
             found.push(format!(
-                "{name}: {length} lines, {limit} allowed; split it by what it does"
+                "{name}: {length} lines, {MAX_FILE_LINES} allowed; split it by responsibility"
             ));
         }
     }
-    for (name, _) in exceptions {
-        if !PathBuf::from(root()).join(name).exists() {
-            found.push(format!("{name}: listed in tests/tidy.rs, but gone"));
-        }
-    }
-    none(found);
+    assert_none(found);
 }
 
 #[test]
@@ -1187,7 +1233,7 @@ fn simulated_etcd_code_uses_only_rt_and_vfs() {
         {
             continue;
         }
-        for pair in shipped(&text(name)).windows(2) {
+        for pair in shipped_lines(&text(name)).windows(2) {
             let ((number, line), (_, next)) = (pair[0], pair[1]);
             if bypasses.iter().any(|word| line.contains(word)) {
                 found.push(format!("{name}:{number}: use `rt` or `vfs`"));
@@ -1199,5 +1245,5 @@ fn simulated_etcd_code_uses_only_rt_and_vfs() {
             }
         }
     }
-    none(found);
+    assert_none(found);
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{crates, files, is_for_tests, none, shipped, text};
+use super::{assert_none, crates, files, is_for_tests, shipped_lines, text};
 
 /// Crates that still have such cycles. Take one off the list when it has none left.
 const EXEMPT: &[&str] = &["etcd/mvcc"];
@@ -116,7 +116,7 @@ fn top_level_modules_have_no_import_cycles() {
         {
             if let Some(file) = name.strip_prefix(&home) {
                 let text = text(name);
-                let lines = shipped(&text)
+                let lines = shipped_lines(&text)
                     .into_iter()
                     .flat_map(|(_, line)| [line, "\n"]);
                 sources.insert(file, lines.collect());
@@ -135,7 +135,7 @@ fn top_level_modules_have_no_import_cycles() {
             ));
         }
     }
-    none(found);
+    assert_none(found);
 }
 
 #[test]

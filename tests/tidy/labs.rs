@@ -1,6 +1,6 @@
 //! Rules for what the labs teach.
 
-use super::{files, none, text};
+use super::{assert_none, files, text};
 
 /// What etcd 3.6 removed from `etcdctl`: a command, and one of its arguments.
 const REMOVED: [(&str, &str); 3] = [
@@ -43,5 +43,5 @@ fn labs_teach_nothing_that_etcd_has_removed() {
             found.push(format!("{name}: etcd 3.6 removed this: {line}"));
         }
     }
-    none(found);
+    assert_none(found);
 }
