@@ -1,6 +1,7 @@
 name: Release
 
-# A tag such as v0.2.0 publishes a release with one static binary per architecture.
+# A tag such as v0.2.0 publishes a release with one static binary per architecture, and the licence
+# texts that must accompany it.
 on:
   push:
     tags: ["v*"]
@@ -44,10 +45,17 @@ jobs:
           cp "$GITHUB_WORKSPACE/dist/$PROGRAM" kubedrill
           ./kubedrill doctor
           ./kubedrill verify etcd-backup-restore
+      - name: Collect the licence texts
+        run: |
+          mkdir licenses
+          cp LICENSE-* NOTICE licenses
+          .ci/licenses >licenses/THIRD-PARTY
+          cp /usr/share/doc/musl/copyright licenses/THIRD-PARTY-musl
+          tar -czf "dist/$PROGRAM-licenses.tar.gz" licenses
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ env.PROGRAM }}
-          path: dist/${{ env.PROGRAM }}
+          path: dist/
           if-no-files-found: error
 
   release:
