@@ -219,7 +219,7 @@ impl<'a> Translator<'a> {
                 .cluster
                 .certificate(&key)
                 .map_err(|error| format!("Error getting SSL certificate: {error}"))?;
-            let names = Names::of(&pair.cert[0]);
+            let names = Names::from_der(&pair.cert[0]);
             // ingress-nginx still accepts a certificate with only a common name.
             let by_common_name = names.dns.is_empty()
                 && !names.common.is_empty()

@@ -58,7 +58,7 @@ impl Port {
     pub fn certificate(&self, server_name: &str) -> Option<&KeyPair> {
         let all = &self.host(server_name)?.certificates;
         all.iter()
-            .find(|pair| Names::of(&pair.cert[0]).covers(server_name))
+            .find(|pair| Names::from_der(&pair.cert[0]).covers(server_name))
             .or(all.first())
     }
 

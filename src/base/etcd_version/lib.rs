@@ -1,20 +1,20 @@
-//! etcd's release lines, and which of them this process follows.
+//! etcd's minor releases, and which of them this process follows.
 //!
-//! `etcd`, `etcdctl` and `etcdutl` follow [`VARIABLE`], else the line that a lab installed on the
-//! node ([`NODE_FILE`]), else 3.5.
+//! `etcd`, `etcdctl` and `etcdutl` follow [`VARIABLE`], else the release that a lab installed on
+//! the node ([`NODE_FILE`]), else 3.5.
 #![forbid(unsafe_code)]
 
 use std::sync::OnceLock;
 
-/// The environment variable that selects the line. Empty means unset.
+/// The environment variable that selects the minor release. Empty means unset.
 pub const VARIABLE: &str = "KUBEDRILL_ETCD_VERSION";
 
-/// The file that names the line of a node's preinstalled programs.
+/// The file that names the minor release of a node's preinstalled programs.
 pub const NODE_FILE: &str = "/var/lib/kubedrill/etcd-version";
 
 /// A minor release of etcd.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Line {
+pub enum Minor {
     /// etcd 3.5.
     #[default]
     V3_5,
@@ -24,10 +24,10 @@ pub enum Line {
     V3_7,
 }
 
-static CURRENT: OnceLock<Line> = OnceLock::new();
+static CURRENT: OnceLock<Minor> = OnceLock::new();
 
-impl Line {
-    /// All lines, oldest first.
+impl Minor {
+    /// All minor releases, oldest first.
     pub const ALL: [Self; 3] = [Self::V3_5, Self::V3_6, Self::V3_7];
 
     /// The release whose behaviour is reproduced, such as `3.5.16`.
@@ -49,53 +49,58 @@ impl Line {
         major_minor(self.version()).unwrap_or_default()
     }
 
-    /// The line of a version or tag: `3.7`, `v3.7.4` or `3.7.0-0`. `None` for any other line.
-    pub fn of(version: &str) -> Option<Self> {
+    /// The minor release of a version or tag: `3.7`, `v3.7.4` or `3.7.0-0`. `None` if it is unknown.
+    pub fn from_version(version: &str) -> Option<Self> {
         let numbers = major_minor(version.strip_prefix('v').unwrap_or(version))?;
-        Self::ALL.into_iter().find(|line| line.numbers() == numbers)
+        Self::ALL
+            .into_iter()
+            .find(|minor| minor.numbers() == numbers)
     }
 
-    /// The line that a lab installed on this node; 3.5 anywhere else.
+    /// The minor release that a lab installed on this node; 3.5 anywhere else.
     pub fn installed() -> Self {
         let text = std::fs::read_to_string(NODE_FILE).unwrap_or_default();
-        Self::of(text.trim()).unwrap_or_default()
+        Self::from_version(text.trim()).unwrap_or_default()
     }
 
-    /// The line of this process; 3.5 until [`select`] is called.
+    /// The minor release of this process; 3.5 until [`select`] is called.
     pub fn current() -> Self {
         CURRENT.get().copied().unwrap_or_default()
     }
 }
 
-/// Decides the line of this process. A program calls it first thing.
+/// Decides the minor release of this process. A program calls it first thing.
 ///
 /// # Errors
-/// [`VARIABLE`] names no known line.
+/// [`VARIABLE`] names no known minor release.
 pub fn select() -> Result<(), String> {
-    let line = match std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) {
-        None => Line::installed(),
-        Some(value) => value.to_str().and_then(Line::of).ok_or_else(|| {
-            let known = Line::ALL.map(Line::name).join(", ");
-            format!("{VARIABLE} is {value:?}; expected one of {known}")
-        })?,
+    let minor = match std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) {
+        None => Minor::installed(),
+        Some(value) => value
+            .to_str()
+            .and_then(Minor::from_version)
+            .ok_or_else(|| {
+                let known = Minor::ALL.map(Minor::name).join(", ");
+                format!("{VARIABLE} is {value:?}; expected one of {known}")
+            })?,
     };
-    CURRENT.get_or_init(|| line);
+    CURRENT.get_or_init(|| minor);
     Ok(())
 }
 
-/// Whether this process follows 3.6 or a later line.
+/// Whether this process follows 3.6 or later.
 pub fn since_3_6() -> bool {
-    Line::current() >= Line::V3_6
+    Minor::current() >= Minor::V3_6
 }
 
-/// Whether this process follows 3.7 or a later line.
+/// Whether this process follows 3.7 or later.
 pub fn since_3_7() -> bool {
-    Line::current() >= Line::V3_7
+    Minor::current() >= Minor::V3_7
 }
 
 /// The version that this process reports, such as `3.5.16`.
 pub fn version() -> &'static str {
-    Line::current().version()
+    Minor::current().version()
 }
 
 /// The first two numbers of a version; `None` if it doesn't start with two.

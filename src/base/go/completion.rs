@@ -61,7 +61,7 @@ pub struct Answer {
 
 impl Answer {
     /// A successful result.
-    pub fn of(candidates: Vec<Candidate>, directive: Directive) -> Self {
+    pub fn new(candidates: Vec<Candidate>, directive: Directive) -> Self {
         Self {
             candidates,
             directive,
@@ -72,14 +72,14 @@ impl Answer {
     /// A result without descriptions.
     pub fn words(words: impl IntoIterator<Item = String>, directive: Directive) -> Self {
         let candidates = words.into_iter().map(|word| (word, "")).collect();
-        Self::of(candidates, directive)
+        Self::new(candidates, directive)
     }
 
     /// No candidates, and why.
     pub fn failed(error: String) -> Self {
         Self {
             error: Some(error),
-            ..Self::of(Vec::new(), Directive::Default)
+            ..Self::new(Vec::new(), Directive::Default)
         }
     }
 
@@ -112,7 +112,7 @@ impl Answer {
 
 /// Whether a program's first word asks for candidates, and if so, whether with
 /// descriptions.
-pub fn asked(word: &[u8]) -> Option<bool> {
+pub fn wants_descriptions(word: &[u8]) -> Option<bool> {
     match word {
         _ if word == ASK.as_bytes() => Some(true),
         _ if word == ASK_BRIEFLY.as_bytes() => Some(false),
@@ -138,7 +138,7 @@ pub fn script(shell: &str, program: &str, described: bool) -> Option<String> {
 
 /// What is being completed.
 #[derive(Debug, PartialEq, Eq)]
-enum Wanted<'a> {
+enum Target<'a> {
     /// A word of its own: a command, an argument, a flag.
     Word,
     /// The value of a flag.
@@ -178,22 +178,22 @@ pub fn request<'a>(
     mut before: &[impl AsRef<[u8]>],
     last: &'a str,
 ) -> Request<'a> {
-    let wanted = wanted(flags, before, last);
-    if let Wanted::Value { apart: true, .. } = wanted {
+    let target = completion_target(flags, before, last);
+    if let Target::Value { apart: true, .. } = target {
         before = &before[..before.len() - 1];
     }
-    Request::Answered(match (flags.parse(before), wanted) {
+    Request::Answered(match (flags.parse(before), target) {
         (Err(error), _) => Answer::failed(format!(
             "Error while parsing flags from args {}: {error}",
-            shown(before)
+            format_slice(before)
         )),
-        (_, Wanted::UnknownFlag(name)) => Answer::failed(format!(
+        (_, Target::UnknownFlag(name)) => Answer::failed(format!(
             "Subcommand '{command}' does not support flag '{name}'"
         )),
-        _ if flags.boolean("help") => Answer::of(Vec::new(), Directive::NoFiles),
-        (_, Wanted::Value { flag, typed, .. }) => return Request::Value { flag, typed },
+        _ if flags.boolean("help") => Answer::new(Vec::new(), Directive::NoFiles),
+        (_, Target::Value { flag, typed, .. }) => return Request::Value { flag, typed },
         _ if last.starts_with('-') && flags.dash.is_none() => {
-            Answer::of(flag_names(flags, last), Directive::NoFiles)
+            Answer::new(flag_names(flags, last), Directive::NoFiles)
         }
         _ => return Request::Word,
     })
@@ -203,7 +203,7 @@ pub fn request<'a>(
 pub fn unknown_command(words: &[impl AsRef<[u8]>]) -> Answer {
     Answer::failed(format!(
         "unable to find a command for arguments: {}",
-        shown(words)
+        format_slice(words)
     ))
 }
 
@@ -238,7 +238,7 @@ fn candidates(flags: &[&Flag], start: &str) -> Vec<Candidate> {
 }
 
 /// `[a b]`, as Go prints a slice.
-fn shown(words: &[impl AsRef<[u8]>]) -> String {
+fn format_slice(words: &[impl AsRef<[u8]>]) -> String {
     let words: Vec<_> = words
         .iter()
         .map(|word| String::from_utf8_lossy(word.as_ref()))
@@ -247,10 +247,14 @@ fn shown(words: &[impl AsRef<[u8]>]) -> String {
 }
 
 /// Classifies the `last` word, given the words `before` it.
-fn wanted<'a>(flags: &FlagSet, before: &[impl AsRef<[u8]>], last: &'a str) -> Wanted<'a> {
+fn completion_target<'a>(
+    flags: &FlagSet,
+    before: &[impl AsRef<[u8]>],
+    last: &'a str,
+) -> Target<'a> {
     let short = |letter| flags.by_shorthand(letter);
     if before.iter().any(|word| word.as_ref() == b"--") {
-        return Wanted::Word;
+        return Target::Word;
     }
     if let Some((flag, typed)) = last.split_once('=')
         && flag.starts_with('-')
@@ -260,23 +264,23 @@ fn wanted<'a>(flags: &FlagSet, before: &[impl AsRef<[u8]>], last: &'a str) -> Wa
             None => flag.chars().last().and_then(short),
         };
         return match known {
-            Some(known) => Wanted::Value {
+            Some(known) => Target::Value {
                 flag: known.name,
                 typed,
                 apart: false,
             },
-            None => Wanted::UnknownFlag(flag.trim_start_matches('-').to_owned()),
+            None => Target::UnknownFlag(flag.trim_start_matches('-').to_owned()),
         };
     }
     if last.starts_with('-') {
-        return Wanted::Word;
+        return Target::Word;
     }
     let word = before
         .last()
         .map(|word| String::from_utf8_lossy(word.as_ref()));
     let is_flag = |word: &str| word.len() > 1 && word.starts_with('-') && !word.contains('=');
     let Some(word) = word.filter(|word| is_flag(word)) else {
-        return Wanted::Word;
+        return Target::Word;
     };
     let letter = word.chars().last();
     let (known, name) = match word.strip_prefix("--") {
@@ -284,13 +288,13 @@ fn wanted<'a>(flags: &FlagSet, before: &[impl AsRef<[u8]>], last: &'a str) -> Wa
         None => (letter.and_then(short), letter.into_iter().collect()),
     };
     match known {
-        Some(known) if known.implied.is_none() => Wanted::Value {
+        Some(known) if known.implied.is_none() => Target::Value {
             flag: known.name,
             typed: last,
             apart: true,
         },
-        Some(_) => Wanted::Word,
-        None => Wanted::UnknownFlag(name),
+        Some(_) => Target::Word,
+        None => Target::UnknownFlag(name),
     }
 }
 
@@ -303,11 +307,14 @@ mod tests {
             Flag::new("output", Kind::Text, "", "").short('o'),
             Flag::new("watch", Kind::Bool, "", "").short('w'),
         ];
-        format!("{:?}", wanted(&FlagSet::new(&flags, &[]), before, last))
+        format!(
+            "{:?}",
+            completion_target(&FlagSet::new(&flags, &[]), before, last)
+        )
     }
 
     #[test]
-    fn the_flag_under_the_cursor_is_found() {
+    fn finds_the_flag_under_the_cursor() {
         let value = |typed: &str, apart: bool| {
             format!("Value {{ flag: \"output\", typed: {typed:?}, apart: {apart} }}")
         };
@@ -348,9 +355,9 @@ mod tests {
     }
 
     #[test]
-    fn answers_have_the_shape_of_cobra() {
+    fn output_matches_cobra() {
         let candidates = vec![("get".to_owned(), "Show"), ("run".to_owned(), "")];
-        let answer = Answer::of(candidates, Directive::NoFiles);
+        let answer = Answer::new(candidates, Directive::NoFiles);
         for (described, shown) in [(true, "get\tShow\nrun\n:4\n"), (false, "get\nrun\n:4\n")] {
             let (mut out, mut talk) = (Vec::new(), Vec::new());
             answer.write(described, &mut out, &mut talk);

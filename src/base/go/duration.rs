@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_what_go_reads() {
+    fn parses_like_go() {
         assert_eq!(parse_duration("5s"), Ok(5_000_000_000));
         assert_eq!(parse_duration("1h15m30.5s"), Ok(4_530_500_000_000));
         assert_eq!(parse_duration("100ms"), Ok(100_000_000));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_what_go_writes() {
+    fn formats_like_go() {
         assert_eq!(signed_duration(-5_000_000_000), "-5s");
         for (nanos, text) in [
             (0, "0s"),

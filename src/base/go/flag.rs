@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_are_those_of_go() {
+    fn errors_match_go() {
         for (line, message) in [
             ("--x", "flag provided but not defined: -x"),
             ("-=x", "bad flag syntax: -=x"),

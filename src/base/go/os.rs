@@ -52,7 +52,7 @@ pub fn signal_name(signal: i32) -> String {
 /// Go's message for a system error: `no such file or directory`.
 #[must_use]
 pub fn errno(error: &io::Error) -> String {
-    plain(&error.to_string())
+    go_style_message(&error.to_string())
 }
 
 /// The mode of a directory as `os.FileMode` prints it: `drwxr-xr-x`, `dtrwxrwxrwx`.
@@ -71,7 +71,7 @@ pub fn directory_mode(mode: u32) -> String {
 }
 
 /// Drops the error number and lowercases the first letter.
-fn plain(text: &str) -> String {
+fn go_style_message(text: &str) -> String {
     let text = text.split(" (os error").next().unwrap_or(text);
     let mut letters = text.chars();
     match letters.next() {
@@ -85,14 +85,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn modes_read_as_go_prints_them() {
+    fn modes_are_formatted_like_go() {
         assert_eq!(directory_mode(0o40_755), "drwxr-xr-x");
         assert_eq!(directory_mode(0o41_777), "dtrwxrwxrwx");
         assert_eq!(directory_mode(0o42_700), "dgrwx------");
     }
 
     #[test]
-    fn errors_are_said_as_go_says_them() {
+    fn errors_match_go() {
         assert_eq!(
             errno(&io::Error::from_raw_os_error(2)),
             "no such file or directory"

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_are_padded_but_the_last() {
+    fn all_columns_but_the_last_are_padded() {
         let text = "NAME\tREADY\tAGE\nweb\t2/2\t5s\na-long-name\t0/1\t10d\n";
         let want =
             "NAME          READY   AGE\nweb           2/2     5s\na-long-name   0/1     10d\n";

@@ -73,7 +73,7 @@ impl Resolver {
         let mut last = ": no such host".to_owned();
         for _ in 0..ATTEMPTS {
             for server in &self.servers {
-                match timeout(self.wait, ask(*server, name)).await {
+                match timeout(self.wait, query(*server, name)).await {
                     Ok(Ok(records)) if records.is_empty() => {
                         return Err(format!(" on {server}: no such host"));
                     }
@@ -88,7 +88,7 @@ impl Resolver {
 }
 
 /// Asks one name server; no records when it says that there are none.
-async fn ask(server: SocketAddr, name: &str) -> Result<Vec<Record>, String> {
+async fn query(server: SocketAddr, name: &str) -> Result<Vec<Record>, String> {
     let id = getrandom::u32().map_err(|error| error.to_string())? as u16;
     let mut query = Packet::new_query(id);
     query.set_flags(PacketFlag::RECURSION_DESIRED);
@@ -99,10 +99,10 @@ async fn ask(server: SocketAddr, name: &str) -> Result<Vec<Record>, String> {
         false,
     ));
     let bytes = query.build_bytes_vec().map_err(|error| error.to_string())?;
-    let answer = by_udp(server, id, &bytes).await?;
+    let answer = over_udp(server, id, &bytes).await?;
     match read(&answer)? {
         Answer::Records(records) => Ok(records),
-        Answer::TooLong => match read(&by_tcp(server, &bytes).await?)? {
+        Answer::TooLong => match read(&over_tcp(server, &bytes).await?)? {
             Answer::Records(records) => Ok(records),
             Answer::TooLong => Err("server misbehaving".into()),
         },
@@ -140,7 +140,7 @@ fn read(bytes: &[u8]) -> Result<Answer, String> {
     Ok(Answer::Records(records.collect()))
 }
 
-async fn by_udp(server: SocketAddr, id: u16, query: &[u8]) -> Result<Vec<u8>, String> {
+async fn over_udp(server: SocketAddr, id: u16, query: &[u8]) -> Result<Vec<u8>, String> {
     let failed = |operation: &str, error: &std::io::Error| {
         format!(
             "{operation} udp {server}: {operation}: {}",
@@ -176,7 +176,7 @@ async fn by_udp(server: SocketAddr, id: u16, query: &[u8]) -> Result<Vec<u8>, St
     }
 }
 
-async fn by_tcp(server: SocketAddr, query: &[u8]) -> Result<Vec<u8>, String> {
+async fn over_tcp(server: SocketAddr, query: &[u8]) -> Result<Vec<u8>, String> {
     let exchange = async {
         let mut stream = TcpStream::connect(server).await?;
         let mut framed = (query.len() as u16).to_be_bytes().to_vec();

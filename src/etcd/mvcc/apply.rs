@@ -314,7 +314,7 @@ impl Store {
                     batch.put(bucket::CLUSTER, bucket::CLUSTER_VERSION, version.as_bytes());
                 }
                 if since_3_6() {
-                    // Later lines rely on the records that 3.5.16 never updated.
+                    // Later releases rely on the records that 3.5.16 never updated.
                     for (id, member) in &membership.members {
                         batch.put(
                             bucket::MEMBERS,

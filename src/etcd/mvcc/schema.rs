@@ -1,6 +1,6 @@
 //! The storage version, which etcd records in the database since 3.6 (`server/storage/schema`).
 
-use etcd_version::{Line, major_minor};
+use etcd_version::{Minor, major_minor};
 
 use crate::{Result, Store, bucket};
 
@@ -12,7 +12,7 @@ pub fn storage_version(tx: &bolt::ReadTx) -> Result<Option<String>> {
 
 /// Whether a cluster version is 3.6 or later.
 pub(crate) fn is_versioned(cluster_version: &str) -> bool {
-    major_minor(cluster_version) >= Some(Line::V3_6.numbers())
+    major_minor(cluster_version) >= Some(Minor::V3_6.numbers())
 }
 
 impl Store {
@@ -26,7 +26,7 @@ impl Store {
     /// version, or `None` if there was nothing to do.
     pub fn migrate_to_cluster_version(&self) -> Result<Option<String>> {
         let version = self.membership().version.clone();
-        let Some(version) = version.filter(|version| Line::of(version).is_some()) else {
+        let Some(version) = version.filter(|version| Minor::from_version(version).is_some()) else {
             return Ok(None);
         };
         // Members of 3.5 read the cluster version from raft snapshots.

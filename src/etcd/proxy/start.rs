@@ -225,7 +225,7 @@ fn member_tls(flags: &FlagSet) -> Result<Option<ClientConfig>, String> {
     if let (Some(cert), Some(key)) = (&info.cert_file, &info.key_file) {
         let pair = net::tls::load_key_pair(cert, key).map_err(text)?;
         // Members would take every anonymous client for the user of that name.
-        let name = Names::of(&pair.cert[0]).common;
+        let name = Names::from_der(&pair.cert[0]).common;
         if !name.is_empty() {
             return Err(format!(
                 "cert has non empty Common Name ({name}): {}",

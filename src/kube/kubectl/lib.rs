@@ -64,7 +64,7 @@ pub fn run(args: Vec<OsString>, download: files::Download) -> ExitCode {
 
 async fn execute(words: Vec<String>) -> Outcome {
     if let Some((first, words)) = words.split_first()
-        && let Some(described) = go::completion::asked(first.as_bytes())
+        && let Some(described) = go::completion::wants_descriptions(first.as_bytes())
     {
         return complete::run(words, described).await;
     }

@@ -33,8 +33,8 @@ pub struct Lab {
     /// The CKA competencies it covers, as `domain/topic`.
     pub competencies: Vec<String>,
     pub cluster: Cluster,
-    /// The release line of etcd's programs on all nodes.
-    pub etcd: etcd_version::Line,
+    /// The minor release of etcd's programs on all nodes.
+    pub etcd: etcd_version::Minor,
     /// The seed that `vars` were drawn from.
     pub seed: u64,
     /// The values of all variables in this run.

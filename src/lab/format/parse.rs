@@ -65,13 +65,13 @@ struct Head {
     /// The CKA competencies that the lab covers, as `domain/topic`.
     #[serde(default)]
     competencies: Vec<String>,
-    /// The release line of etcd, etcdctl and etcdutl on all nodes.
+    /// The minor release of etcd, etcdctl and etcdutl on all nodes.
     #[serde(default)]
-    etcd: EtcdLine,
+    etcd: EtcdMinor,
 }
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
-enum EtcdLine {
+enum EtcdMinor {
     /// etcdctl can still inspect and restore snapshots.
     #[default]
     #[serde(rename = "3.5")]
@@ -84,12 +84,12 @@ enum EtcdLine {
     V3_7,
 }
 
-impl From<EtcdLine> for etcd_version::Line {
-    fn from(line: EtcdLine) -> Self {
-        match line {
-            EtcdLine::V3_5 => Self::V3_5,
-            EtcdLine::V3_6 => Self::V3_6,
-            EtcdLine::V3_7 => Self::V3_7,
+impl From<EtcdMinor> for etcd_version::Minor {
+    fn from(minor: EtcdMinor) -> Self {
+        match minor {
+            EtcdMinor::V3_5 => Self::V3_5,
+            EtcdMinor::V3_6 => Self::V3_6,
+            EtcdMinor::V3_7 => Self::V3_7,
         }
     }
 }

@@ -16,9 +16,9 @@ pub fn kubernetes_version(image: &str) -> Option<Version> {
     Version::from_tag(tag(image))
 }
 
-/// The release line of an etcd image; `None` for other images, and for tags before 3.5.
-pub fn etcd_version(image: &str) -> Option<etcd_version::Line> {
-    etcd_version::Line::of(tag(image)).filter(|_| repository(image) == "etcd")
+/// The minor release of an etcd image; `None` for other images, and for tags before 3.5.
+pub fn etcd_version(image: &str) -> Option<etcd_version::Minor> {
+    etcd_version::Minor::from_version(tag(image)).filter(|_| repository(image) == "etcd")
 }
 
 /// The words that tags consist of, each with or without a version after it.

@@ -146,8 +146,8 @@ impl Recipe {
             env.retain(|old| old.split('=').next() != variable.split('=').next());
             env.push(variable);
         }
-        if let Some(line) = catalog::etcd_version(&self.image) {
-            env.push(format!("{}={}", etcd_version::VARIABLE, line.name()));
+        if let Some(minor) = catalog::etcd_version(&self.image) {
+            env.push(format!("{}={}", etcd_version::VARIABLE, minor.name()));
         }
         if let Some(version) = catalog::kubernetes_version(&self.image) {
             env.push(format!("{}={version}", kube_api::version::VARIABLE));

@@ -29,12 +29,13 @@ pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
         b"",
     );
     // 3.4 gets the programs of 3.5.
-    let line = etcd_version::Line::of(name.trim_start_matches("etcd-")).unwrap_or_default();
+    let minor =
+        etcd_version::Minor::from_version(name.trim_start_matches("etcd-")).unwrap_or_default();
     for program_name in programs {
         written = written.and_then(|()| {
             let mut header = header(EntryType::Symlink, 0o777, 0);
             let path = format!("{name}/{program_name}");
-            match launcher(program_name, line) {
+            match launcher(program_name, minor) {
                 Some(script) => add(
                     &mut tar,
                     EntryType::Regular,

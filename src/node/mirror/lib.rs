@@ -45,12 +45,12 @@ pub fn program(name: &str) -> PathBuf {
     }
 }
 
-/// A script that runs one of etcd's programs as `line`; `None` if a link to [`program`] does that.
-pub fn launcher(name: &str, line: etcd_version::Line) -> Option<String> {
-    (line != etcd_version::Line::installed()).then(|| {
-        let (variable, line, program) = (etcd_version::VARIABLE, line.name(), program(name));
+/// A script that runs one of etcd's programs as `minor`; `None` if a link to [`program`] does that.
+pub fn launcher(name: &str, minor: etcd_version::Minor) -> Option<String> {
+    (minor != etcd_version::Minor::installed()).then(|| {
+        let (variable, minor, program) = (etcd_version::VARIABLE, minor.name(), program(name));
         format!(
-            "#!/bin/bash\n{variable}={line} exec -a {name} {} \"$@\"\n",
+            "#!/bin/bash\n{variable}={minor} exec -a {name} {} \"$@\"\n",
             program.display()
         )
     })

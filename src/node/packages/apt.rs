@@ -259,7 +259,7 @@ fn unpack(root: &Path) -> Result<(), Failure> {
             }
             _ => {}
         }
-        let installed = match mirror::launcher(name, etcd_version::Line::V3_5) {
+        let installed = match mirror::launcher(name, etcd_version::Minor::V3_5) {
             Some(script) => fs::write(&path, script).and_then(|()| {
                 fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
             }),

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use etcd_version::Line;
+use etcd_version::Minor;
 use serde_json::Value;
 use testkit::Transcript;
 
@@ -133,8 +133,8 @@ impl Side {
     fn start(whose: Whose, members: usize, secure: bool) -> Self {
         let plan = Plan {
             secure,
-            flags: match whose.line() {
-                Line::V3_5 => &["--experimental-watch-progress-notify-interval=1s"],
+            flags: match whose.minor() {
+                Minor::V3_5 => &["--experimental-watch-progress-notify-interval=1s"],
                 _ => &["--watch-progress-notify-interval=1s"],
             },
         };
@@ -166,13 +166,13 @@ impl Side {
         eventually("the version of the cluster", || {
             let version = side.ask(0, "GET", "/version", "")?;
             // The storage version follows it.
-            let field = if whose.line() == Line::V3_5 {
+            let field = if whose.minor() == Minor::V3_5 {
                 "etcdcluster"
             } else {
                 "storage"
             };
             let text = version.json()[field].to_string();
-            (text == format!("\"{}.0\"", whose.line().name()))
+            (text == format!("\"{}.0\"", whose.minor().name()))
                 .then_some(())
                 .ok_or(text)
         });
@@ -441,9 +441,9 @@ fn three_members_over_https() {
 
 #[test]
 fn responses_match_3_6_and_3_7() {
-    for line in [Line::V3_6, Line::V3_7] {
-        let sides = [Whose::TheirsAt(line), Whose::OursAt(line)];
-        testkit::built::compare(&format!("etcd-{}/api", line.name()), sides, |whose| {
+    for minor in [Minor::V3_6, Minor::V3_7] {
+        let sides = [Whose::TheirsAt(minor), Whose::OursAt(minor)];
+        testkit::built::compare(&format!("etcd-{}/api", minor.name()), sides, |whose| {
             let mut side = Side::start(whose, 1, false);
             // Go's protobuf adds spaces or not, depending on the build.
             let mut run = |row: &Row<'_>| side.run(row).replace(", ", ",").replace("  ", " ");

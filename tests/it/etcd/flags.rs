@@ -256,7 +256,7 @@ fn outline(side: Side) -> Vec<String> {
     });
     // The help of 3.7 still lists two flags that it has removed.
     let is_stale = |line: &str| {
-        side == Side::TheirsAt(etcd_version::Line::V3_7)
+        side == Side::TheirsAt(etcd_version::Minor::V3_7)
             && matches!(line.trim(), "--discovery ''" | "--discovery-proxy ''")
     };
     kept.filter(|line| !is_stale(line))

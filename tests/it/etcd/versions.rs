@@ -1,13 +1,13 @@
 //! Moving between etcd 3.5, 3.6 and 3.7: rolling upgrades and downgrades under load, data
 //! directories and snapshots, and labs. The tests named `later_lines_…` in other modules compare
-//! the answers of each line.
+//! the answers of each minor release.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{fs, panic, thread};
 
-use etcd_version::Line::{self, V3_5, V3_6, V3_7};
+use etcd_version::Minor::{self, V3_5, V3_6, V3_7};
 use serde_json::json;
 use testkit::Transcript;
 
@@ -16,13 +16,13 @@ use crate::etcd::etcdctl::side::Side;
 use crate::support::etcd::{Cluster, PATIENCE, Plan, Whose, eventually};
 use crate::support::{Home, LAB, copy_tree, labs, run};
 
-/// Whose program of each line to run.
-type Maker = fn(Line) -> Whose;
+/// Whose program of each minor release to run.
+type Maker = fn(Minor) -> Whose;
 
 const OURS: Maker = Whose::OursAt;
-const THEIRS: Maker = |line| match line {
+const THEIRS: Maker = |minor| match minor {
     V3_5 => Whose::Theirs,
-    line => Whose::TheirsAt(line),
+    minor => Whose::TheirsAt(minor),
 };
 
 const QUICK: Plan<'_> = Plan {
@@ -34,8 +34,8 @@ const QUICK: Plan<'_> = Plan {
 #[track_caller]
 fn tool(whose: Whose, dir: &Path, command: &str) {
     let side = match whose {
-        Whose::OursAt(line) => Side::OursAt(line),
-        _ => Side::TheirsAt(whose.line()),
+        Whose::OursAt(minor) => Side::OursAt(minor),
+        _ => Side::TheirsAt(whose.minor()),
     };
     let (name, args) = command.split_once(' ').expect("arguments");
     run(
@@ -45,13 +45,13 @@ fn tool(whose: Whose, dir: &Path, command: &str) {
     .expect(0);
 }
 
-/// Waits until each member reports its own version, and `line` as the cluster and storage version.
+/// Waits until each member reports its own version, and `minor` as the cluster and storage version.
 #[track_caller]
-fn await_version(cluster: &Cluster, line: Line) {
+fn await_version(cluster: &Cluster, minor: Minor) {
     for at in cluster.running() {
         let (own, version) = (
-            cluster.members[at].whose.line(),
-            format!("{}.0", line.name()),
+            cluster.members[at].whose.minor(),
+            format!("{}.0", minor.name()),
         );
         let mut wanted = json!({"etcdserver": own.version(), "etcdcluster": version});
         if own > V3_5 {
@@ -79,13 +79,13 @@ fn await_downgrade(cluster: &Cluster, enabled: bool, change: &dyn Fn()) {
     });
 }
 
-/// Replaces the members one by one with those of `line`. `written` counts acknowledged writes.
-fn roll(cluster: &mut Cluster, line: Line, makers: [Maker; 3], written: &AtomicUsize) {
-    let from = cluster.members[0].whose.line();
+/// Replaces the members one by one with those of `minor`. `written` counts acknowledged writes.
+fn roll(cluster: &mut Cluster, minor: Minor, makers: [Maker; 3], written: &AtomicUsize) {
+    let from = cluster.members[0].whose.minor();
     // A new leader decides the version at once, instead of after four seconds.
     let elect = |cluster: &Cluster| cluster.lead((cluster.leader() + 1) % makers.len());
-    if line < from {
-        let enable = json!({"action": "ENABLE", "version": line.name()});
+    if minor < from {
+        let enable = json!({"action": "ENABLE", "version": minor.name()});
         await_downgrade(cluster, true, &|| {
             drop(
                 cluster
@@ -96,7 +96,7 @@ fn roll(cluster: &mut Cluster, line: Line, makers: [Maker; 3], written: &AtomicU
         elect(cluster);
     }
     for (at, maker) in makers.into_iter().enumerate() {
-        await_version(cluster, line.min(from));
+        await_version(cluster, minor.min(from));
         let before = written.load(Ordering::SeqCst);
         cluster.stop(at);
         eventually("writes while a member is down", || {
@@ -104,17 +104,17 @@ fn roll(cluster: &mut Cluster, line: Line, makers: [Maker; 3], written: &AtomicU
                 .then_some(())
                 .ok_or_else(|| cluster.logs())
         });
-        let prefix = if line == V3_5 { "experimental-" } else { "" };
+        let prefix = if minor == V3_5 { "experimental-" } else { "" };
         cluster.members[at].flags = vec![
             format!("--{prefix}downgrade-check-time=200ms"),
             format!("--{prefix}snapshot-catchup-entries=5"),
         ];
-        cluster.members[at].whose = maker(line);
+        cluster.members[at].whose = maker(minor);
         cluster.run(at);
         cluster.settle_one(at);
     }
     elect(cluster);
-    await_version(cluster, line);
+    await_version(cluster, minor);
     await_downgrade(cluster, false, &|| {});
 }
 
@@ -134,9 +134,9 @@ fn upgrade_and_downgrade(mut makers: [Maker; 3], plan: &Plan<'_>) -> Cluster {
             (0..count).map(|at| scope.spawn(move || write(at, endpoints, stop, written, pause))),
         );
         let rolled = panic::catch_unwind(panic::AssertUnwindSafe(|| {
-            for line in [V3_6, V3_7, V3_6, V3_5] {
+            for minor in [V3_6, V3_7, V3_6, V3_5] {
                 makers.rotate_left(1);
-                roll(&mut cluster, line, makers, written);
+                roll(&mut cluster, minor, makers, written);
             }
         }));
         stop.store(true, Ordering::SeqCst);
@@ -174,7 +174,7 @@ fn assert_serves(cluster: &mut Cluster, whose: Whose) {
     cluster.members[0].whose = whose;
     cluster.run(0);
     cluster.settle();
-    await_version(cluster, whose.line());
+    await_version(cluster, whose.minor());
     assert_eq!(
         cluster.endpoint(0).get("kept").expect("a read").as_deref(),
         Some("value")
@@ -203,7 +203,7 @@ fn refusal(cluster: &mut Cluster, whose: Whose) -> String {
 /// Puts a member's data directory (`data`) and a snapshot of it (`s.db`) into `dir`.
 fn make_files(whose: Whose, dir: &Path) {
     let mut cluster = Cluster::start(&[whose], &QUICK);
-    await_version(&cluster, whose.line());
+    await_version(&cluster, whose.minor());
     cluster.endpoint(0).put("kept", "value").expect("a write");
     tool(
         whose,
@@ -219,24 +219,24 @@ fn make_files(whose: Whose, dir: &Path) {
 
 /// Runs `server` on the files of [`make_files`]: on the snapshot as restored by `restorer`, and on
 /// the directory, which it then takes to 3.7. Returns how older servers refuse the directory.
-fn take_over(files: &Path, line: Line, server: Maker, restorer: Maker) -> Transcript {
-    let mut cluster = Cluster::begin(&[OURS(line)], &QUICK);
+fn take_over(files: &Path, minor: Minor, server: Maker, restorer: Maker) -> Transcript {
+    let mut cluster = Cluster::begin(&[OURS(minor)], &QUICK);
     cluster.kill(0);
     let data = cluster.dir(0);
     // The member may not have created it yet.
     let _ = fs::remove_dir_all(&data);
     tool(
-        restorer(line),
+        restorer(minor),
         files,
         &format!(
             "etcdutl snapshot restore s.db --data-dir={}",
             data.display()
         ),
     );
-    assert_serves(&mut cluster, server(line));
+    assert_serves(&mut cluster, server(minor));
     fs::remove_dir_all(&data).expect("a directory");
     fs::rename(files.join("data"), &data).expect("one file system");
-    assert_serves(&mut cluster, server(line));
+    assert_serves(&mut cluster, server(minor));
     let mut seen = Transcript::of("3.5", refusal(&mut cluster, server(V3_5)));
     assert_serves(&mut cluster, server(V3_7));
     seen.add("3.6 after 3.7", refusal(&mut cluster, server(V3_6)));
@@ -255,11 +255,11 @@ fn take_over(files: &Path, line: Line, server: Maker, restorer: Maker) -> Transc
 
 #[test]
 fn upstream_files_are_served_upgraded_and_refused() {
-    for line in [V3_6, V3_7] {
-        let name = format!("etcd-{}", line.name());
+    for minor in [V3_6, V3_7] {
+        let name = format!("etcd-{}", minor.name());
         testkit::built::compare(&format!("{name}/refusals"), [THEIRS, OURS], |maker| {
-            let files = testkit::archived_directory(&name, &|dir| make_files(THEIRS(line), dir));
-            take_over(files.path(), line, maker, maker)
+            let files = testkit::archived_directory(&name, &|dir| make_files(THEIRS(minor), dir));
+            take_over(files.path(), minor, maker, maker)
         });
     }
 }
@@ -368,11 +368,11 @@ mod built_references {
     #[test]
     #[ignore = "needs upstream etcd 3.5, 3.6 and 3.7"]
     fn each_side_serves_and_refuses_the_others_files() {
-        for line in [V3_6, V3_7] {
+        for minor in [V3_6, V3_7] {
             let [theirs, ours] = [(THEIRS, OURS), (OURS, THEIRS)].map(|(server, other)| {
                 let files = tempfile::tempdir().expect("a directory");
-                make_files(other(line), files.path());
-                take_over(files.path(), line, server, other)
+                make_files(other(minor), files.path());
+                take_over(files.path(), minor, server, other)
             });
             ours.assert_matches(&theirs);
         }

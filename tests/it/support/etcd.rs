@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use etcd_version::Line;
+use etcd_version::Minor;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use serde_json::{Value, json};
@@ -32,8 +32,8 @@ pub enum Whose {
     /// The reference's 3.4.
     Old,
     /// Upstream's 3.6 or 3.7.
-    TheirsAt(Line),
-    OursAt(Line),
+    TheirsAt(Minor),
+    OursAt(Minor),
 }
 
 /// The sides of a comparison, in the order that [`testkit::compare`] takes them.
@@ -49,11 +49,11 @@ impl Whose {
         }
     }
 
-    /// The release line; 3.5 stands for 3.4 too.
-    pub fn line(self) -> Line {
+    /// The minor release; 3.5 stands for 3.4 too.
+    pub fn minor(self) -> Minor {
         match self {
-            Self::TheirsAt(line) | Self::OursAt(line) => line,
-            _ => Line::V3_5,
+            Self::TheirsAt(minor) | Self::OursAt(minor) => minor,
+            _ => Minor::V3_5,
         }
     }
 
@@ -65,8 +65,8 @@ impl Whose {
                 command
             }
             Whose::Theirs => Command::new(reference("3.5/etcd")),
-            Whose::TheirsAt(line) => Side::TheirsAt(line).program("etcd"),
-            Whose::OursAt(line) => Side::OursAt(line).program("etcd"),
+            Whose::TheirsAt(minor) => Side::TheirsAt(minor).program("etcd"),
+            Whose::OursAt(minor) => Side::OursAt(minor).program("etcd"),
             Whose::Old => Command::new(reference("3.4/etcd")),
         };
         for (name, _) in std::env::vars_os() {

@@ -99,7 +99,7 @@ fn request(table: &Table, row: &str) -> String {
     };
     let certificate = match port.certificate(server_name) {
         _ if !port.is_tls => String::new(),
-        Some(pair) => format!("[{}] ", Names::of(&pair.cert[0]).dns[0]),
+        Some(pair) => format!("[{}] ", Names::from_der(&pair.cert[0]).dns[0]),
         None => return "no certificate".into(),
     };
     let (mut parts, ()) = builder.body(()).unwrap().into_parts();

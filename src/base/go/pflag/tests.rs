@@ -57,7 +57,7 @@ fn two_dashes_end_the_flags() {
 }
 
 #[test]
-fn errors_are_those_of_pflag() {
+fn errors_match_pflag() {
     for (line, message) in [
         ("--dry_run", "unknown flag: --dry_run"),
         ("---x", "bad flag syntax: ---x"),

@@ -38,7 +38,7 @@ fn unquotes_what_it_quotes() {
 }
 
 #[test]
-fn numbers_fail_in_go_words() {
+fn number_errors_match_go() {
     assert_eq!(parse_i64(b"-12", 10), Ok(-12));
     assert_eq!(parse_i64(b"0x10", 0), Ok(16));
     assert_eq!(parse_i64(b"010", 0), Ok(8));

@@ -1,13 +1,13 @@
 //! Template evaluation (`text/template/exec.go`).
 
 use super::TemplateError;
-use super::functions::{call, truth};
+use super::functions::{call, is_true};
 use super::parse::{Kind, Node, Operand, Pipeline};
 use crate::fmt::verb_v;
 use serde_json::Value;
 
 /// A value, or Go's "no value".
-pub(super) type Found = Option<Value>;
+pub(super) type MaybeValue = Option<Value>;
 
 /// Whether a range continues.
 #[derive(PartialEq)]
@@ -19,7 +19,7 @@ enum Flow {
 
 struct State<'o> {
     lenient: bool,
-    variables: Vec<(String, Found)>,
+    variables: Vec<(String, MaybeValue)>,
     out: &'o mut String,
 }
 
@@ -47,7 +47,7 @@ fn fail<T>(at: &Operand, text: &str, why: impl std::fmt::Display) -> Result<T, T
 }
 
 impl State<'_> {
-    fn nodes(&mut self, nodes: &[Node], dot: &Found) -> Result<Flow, TemplateError> {
+    fn nodes(&mut self, nodes: &[Node], dot: &MaybeValue) -> Result<Flow, TemplateError> {
         let known = self.variables.len();
         for node in nodes {
             let flow = match node {
@@ -71,7 +71,7 @@ impl State<'_> {
                 } => {
                     let outside = self.variables.len();
                     let value = self.pipeline(condition, dot)?;
-                    let flow = match truth(&value) {
+                    let flow = match is_true(&value) {
                         true if *moves => self.nodes(then, &value)?,
                         true => self.nodes(then, dot)?,
                         false => self.nodes(otherwise, dot)?,
@@ -102,7 +102,7 @@ impl State<'_> {
         over: &Pipeline,
         body: &[Node],
         otherwise: &[Node],
-        dot: &Found,
+        dot: &MaybeValue,
     ) -> Result<Flow, TemplateError> {
         let bare = Pipeline {
             variables: Vec::new(),
@@ -147,7 +147,7 @@ impl State<'_> {
         Ok(Flow::On)
     }
 
-    fn set(&mut self, name: &str, value: Found, assigns: bool) {
+    fn set(&mut self, name: &str, value: MaybeValue, assigns: bool) {
         let mut known = self.variables.iter_mut().rev();
         match known.find(|(known, _)| assigns && known == name) {
             Some((_, old)) => *old = value,
@@ -155,7 +155,11 @@ impl State<'_> {
         }
     }
 
-    fn pipeline(&mut self, pipeline: &Pipeline, dot: &Found) -> Result<Found, TemplateError> {
+    fn pipeline(
+        &mut self,
+        pipeline: &Pipeline,
+        dot: &MaybeValue,
+    ) -> Result<MaybeValue, TemplateError> {
         let mut value = None;
         for (at, words) in pipeline.commands.iter().enumerate() {
             let last = (at > 0).then_some(value);
@@ -172,9 +176,9 @@ impl State<'_> {
     fn command(
         &mut self,
         words: &[Operand],
-        dot: &Found,
-        last: Option<Found>,
-    ) -> Result<Found, TemplateError> {
+        dot: &MaybeValue,
+        last: Option<MaybeValue>,
+    ) -> Result<MaybeValue, TemplateError> {
         let (first, rest) = (&words[0], &words[1..]);
         let Kind::Function(name) = &first.kind else {
             if !rest.is_empty() || last.is_some() {
@@ -187,7 +191,8 @@ impl State<'_> {
         for word in rest {
             let value = self.operand(word, dot)?;
             // These short-circuit.
-            let decided = matches!(name.as_str(), "and" | "or") && truth(&value) == (name == "or");
+            let decided =
+                matches!(name.as_str(), "and" | "or") && is_true(&value) == (name == "or");
             args.push(value);
             if decided {
                 return Ok(args.pop().flatten());
@@ -204,7 +209,7 @@ impl State<'_> {
         })
     }
 
-    fn operand(&mut self, word: &Operand, dot: &Found) -> Result<Found, TemplateError> {
+    fn operand(&mut self, word: &Operand, dot: &MaybeValue) -> Result<MaybeValue, TemplateError> {
         let mut value = match &word.kind {
             Kind::Dot => dot.clone(),
             Kind::Literal(value) => Some(value.clone()),

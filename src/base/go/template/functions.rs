@@ -1,6 +1,6 @@
 //! The built-in template functions (`text/template/funcs.go`), and kubectl's own.
 
-use super::eval::Found;
+use super::eval::MaybeValue;
 use crate::{fmt::verb_v, quote};
 use base64::Engine as _;
 use serde_json::Value;
@@ -29,7 +29,7 @@ pub(super) const NAMES: &[&str] = &[
 ];
 
 /// Empty and zero values are false.
-pub(super) fn truth(value: &Found) -> bool {
+pub(super) fn is_true(value: &MaybeValue) -> bool {
     match value {
         None | Some(Value::Null) => false,
         Some(Value::Bool(b)) => *b,
@@ -40,12 +40,12 @@ pub(super) fn truth(value: &Found) -> bool {
     }
 }
 
-fn shown(value: &Found) -> String {
+fn shown(value: &MaybeValue) -> String {
     value.as_ref().map_or_else(|| "<nil>".to_owned(), verb_v)
 }
 
 /// Calls a template function by name.
-pub(super) fn call(name: &str, args: Vec<Found>) -> Result<Found, String> {
+pub(super) fn call(name: &str, args: Vec<MaybeValue>) -> Result<MaybeValue, String> {
     let least = match name {
         "print" | "println" | "urlquery" | "html" => 0,
         "eq" | "ne" | "lt" | "le" | "gt" | "ge" => 2,
@@ -60,7 +60,7 @@ pub(super) fn call(name: &str, args: Vec<Found>) -> Result<Found, String> {
     let text = |text: String| Ok(Some(Value::from(text)));
     match name {
         "and" | "or" => Ok(args.into_iter().next_back().flatten()),
-        "not" => Ok(Some(Value::from(!truth(&args[0])))),
+        "not" => Ok(Some(Value::from(!is_true(&args[0])))),
         "eq" => {
             for other in &args[1..] {
                 if equal(&args[0], other)? {
@@ -128,7 +128,7 @@ fn type_of(value: &Value) -> &'static str {
     }
 }
 
-fn order(a: &Found, b: &Found) -> Result<Ordering, String> {
+fn order(a: &MaybeValue, b: &MaybeValue) -> Result<Ordering, String> {
     let incompatible = || "incompatible types for comparison".to_owned();
     match (a, b) {
         (Some(Value::String(a)), Some(Value::String(b))) => Ok(a.cmp(b)),
@@ -143,7 +143,7 @@ fn order(a: &Found, b: &Found) -> Result<Ordering, String> {
     }
 }
 
-fn equal(a: &Found, b: &Found) -> Result<bool, String> {
+fn equal(a: &MaybeValue, b: &MaybeValue) -> Result<bool, String> {
     match (a, b) {
         (Some(Value::Array(_) | Value::Object(_)), _) => {
             Err("non-comparable type in comparison".to_owned())
@@ -155,7 +155,7 @@ fn equal(a: &Found, b: &Found) -> Result<bool, String> {
 }
 
 /// An element of a list by its number, or of a map by its key.
-fn index(value: Found, by: &Found) -> Result<Found, String> {
+fn index(value: MaybeValue, by: &MaybeValue) -> Result<MaybeValue, String> {
     match (value, by) {
         (None, _) => Err("index of untyped nil".to_owned()),
         (Some(Value::Object(mut map)), Some(Value::String(key))) => Ok(map.remove(key)),
@@ -174,7 +174,7 @@ fn index(value: Found, by: &Found) -> Result<Found, String> {
     }
 }
 
-fn slice(args: &[Found]) -> Result<Found, String> {
+fn slice(args: &[MaybeValue]) -> Result<MaybeValue, String> {
     let length = match &args[0] {
         Some(Value::String(s)) => s.len(),
         Some(Value::Array(items)) => items.len(),
@@ -204,8 +204,8 @@ fn slice(args: &[Found]) -> Result<Found, String> {
 }
 
 /// Like `fmt.Sprint`: adds a space between operands when neither is a string.
-fn print(args: &[Found]) -> String {
-    let is_text = |value: &Found| matches!(value, Some(Value::String(_)));
+fn print(args: &[MaybeValue]) -> String {
+    let is_text = |value: &MaybeValue| matches!(value, Some(Value::String(_)));
     let mut out = String::new();
     for (at, value) in args.iter().enumerate() {
         if at > 0 && !is_text(value) && !is_text(&args[at - 1]) {
@@ -232,7 +232,7 @@ fn escape_html(text: &str) -> String {
 }
 
 /// `%-20s`, `%5d`, `%.2f`: flags, width, precision and the verb.
-fn printf(format: &str, args: &[Found]) -> String {
+fn printf(format: &str, args: &[MaybeValue]) -> String {
     let mut out = String::new();
     let mut args = args.iter();
     let mut rest = format;
@@ -282,7 +282,7 @@ fn printf(format: &str, args: &[Found]) -> String {
 }
 
 /// One value by its verb.
-fn one(verb: char, value: &Found, precision: Option<usize>, flags: &str) -> String {
+fn one(verb: char, value: &MaybeValue, precision: Option<usize>, flags: &str) -> String {
     let sign = if flags.contains('+') { "+" } else { "" };
     match (verb, value) {
         ('v', value) => shown(value),

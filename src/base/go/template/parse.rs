@@ -58,7 +58,7 @@ pub(super) enum Kind {
 type Parsed<T> = Result<T, TemplateError>;
 
 /// What ended a list of nodes.
-enum Stop {
+enum Terminator {
     End,
     /// With the keyword behind it: `else if`, `else with`.
     Else(String),
@@ -74,9 +74,9 @@ pub(super) fn parse(text: &str) -> Parsed<Vec<Node>> {
         ranges: 0,
     };
     match parser.nodes()? {
-        (nodes, Stop::Eof) => Ok(nodes),
-        (_, Stop::End) => parser.fail("unexpected {{end}}"),
-        (_, Stop::Else(_)) => parser.fail("unexpected {{else}}"),
+        (nodes, Terminator::Eof) => Ok(nodes),
+        (_, Terminator::End) => parser.fail("unexpected {{end}}"),
+        (_, Terminator::Else(_)) => parser.fail("unexpected {{else}}"),
     }
 }
 
@@ -109,7 +109,7 @@ impl<'t> Parser<'t> {
         found
     }
 
-    fn blanks(&mut self) {
+    fn skip_spaces(&mut self) {
         let rest = self.rest();
         self.at += rest.len() - rest.trim_start().len();
     }
@@ -126,19 +126,19 @@ impl<'t> Parser<'t> {
         Err(TemplateError(format!("{line}: {why}")))
     }
 
-    fn place(&self, at: usize) -> String {
+    fn location(&self, at: usize) -> String {
         let before = &self.text[..at];
         let column = at - before.rfind('\n').map_or(0, |line| line + 1);
         format!("{}:{column}", before.matches('\n').count() + 1)
     }
 
     /// Whether the action ends here.
-    fn ends(&self) -> bool {
+    fn at_action_end(&self) -> bool {
         self.rest().starts_with("}}") || self.rest().starts_with("-}}")
     }
 
     fn close(&mut self) -> Parsed<()> {
-        self.blanks();
+        self.skip_spaces();
         self.trims = self.eat("-");
         match self.eat("}}") {
             true => Ok(()),
@@ -151,7 +151,7 @@ impl<'t> Parser<'t> {
     }
 
     /// Text and actions up to an `end` or `else` that belongs to the enclosing block.
-    fn nodes(&mut self) -> Parsed<(Vec<Node>, Stop)> {
+    fn nodes(&mut self) -> Parsed<(Vec<Node>, Terminator)> {
         let known = self.variables.len();
         let mut nodes = Vec::new();
         loop {
@@ -169,7 +169,7 @@ impl<'t> Parser<'t> {
                 nodes.push(Node::Text(text.to_owned()));
             }
             if open.is_none() {
-                return Ok((nodes, Stop::Eof));
+                return Ok((nodes, Terminator::Eof));
             }
             self.at += if marked { "{{- ".len() } else { "{{".len() };
             if self.rest().trim_start().starts_with("/*") {
@@ -180,22 +180,22 @@ impl<'t> Parser<'t> {
                 self.close()?;
                 continue;
             }
-            self.blanks();
+            self.skip_spaces();
             let start = self.at;
             let word = self.name();
             let node = match word.as_str() {
                 "end" | "else" => {
                     self.variables.truncate(known);
-                    self.blanks();
+                    self.skip_spaces();
                     if word == "end" {
                         self.close()?;
-                        return Ok((nodes, Stop::End));
+                        return Ok((nodes, Terminator::End));
                     }
                     let next = self.name();
                     if next.is_empty() {
                         self.close()?;
                     }
-                    return Ok((nodes, Stop::Else(next)));
+                    return Ok((nodes, Terminator::Else(next)));
                 }
                 "if" | "with" => self.branch(word == "with")?,
                 "range" => self.range()?,
@@ -228,7 +228,7 @@ impl<'t> Parser<'t> {
         let condition = self.pipeline(false)?;
         self.close()?;
         let (then, stop) = self.nodes()?;
-        let otherwise = self.otherwise(stop)?;
+        let otherwise = self.else_branch(stop)?;
         self.variables.truncate(known);
         Ok(Node::Branch {
             moves,
@@ -239,15 +239,15 @@ impl<'t> Parser<'t> {
     }
 
     /// What follows the first part of an `if`, `with` or `range`.
-    fn otherwise(&mut self, stop: Stop) -> Parsed<Vec<Node>> {
+    fn else_branch(&mut self, stop: Terminator) -> Parsed<Vec<Node>> {
         match stop {
-            Stop::End => Ok(Vec::new()),
-            Stop::Eof => self.fail("unexpected EOF"),
-            Stop::Else(word) => match word.as_str() {
+            Terminator::End => Ok(Vec::new()),
+            Terminator::Eof => self.fail("unexpected EOF"),
+            Terminator::Else(word) => match word.as_str() {
                 "" => match self.nodes()? {
-                    (nodes, Stop::End) => Ok(nodes),
-                    (_, Stop::Eof) => self.fail("unexpected EOF"),
-                    (_, Stop::Else(_)) => self.fail("expected end; found {{else}}"),
+                    (nodes, Terminator::End) => Ok(nodes),
+                    (_, Terminator::Eof) => self.fail("unexpected EOF"),
+                    (_, Terminator::Else(_)) => self.fail("expected end; found {{else}}"),
                 },
                 // The inner one eats the only `end`.
                 "if" | "with" => Ok(vec![self.branch(word == "with")?]),
@@ -263,7 +263,7 @@ impl<'t> Parser<'t> {
         self.ranges += 1;
         let (body, stop) = self.nodes()?;
         self.ranges -= 1;
-        let otherwise = self.otherwise(stop)?;
+        let otherwise = self.else_branch(stop)?;
         self.variables.truncate(known);
         Ok(Node::Range {
             over,
@@ -296,12 +296,12 @@ impl<'t> Parser<'t> {
         let start = self.at;
         let mut names = Vec::new();
         loop {
-            self.blanks();
+            self.skip_spaces();
             if !self.eat("$") {
                 break;
             }
             names.push(format!("${}", self.name()));
-            self.blanks();
+            self.skip_spaces();
             let declares = self.eat(":=");
             if declares || self.eat("=") {
                 pipeline.variables = names;
@@ -318,11 +318,11 @@ impl<'t> Parser<'t> {
     fn command(&mut self) -> Parsed<Vec<Operand>> {
         let mut words = Vec::new();
         loop {
-            self.blanks();
+            self.skip_spaces();
             if self.rest().is_empty() {
                 return self.fail("unclosed action");
             }
-            if self.ends() || self.rest().starts_with(['|', ')']) {
+            if self.at_action_end() || self.rest().starts_with(['|', ')']) {
                 break;
             }
             words.push(self.operand()?);
@@ -382,7 +382,7 @@ impl<'t> Parser<'t> {
         Ok(Operand {
             kind,
             fields,
-            place: self.place(place),
+            place: self.location(place),
             text: self.text[start..self.at].to_owned(),
         })
     }

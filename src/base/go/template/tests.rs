@@ -17,7 +17,7 @@ fn render(text: &str, lenient: bool) -> Result<String, String> {
 }
 
 #[test]
-fn templates_render_as_gos() {
+fn templates_render_like_go() {
     for (text, want) in [
         ("a {{.kind}} b", "a Deployment b"),
         (
@@ -81,7 +81,7 @@ fn templates_render_as_gos() {
 }
 
 #[test]
-fn errors_have_gos_words() {
+fn errors_match_go() {
     for (text, want) in [
         ("{{.kind", "1: unclosed action"),
         ("{{foo .kind}}", "1: function \"foo\" not defined"),

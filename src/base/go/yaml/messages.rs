@@ -4,7 +4,7 @@ use granit_parser::{ErrorKind, ScanError};
 
 /// go-yaml's message for an error, and whether it comes from the scanner (rather than the parser,
 /// which counts lines from zero).
-pub(super) fn go_words(e: &ScanError) -> (String, bool) {
+pub(super) fn go_message(e: &ScanError) -> (String, bool) {
     let words = match e.kind() {
         ErrorKind::MappingValueNotAllowed
         | ErrorKind::InvalidColonPlacement

@@ -1,6 +1,6 @@
 //! Parses YAML into JSON values.
 
-use super::messages::{go_words, missing_bracket};
+use super::messages::{go_message, missing_bracket};
 use super::resolve::{Resolved, resolve, resolve_key, to_value};
 use super::stray;
 use base64::Engine as _;
@@ -315,7 +315,7 @@ impl<'t> Reader<'t> {
         }
         let (message, from_scanner) = match missing_bracket(self.text, e) {
             Some(bracket) => (format!("did not find expected ',' or '{bracket}'"), false),
-            None => go_words(e),
+            None => go_message(e),
         };
         // go-yaml names no line when the error is on the first.
         let go_line =
@@ -344,7 +344,7 @@ impl<'t> Reader<'t> {
         match event {
             Event::Scalar(text, style, anchor, tag) => {
                 let value = self.scalar(&text, style, tag.as_deref(), span)?;
-                self.remember(anchor, &value, span)?;
+                self.record_anchor(anchor, &value, span)?;
                 Ok(value)
             }
             Event::SequenceStart(_, anchor, _) => {
@@ -357,12 +357,12 @@ impl<'t> Reader<'t> {
                     items.push(self.node(event, span)?);
                 }
                 let value = Value::Array(items);
-                self.remember(anchor, &value, span)?;
+                self.record_anchor(anchor, &value, span)?;
                 Ok(value)
             }
             Event::MappingStart(_, anchor, _) => {
                 let value = self.mapping()?;
-                self.remember(anchor, &value, span)?;
+                self.record_anchor(anchor, &value, span)?;
                 Ok(value)
             }
             Event::Alias(id) => {
@@ -376,7 +376,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn remember(&mut self, anchor: usize, value: &Value, span: Span) -> Result<(), YamlError> {
+    fn record_anchor(&mut self, anchor: usize, value: &Value, span: Span) -> Result<(), YamlError> {
         if anchor > 0 {
             self.count_copy(value, span)?;
             self.anchors.insert(anchor, value.clone());

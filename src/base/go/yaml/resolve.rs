@@ -157,7 +157,7 @@ fn is_timestamp(text: &str) -> bool {
         return false;
     };
     let year: i16 = text[..4].parse().unwrap_or(0);
-    let (Some(month), Some(day)) = (small(month, 12), small(day, 31)) else {
+    let (Some(month), Some(day)) = (is_small_number(month, 12), is_small_number(day, 31)) else {
         return false;
     };
     if month == 0 || day == 0 || jiff::civil::Date::new(year, month, day).is_err() {
@@ -174,34 +174,37 @@ fn is_timestamp(text: &str) -> bool {
             None => return false,
         }
     };
-    clock_good(clock) && zone.is_none_or(zone_good)
+    is_valid_clock(clock) && zone.is_none_or(zone_good)
 }
 
-fn clock_good(clock: &str) -> bool {
+fn is_valid_clock(clock: &str) -> bool {
     let (whole, fraction) = clock.split_once('.').unwrap_or((clock, "0"));
     let parts: Vec<&str> = whole.split(':').collect();
     let [hour, minute, second] = parts[..] else {
         return false;
     };
-    small(hour, 23).is_some()
-        && small(minute, 59).is_some()
-        && small(second, 59).is_some()
+    is_small_number(hour, 23).is_some()
+        && is_small_number(minute, 59).is_some()
+        && is_small_number(second, 59).is_some()
         && !fraction.is_empty()
         && fraction.bytes().all(|b| b.is_ascii_digit())
 }
 
-fn zone_good(zone: &str) -> bool {
+fn is_valid_zone(zone: &str) -> bool {
     zone == "Z"
         || zone
             .strip_prefix(['+', '-'])
             .and_then(|z| z.split_once(':'))
             .is_some_and(|(h, m)| {
-                h.len() == 2 && m.len() == 2 && small(h, 24).is_some() && small(m, 60).is_some()
+                h.len() == 2
+                    && m.len() == 2
+                    && is_small_number(h, 24).is_some()
+                    && is_small_number(m, 60).is_some()
             })
 }
 
 /// One or two digits no greater than `most`.
-fn small(text: &str, most: i8) -> Option<i8> {
+fn is_small_number(text: &str, most: i8) -> Option<i8> {
     if text.is_empty() || text.len() > 2 || !text.bytes().all(|b| b.is_ascii_digit()) {
         return None;
     }

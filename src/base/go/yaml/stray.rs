@@ -8,7 +8,7 @@ const TAB_AFTER_PLAIN: &str = "found a tab character that violates indentation";
 
 /// The position of a character.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct Position {
     /// From 1.
     pub line: usize,
     /// From 0.
@@ -17,16 +17,16 @@ pub(super) struct Place {
 }
 
 /// The first stray character in the first document, and go-yaml's message for it.
-pub(super) fn first(text: &str) -> Option<(Place, &'static str)> {
+pub(super) fn first(text: &str) -> Option<(Position, &'static str)> {
     // Kubernetes reads JSON with another parser, which allows tabs anywhere.
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<serde_json::Value>();
-    if suspects(text).next().is_none()
+    if candidates(text).next().is_none()
         || text.trim_start().starts_with(['{', '[']) && values.all(|value| value.is_ok())
     {
         return None;
     }
     let offset = |marker: Marker| marker.byte_offset().unwrap_or_default();
-    let mut suspects = suspects(text).peekable();
+    let mut suspects = candidates(text).peekable();
     // The columns of the open block collections.
     let mut blocks = Vec::new();
     let mut flow_depth = 0_usize;
@@ -76,13 +76,13 @@ pub(super) fn first(text: &str) -> Option<(Place, &'static str)> {
 }
 
 /// Each line's first tab, if only spaces precede it, and each `%` that starts a line.
-fn suspects(text: &str) -> impl Iterator<Item = Place> {
+fn candidates(text: &str) -> impl Iterator<Item = Position> {
     let mut end = 0;
     let lines = (1..).zip(text.split_inclusive('\n'));
     lines.filter_map(move |(line, content)| {
         end += content.len();
         let rest = content.trim_start_matches(' ');
-        (rest.starts_with('\t') || content.starts_with('%')).then(|| Place {
+        (rest.starts_with('\t') || content.starts_with('%')).then(|| Position {
             line,
             column: content.len() - rest.len(),
             offset_bytes: end - rest.len(),

@@ -94,7 +94,7 @@ fn plain_scalars_follow_yaml_1_1() {
 
 /// What go-yaml reads although YAML 1.2 does not allow it.
 #[test]
-fn quoted_text_goes_on_at_the_margin() {
+fn quoted_text_may_continue_without_indentation() {
     for (text, want) in [
         (
             "a:\n  b: \"x\ny\"\n  c: 1\n",
@@ -148,7 +148,7 @@ fn anchors_and_merge_keys() {
 
 /// Lines and words as `kubectl create -f` of 1.32.3 prints them.
 #[test]
-fn errors_have_kubectls_words() {
+fn errors_match_kubectl() {
     for (text, want) in [
         (
             "a: b: c\n",

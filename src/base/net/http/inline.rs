@@ -83,12 +83,12 @@ impl Shared {
 }
 
 /// Records that one part of a task was woken, and wakes the task unless it is running.
-struct Flag {
+struct WakeFlag {
     woken: AtomicBool,
     task: Arc<AtomicWaker>,
 }
 
-impl Flag {
+impl WakeFlag {
     fn new(task: &Arc<AtomicWaker>) -> (Arc<Self>, Waker) {
         let flag = Arc::new(Self {
             woken: AtomicBool::new(true),
@@ -98,7 +98,7 @@ impl Flag {
     }
 }
 
-impl Wake for Flag {
+impl Wake for WakeFlag {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
@@ -122,7 +122,8 @@ impl Inline {
     /// Runs a connection and its streams to the end. Output is written when all of them wait.
     pub(super) async fn drive(self, mut connection: BoxFuture<'_, ()>) {
         let task = Arc::new(AtomicWaker::new());
-        let ((io, io_waker), (handlers, handler_waker)) = (Flag::new(&task), Flag::new(&task));
+        let ((io, io_waker), (handlers, handler_waker)) =
+            (WakeFlag::new(&task), WakeFlag::new(&task));
         let is_woken = || io.woken.load(SeqCst) || handlers.woken.load(SeqCst);
         let mut streams = FuturesUnordered::new();
         poll_fn(|context| {

@@ -20,7 +20,7 @@ pub(super) fn reject_server(
     let Ok((_, leaf)) = X509Certificate::from_der(der) else {
         return CertificateError::BadEncoding.into();
     };
-    let names = Names::of(der);
+    let names = Names::from_der(der);
     let reason = match (check_dates(&leaf, now), why) {
         (Err(dates), _) => certificate(&dates),
         (_, CertificateError::NotValidForNameContext { .. }) => wrong_name(&names, name),

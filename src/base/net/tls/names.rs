@@ -19,7 +19,7 @@ pub struct Names {
 impl Names {
     /// Reads them; a certificate that can't be parsed has none.
     #[must_use]
-    pub fn of(der: &CertificateDer<'_>) -> Self {
+    pub fn from_der(der: &CertificateDer<'_>) -> Self {
         let Ok((_, certificate)) = X509Certificate::from_der(der) else {
             return Self::default();
         };

@@ -24,7 +24,7 @@ pub fn provider() -> CryptoProvider {
     let ring = ring::default_provider();
     CryptoProvider {
         signature_verification_algorithms: *algorithms(),
-        key_provider: &Keys,
+        key_provider: &KeyLoader,
         ..ring
     }
 }
@@ -71,9 +71,9 @@ impl SignatureVerificationAlgorithm for P521Sha512 {
 
 /// Reads private keys.
 #[derive(Debug)]
-struct Keys;
+struct KeyLoader;
 
-impl KeyProvider for Keys {
+impl KeyProvider for KeyLoader {
     fn load_private_key(&self, key: PrivateKeyDer<'static>) -> Result<Arc<dyn SigningKey>, Error> {
         let ring = ring::default_provider().key_provider;
         ring.load_private_key(key.clone_key()).or_else(|error| {
@@ -87,7 +87,9 @@ impl KeyProvider for Keys {
                 _ => None,
             };
             match secret {
-                Some(secret) => Ok(Arc::new(Key(Arc::new(secret.into()))) as Arc<dyn SigningKey>),
+                Some(secret) => {
+                    Ok(Arc::new(P521Key(Arc::new(secret.into()))) as Arc<dyn SigningKey>)
+                }
                 None => Err(error),
             }
         })
@@ -96,9 +98,9 @@ impl KeyProvider for Keys {
 
 /// A private key.
 #[derive(Clone, Debug)]
-struct Key(Arc<p521::ecdsa::SigningKey>);
+struct P521Key(Arc<p521::ecdsa::SigningKey>);
 
-impl SigningKey for Key {
+impl SigningKey for P521Key {
     fn choose_scheme(&self, offered: &[SignatureScheme]) -> Option<Box<dyn Signer>> {
         offered
             .contains(&SCHEME)
@@ -115,7 +117,7 @@ impl SigningKey for Key {
     }
 }
 
-impl Signer for Key {
+impl Signer for P521Key {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
         let signed: Result<DerSignature, _> = self.0.try_sign(message);
         signed
@@ -141,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_signs_what_its_public_half_verifies() {
+    fn p521_signatures_verify_with_the_public_key() {
         let provider = provider();
         let key = provider.key_provider.load_private_key(key());
         let key = key.expect("P-521");
@@ -158,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_one_can_read_is_refused_in_rings_words() {
+    fn a_malformed_key_is_rejected() {
         let broken = PrivateKeyDer::Pkcs8(vec![1, 2, 3].into());
         assert!(provider().key_provider.load_private_key(broken).is_err());
     }

@@ -73,7 +73,7 @@ async fn handshake(client: ClientConfig, host: &str, server: ServerConfig) -> [S
 }
 
 #[tokio::test]
-async fn servers_are_rejected_with_gos_reasons() {
+async fn server_rejection_errors_match_go() {
     let (ca, other) = (Ca::new("ca"), Ca::new("other"));
     for (pair, host, ending) in [
         (

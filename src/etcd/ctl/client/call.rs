@@ -317,6 +317,6 @@ fn add_metadata<T>(request: &mut Request<T>, balancer: &Balancer) {
     }
     request.metadata_mut().insert(
         "client-api-version",
-        AsciiMetadataValue::from_static(etcd_version::Line::current().name()),
+        AsciiMetadataValue::from_static(etcd_version::Minor::current().name()),
     );
 }

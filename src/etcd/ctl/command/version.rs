@@ -6,7 +6,7 @@ use crate::print;
 
 /// The command of both programs.
 pub fn run(invocation: &mut Invocation) -> Outcome {
-    let (program, line) = (invocation.path[0].name, etcd_version::Line::current());
-    let (version, api) = (line.version(), line.name());
+    let (program, minor) = (invocation.path[0].name, etcd_version::Minor::current());
+    let (version, api) = (minor.version(), minor.name());
     print::stdout(format!("{program} version: {version}\nAPI version: {api}\n").as_bytes())
 }

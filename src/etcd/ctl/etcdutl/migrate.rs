@@ -173,7 +173,7 @@ fn possible(data_dir: &Path, current: Version, target: Version) -> Result<(), Of
             "cannot create migration plan: changing major storage version is not supported".into(),
         ));
     }
-    let (major, minor) = etcd_version::Line::current().numbers();
+    let (major, minor) = etcd_version::Minor::current().numbers();
     let newest = Version { major, minor }.max(Version::V3_6);
     let first_unknown = Version {
         major,

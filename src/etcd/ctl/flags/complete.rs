@@ -31,7 +31,7 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
         Request::Word => {}
     }
     let required = completion::required_flags(&parsed, &last);
-    let mut answer = Answer::of(Vec::new(), Directive::Default);
+    let mut answer = Answer::new(Vec::new(), Directive::Default);
     let own_flag_set = command.flags.iter().any(|flag| parsed.changed(flag.name));
     if parsed.args.is_empty() && !own_flag_set {
         answer = children(command, &last);
@@ -82,7 +82,7 @@ fn children(command: &'static Command, start: &str) -> Answer {
         .iter()
         .filter(|child| child.name.starts_with(start))
         .map(|child| (child.name.to_owned(), child.about));
-    Answer::of(candidates.collect(), directive)
+    Answer::new(candidates.collect(), directive)
 }
 
 /// Commands below those that `help` names already.
@@ -91,5 +91,5 @@ fn topics(root: &'static Command, words: &[Vec<u8>], start: &str) -> Answer {
         Some(path) => children(path[path.len() - 1], start).candidates,
         None => Vec::new(),
     };
-    Answer::of(candidates, Directive::NoFiles)
+    Answer::new(candidates, Directive::NoFiles)
 }

@@ -161,7 +161,10 @@ pub fn run(program: &'static Program, words: Vec<OsString>) -> u8 {
 
 fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
     let args = words.get(1..).unwrap_or_default();
-    if let Some(described) = args.first().and_then(|word| go::completion::asked(word)) {
+    if let Some(described) = args
+        .first()
+        .and_then(|word| go::completion::wants_descriptions(word))
+    {
         return complete::print(program, &args[1..], described);
     }
     let (path, rest) = find::find(&program.root, args).map_err(|message| {

@@ -22,7 +22,7 @@ pub fn usage(path: &[&'static Command]) -> String {
     if !command.children.is_empty() {
         text.push_str(&format!(
             "\nAPI VERSION:\n\t{}\n\n\nCOMMANDS:\n",
-            etcd_version::Line::current().name()
+            etcd_version::Minor::current().name()
         ));
         list_commands(command, "", &mut text);
     }

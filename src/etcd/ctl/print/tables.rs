@@ -1,6 +1,6 @@
 //! Rows that the simple and the table format share.
 
-use etcd_version::Line::{self, V3_5, V3_6};
+use etcd_version::Minor::{self, V3_5, V3_6};
 use wire::etcdserverpb as pb;
 
 use super::{EndpointHash, EndpointHealth, EndpointStatus, header};
@@ -106,10 +106,10 @@ pub fn hashes(lines: &[EndpointHash]) -> Table {
     (shown(cells("", &Default::default())).0, rows.collect())
 }
 
-/// The names and values of the cells that this release line has.
-fn shown(cells: Vec<(Line, &'static str, String)>) -> (Vec<&'static str>, Vec<String>) {
+/// The names and values of the cells that this minor release has.
+fn shown(cells: Vec<(Minor, &'static str, String)>) -> (Vec<&'static str>, Vec<String>) {
     let cells = cells
         .into_iter()
-        .filter(|(since, ..)| *since <= Line::current());
+        .filter(|(since, ..)| *since <= Minor::current());
     cells.map(|(_, name, value)| (name, value)).unzip()
 }

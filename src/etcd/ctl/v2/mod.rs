@@ -94,4 +94,4 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 }
 
 /// The last release with the v2 API.
-const VERSION: &str = etcd_version::Line::V3_5.version();
+const VERSION: &str = etcd_version::Minor::V3_5.version();

@@ -2,7 +2,7 @@
 //! (`embed.Config.UpdateDefaultClusterFromName`).
 
 use super::{
-    lines,
+    minors,
     parse::Values,
     url::{Url, split_host_port},
 };
@@ -22,7 +22,7 @@ impl Values {
     pub fn advertise(&mut self, host: &str) -> Result<bool, String> {
         let mut used = false;
         for (advertised, listened) in PAIRS {
-            let Some(flag) = lines::find(advertised) else {
+            let Some(flag) = minors::find(advertised) else {
                 continue;
             };
             let first: Option<Url> = self.urls(listened).into_iter().next();

@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{lines, parse::Values, table::Kind};
+use super::{minors, parse::Values, table::Kind};
 
 /// The file's sections that map to several flags.
 const SECURITY: [(&str, &str); 2] = [
@@ -153,7 +153,7 @@ impl File {
     }
 
     fn flag(&mut self, name: &str, key: &str, value: &Value) -> Result<(), String> {
-        let Some(flag) = lines::find(name).filter(|flag| flag.kind != Kind::Ignored) else {
+        let Some(flag) = minors::find(name).filter(|flag| flag.kind != Kind::Ignored) else {
             self.unknown.push(key.to_owned());
             return Ok(());
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use etcd_version::Line::{self, V3_6, V3_7};
+use etcd_version::Minor::{self, V3_6, V3_7};
 
 use super::parse::Values;
 
@@ -10,14 +10,14 @@ pub(super) const FLAG: &str = "feature-gates";
 
 struct Gate {
     name: &'static str,
-    since: Line,
+    since: Minor,
     /// Beta features are on by default, alpha features off.
     beta: bool,
     /// The flag of 3.5 that it replaces; empty if the gate has no effect here.
     replaces: &'static str,
 }
 
-const fn alpha(name: &'static str, since: Line, replaces: &'static str) -> Gate {
+const fn alpha(name: &'static str, since: Minor, replaces: &'static str) -> Gate {
     Gate {
         name,
         since,
@@ -26,7 +26,7 @@ const fn alpha(name: &'static str, since: Line, replaces: &'static str) -> Gate 
     }
 }
 
-const fn beta(name: &'static str, since: Line, replaces: &'static str) -> Gate {
+const fn beta(name: &'static str, since: Minor, replaces: &'static str) -> Gate {
     Gate {
         beta: true,
         ..alpha(name, since, replaces)
@@ -73,10 +73,10 @@ const GATES: &[Gate] = &[
 const ALL: [&str; 2] = ["AllAlpha", "AllBeta"];
 
 fn known() -> impl Iterator<Item = &'static Gate> {
-    GATES.iter().filter(|gate| gate.since <= Line::current())
+    GATES.iter().filter(|gate| gate.since <= Minor::current())
 }
 
-/// The gate that replaces a flag in the selected line.
+/// The gate that replaces a flag in the selected release.
 pub(super) fn replacing(flag: &str) -> Option<&'static str> {
     known()
         .find(|gate| gate.replaces == flag)

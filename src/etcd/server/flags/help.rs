@@ -1,9 +1,9 @@
 //! `etcd --help`, in etcd's layout, from the flag table and `descriptions.txt`.
 
-use etcd_version::Line;
+use etcd_version::Minor;
 
 use super::{
-    gates, lines,
+    gates, minors,
     table::{Flag, Support},
 };
 
@@ -31,7 +31,7 @@ pub const USAGE: &str = "Usage:
 
 /// A heading or a flag in `descriptions.txt`.
 struct Row {
-    /// Whether the selected release line shows it.
+    /// Whether the selected minor release shows it.
     shown: bool,
     /// The heading, or the flag with its dashes.
     name: &'static str,
@@ -41,7 +41,7 @@ struct Row {
 
 impl Row {
     fn parse(text: &'static str) -> Self {
-        let minor = Line::current().numbers().1.to_string();
+        let minor = Minor::current().numbers().1.to_string();
         let restricted = text
             .strip_prefix('[')
             .and_then(|rest| rest.split_once("] "));
@@ -80,8 +80,8 @@ pub fn help() -> String {
         };
         let description = described(name).map_or("", |row| row.description);
         // A flag's new name follows the old one, unless it has a row of its own.
-        let renamed = lines::new_name(name).filter(|name| described(name).is_none());
-        for flag in [name].into_iter().chain(renamed).filter_map(lines::find) {
+        let renamed = minors::new_name(name).filter(|name| described(name).is_none());
+        for flag in [name].into_iter().chain(renamed).filter_map(minors::find) {
             text += &entry(flag, row.default, description);
         }
     }
@@ -98,7 +98,7 @@ fn entry(flag: &Flag, default: &str, description: &str) -> String {
     if flag.name == gates::FLAG {
         text += &gates::help();
     }
-    if let Some(successor) = lines::successor(flag.name) {
+    if let Some(successor) = minors::successor(flag.name) {
         text += &format!("    Removed in 3.7; use {successor}.\n");
     }
     match flag.support {

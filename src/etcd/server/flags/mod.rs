@@ -4,8 +4,8 @@ mod advertise;
 mod file;
 mod gates;
 mod help;
-mod lines;
 mod logging;
+mod minors;
 mod options;
 mod parse;
 mod table;
@@ -16,8 +16,8 @@ mod tests;
 
 pub use file::parse as parse_file;
 pub use help::{USAGE, help};
-pub use lines::translate;
 pub use logging::{Logging, logging};
+pub use minors::translate;
 pub use options::{Discovery, Options};
 
 pub use parse::{Asked, EnvNote, ParseError, Values, command_line, environment};

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use go::{flag, pflag, strconv};
 
 use super::{
-    gates, lines,
+    gates, minors,
     table::{Flag, Kind},
     url,
 };
@@ -24,7 +24,7 @@ pub enum Asked {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Values {
     given: BTreeMap<&'static str, String>,
-    /// Values under their names in 3.5 that follow from a later line's flags.
+    /// Values under their names in 3.5 that follow from a later release's flags.
     implied: BTreeMap<&'static str, String>,
 }
 
@@ -40,7 +40,7 @@ impl Values {
     pub fn text(&self, name: &str) -> &str {
         match self.implied.get(name).or(self.given.get(name)) {
             Some(value) => value,
-            None => lines::default(name),
+            None => minors::default(name),
         }
     }
 
@@ -88,7 +88,7 @@ impl Values {
     pub fn changed(&self) -> impl Iterator<Item = (&'static Flag, &str)> {
         self.given
             .iter()
-            .filter_map(|(name, value)| lines::find(name).map(|flag| (flag, value.as_str())))
+            .filter_map(|(name, value)| minors::find(name).map(|flag| (flag, value.as_str())))
             .filter(|(flag, value)| !same(flag, value))
     }
 
@@ -151,7 +151,7 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
 /// [`ParseError::Stray`], the first positional argument.
 pub fn command_line(mut words: &[String]) -> Result<Asked, ParseError> {
     let mut values = Values::default();
-    let find = |name: &str| lines::find(name).map(|flag| (flag, go_kind(flag)));
+    let find = |name: &str| minors::find(name).map(|flag| (flag, go_kind(flag)));
     loop {
         match flag::next(&mut words, find) {
             Ok(Some((flag, setting))) => values
@@ -208,7 +208,7 @@ pub fn environment(
     }
     let set: BTreeSet<String> = values.given.keys().map(|name| env_name(name)).collect();
     let mut failed = None;
-    for flag in lines::FLAGS.iter() {
+    for flag in minors::FLAGS.iter() {
         let key = env_name(flag.name);
         let Some(value) = env.get(&key).filter(|value| !value.is_empty()) else {
             continue;

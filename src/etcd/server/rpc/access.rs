@@ -1,4 +1,4 @@
-//! Calls that anyone may make in 3.5.16, but that later lines restrict once authentication is on.
+//! Calls that anyone may make in 3.5.16, but that later releases restrict once authentication is on.
 
 use tonic::Status;
 

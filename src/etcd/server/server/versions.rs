@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use etcd_version::{Line, major_minor, since_3_6};
+use etcd_version::{Minor, major_minor, since_3_6};
 use mvcc::{Membership, Store};
 use wire::{
     etcdserverpb::{InternalRaftRequest, Request},
@@ -152,7 +152,7 @@ fn decide(membership: &Membership, oldest: Option<Version>) -> Option<Version> {
 /// Refuses a database whose storage version is too new. 3.5.16 doesn't look.
 pub(super) fn check_storage(store: &Store) -> Result<(), EtcdError> {
     let version = store.storage_version()?;
-    if since_3_6() && major_minor(&version) > Some(Line::current().numbers()) {
+    if since_3_6() && major_minor(&version) > Some(Minor::current().numbers()) {
         let error = format!("version {version:?} is not supported");
         crate::error!("etcdserver/bootstrap.go:246", "Failed to validate schema", "error" => error);
         return Err(EtcdError::Start(error));
@@ -178,10 +178,10 @@ pub(super) fn adopt(store: &Store) -> Result<(), EtcdError> {
     Ok(())
 }
 
-/// `mustDetectDowngrade`: 3.5 exits with status 1, later lines panic.
+/// `mustDetectDowngrade`: 3.5 exits with status 1, later releases panic.
 fn check_cluster(membership: &Membership) -> Result<(), EtcdError> {
     const CALLER: &str = "membership/downgrade.go:69";
-    let own = Some(Line::current().numbers());
+    let own = Some(Minor::current().numbers());
     let target = &membership.downgrade.target_version;
     let (problem, field, version) = if !since_3_6() && !target.is_empty() {
         if major_minor(target) == own {

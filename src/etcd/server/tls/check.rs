@@ -51,7 +51,7 @@ impl PeerCheck {
         if self.allowed_cns.is_empty() && self.allowed_hostnames.is_empty() {
             return true;
         }
-        let names = Names::of(leaf);
+        let names = Names::from_der(leaf);
         if self.allowed_cns.is_empty() {
             let mut hosts = self.allowed_hostnames.iter();
             hosts.any(|host| names.covers(host))
@@ -74,7 +74,7 @@ impl PeerCheck {
         };
         self.check_leaf(leaf)?;
         if let Some(remote) = remote.filter(|_| self.san) {
-            check_san(&Names::of(leaf), remote.ip()).await?;
+            check_san(&Names::from_der(leaf), remote.ip()).await?;
         }
         match &self.crl_file {
             Some(path) => check_crl(path, chain),

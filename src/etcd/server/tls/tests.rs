@@ -118,7 +118,7 @@ async fn handshake(server: &TlsInfo, client: ClientConfig) -> Result<Vec<String>
                 let chain = accepted.certificates;
                 Ok(chain
                     .iter()
-                    .map(|der| net::tls::Names::of(der).common)
+                    .map(|der| net::tls::Names::from_der(der).common)
                     .collect())
             }
             Err(error) => Err(error.to_string()),

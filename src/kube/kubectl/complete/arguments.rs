@@ -21,7 +21,7 @@ const WITH_PODS: [&str; 8] = [
 pub async fn for_command(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
     let words = match (arguments, cx.args()) {
         (Arguments::Files, _) | (Arguments::OneOf(_), [_, ..]) => {
-            return Answer::of(Vec::new(), Directive::Default);
+            return Answer::new(Vec::new(), Directive::Default);
         }
         (Arguments::OneObject(_), [first]) if first.contains('/') => Vec::new(),
         (Arguments::Objects(types), _) | (Arguments::OneObject(types), [] | [_]) => {

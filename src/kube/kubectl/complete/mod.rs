@@ -29,7 +29,7 @@ pub async fn run(words: &[String], described: bool) -> Outcome {
     };
     // The user is waiting, so offer nothing if the server is slow.
     let answer = tokio::time::timeout(TIMEOUT, complete(before, last)).await;
-    let answer = answer.unwrap_or_else(|_| Answer::of(Vec::new(), Directive::NoFiles));
+    let answer = answer.unwrap_or_else(|_| Answer::new(Vec::new(), Directive::NoFiles));
     answer.write(described, &mut std::io::stdout(), &mut std::io::stderr());
     Ok(())
 }
@@ -66,7 +66,7 @@ async fn complete_word(command: &Command, flags: FlagSet, last: &str) -> Answer 
         && flags.args.is_empty()
         && !has_own_flag
     {
-        Answer::of(children(command, last), Directive::NoFiles)
+        Answer::new(children(command, last), Directive::NoFiles)
     } else {
         arguments::for_command(
             &Cx::new(command.path, Flags::new(flags)),
@@ -101,5 +101,5 @@ fn topics(words: &[String], start: &str) -> Answer {
         (command, rest) if rest.is_empty() => children(command, start),
         _ => Vec::new(),
     };
-    Answer::of(candidates, Directive::NoFiles)
+    Answer::new(candidates, Directive::NoFiles)
 }

@@ -48,7 +48,7 @@ pub async fn for_flag(cx: &Cx, flag: &str, typed: &str) -> Answer {
             let pod = cx.args().first();
             Answer::words(containers(cx, pod, typed).await, Directive::NoFiles)
         }
-        _ => Answer::of(Vec::new(), Directive::Default),
+        _ => Answer::new(Vec::new(), Directive::Default),
     }
 }
 

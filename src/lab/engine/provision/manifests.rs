@@ -114,9 +114,9 @@ fn probe(target: &str, kind: &str) -> String {
 }
 
 /// The flags that etcd 3.6 renamed.
-fn etcd_features(line: etcd_version::Line) -> [&'static str; 2] {
-    match line {
-        etcd_version::Line::V3_5 => [
+fn etcd_features(minor: etcd_version::Minor) -> [&'static str; 2] {
+    match minor {
+        etcd_version::Minor::V3_5 => [
             "--experimental-initial-corrupt-check=true",
             "--experimental-watch-progress-notify-interval=5s",
         ],
@@ -129,7 +129,7 @@ fn etcd_features(line: etcd_version::Line) -> [&'static str; 2] {
 
 /// `etcd.yaml` of the member `name`; `initial_cluster` names all members.
 pub fn etcd(
-    line: etcd_version::Line,
+    minor: etcd_version::Minor,
     name: &str,
     address: Ipv4Addr,
     initial_cluster: &str,
@@ -161,11 +161,11 @@ pub fn etcd(
         "--snapshot-count=10000".into(),
         format!("--trusted-ca-file={pki}/ca.crt"),
     ]);
-    command.extend(etcd_features(line).map(String::from));
+    command.extend(etcd_features(minor).map(String::from));
     command[1..].sort_by(|a, b| a.split('=').next().cmp(&b.split('=').next()));
     Pod {
         name: "etcd",
-        image: &format!("registry.k8s.io/etcd:{}-0", line.version()),
+        image: &format!("registry.k8s.io/etcd:{}-0", minor.version()),
         annotation: Some((
             "kubeadm.kubernetes.io/etcd.advertise-client-urls",
             format!("https://{address}:2379"),

@@ -381,7 +381,7 @@ fn manifest_file(pod: &str, text: String) -> File {
 
 /// The member beside an API server: its certificates and its static Pod.
 fn stacked_member_files(
-    line: etcd_version::Line,
+    minor: etcd_version::Minor,
     pki: &ClusterPki,
     name: &str,
     address: Ipv4Addr,
@@ -392,7 +392,7 @@ fn stacked_member_files(
     for (file, pair) in pki.member(name, address)? {
         files.extend(pair_files(file, &pair));
     }
-    let text = manifests::etcd(line, name, address, &initial_cluster(members), "new");
+    let text = manifests::etcd(minor, name, address, &initial_cluster(members), "new");
     files.push(manifest_file("etcd", text));
     Ok(files)
 }

@@ -107,7 +107,7 @@ fn verify(chain: &[Certificate], ca_pem: &[u8], host: &str) -> Result<(), Failur
             NO_ISSUER
         });
     }
-    let mut names = Names::of(leaf);
+    let mut names = Names::from_der(leaf);
     let fallback = (names.dns.is_empty() && names.ips.is_empty()).then(|| names.common.clone());
     names.dns.extend(fallback.clone());
     names

@@ -4,15 +4,15 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use etcd_version::Line;
+use etcd_version::Minor;
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Side {
     Theirs,
     Ours,
     /// Upstream's program of 3.6 or 3.7.
-    TheirsAt(Line),
-    OursAt(Line),
+    TheirsAt(Minor),
+    OursAt(Minor),
 }
 
 /// The sides of a comparison, in the order that [`testkit::compare`] takes them.
@@ -39,13 +39,13 @@ impl Side {
     pub fn program(self, name: &str) -> Command {
         let mut command = match self {
             Side::Theirs => Command::new(testkit::reference(&format!("3.5/{name}"))),
-            Side::TheirsAt(line) => Command::new(testkit::built::reference(&format!(
+            Side::TheirsAt(minor) => Command::new(testkit::built::reference(&format!(
                 "{}/{name}",
-                line.name()
+                minor.name()
             ))),
-            Side::OursAt(line) => {
+            Side::OursAt(minor) => {
                 let mut command = Side::Ours.program(name);
-                command.env(etcd_version::VARIABLE, line.name());
+                command.env(etcd_version::VARIABLE, minor.name());
                 command
             }
             Side::Ours => {

@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use etcd_version::Line;
+use etcd_version::Minor;
 use regex_lite::Regex;
 use testkit::Transcript;
 
@@ -12,16 +12,16 @@ use super::side::{Context, Row, Side, portable};
 use super::{Member, add_damaged_files, beside, completion, save_databases};
 use crate::support::copy_tree;
 
-/// Compares a scenario in both lines, recorded as `fixtures/etcd-LINE/NAME.txt`.
+/// Compares a scenario in 3.6 and 3.7, recorded as `fixtures/etcd-MINOR/NAME.txt`.
 #[track_caller]
 pub fn compare(name: &str, run: &dyn Fn(Side) -> Transcript) {
-    let lines = [Line::V3_7, Line::V3_6];
-    let recording = |line: Line| format!("etcd-{}/{name}", line.name());
-    let theirs =
-        lines.map(|line| testkit::built::recorded(&recording(line), || run(Side::TheirsAt(line))));
-    for (line, theirs) in lines.into_iter().zip(theirs) {
-        eprintln!("comparing with fixtures/{}.txt", recording(line));
-        run(Side::OursAt(line)).assert_matches(&theirs);
+    let minors = [Minor::V3_7, Minor::V3_6];
+    let recording = |minor: Minor| format!("etcd-{}/{name}", minor.name());
+    let theirs = minors
+        .map(|minor| testkit::built::recorded(&recording(minor), || run(Side::TheirsAt(minor))));
+    for (minor, theirs) in minors.into_iter().zip(theirs) {
+        eprintln!("comparing with fixtures/{}.txt", recording(minor));
+        run(Side::OursAt(minor)).assert_matches(&theirs);
     }
 }
 

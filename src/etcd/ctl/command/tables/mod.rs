@@ -1,23 +1,23 @@
 //! The commands and flags of both programs.
 
 mod ctl;
-mod lines;
+mod minors;
 mod users;
 mod utl;
 
 use std::sync::LazyLock;
 
-use etcd_version::Line;
+use etcd_version::Minor;
 
 use crate::flags::{Flag, Kind, Program};
 
-/// `etcdctl` of the selected release line.
+/// `etcdctl` of the selected minor release.
 pub static ETCDCTL: LazyLock<Program> =
-    LazyLock::new(|| lines::in_line(ctl::ETCDCTL, Line::current()));
+    LazyLock::new(|| minors::for_minor(ctl::ETCDCTL, Minor::current()));
 
-/// `etcdutl` of the selected release line.
+/// `etcdutl` of the selected minor release.
 pub static ETCDUTL: LazyLock<Program> =
-    LazyLock::new(|| lines::in_line(utl::ETCDUTL, Line::current()));
+    LazyLock::new(|| minors::for_minor(utl::ETCDUTL, Minor::current()));
 
 /// `--write-out`, which both programs have.
 const WRITE_OUT: Flag = Flag::new(

@@ -223,7 +223,7 @@ async fn check_compatible(
     own: u64,
     peers: &dyn PeerClient,
 ) -> Result<(), EtcdError> {
-    let highest = etcd_version::Line::current().numbers();
+    let highest = etcd_version::Minor::current().numbers();
     let mut told = false;
     for member in existing.iter().filter(|member| member.id != own) {
         for url in &member.peer_urls {

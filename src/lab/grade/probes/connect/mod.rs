@@ -202,7 +202,10 @@ impl ConnectProbe {
             .map_err(|_| unusable("no certificate".into()))?;
         let found = match &reply.certificate {
             Some(served) if *served == wanted => return Ok(()),
-            Some(served) => format!("another certificate (CN={})", Names::of(served).common),
+            Some(served) => format!(
+                "another certificate (CN={})",
+                Names::from_der(served).common
+            ),
             None => "no certificate".into(),
         };
         Err(Outcome::failed(

@@ -1,6 +1,6 @@
-//! What the later release lines change in the commands and flags of 3.5.
+//! What the later minor releases change in the commands and flags of 3.5.
 
-use etcd_version::Line;
+use etcd_version::Minor;
 
 use super::ctl::{CONSISTENCY, switch, text};
 use crate::command as run;
@@ -166,14 +166,14 @@ const GROUPS: &[(&str, &str)] = &[
     ),
 ];
 
-/// A program of 3.5 as it is in `line`. The changed tables live until the process ends.
-pub fn in_line(mut program: Program, line: Line) -> Program {
-    for (since, changes) in [(Line::V3_6, V3_6), (Line::V3_7, V3_7)] {
-        for (path, change) in changes.iter().filter(|_| line >= since) {
+/// A program of 3.5 as it is in `minor`. The changed tables live until the process ends.
+pub fn for_minor(mut program: Program, minor: Minor) -> Program {
+    for (since, changes) in [(Minor::V3_6, V3_6), (Minor::V3_7, V3_7)] {
+        for (path, change) in changes.iter().filter(|_| minor >= since) {
             program.root = changed(program.root, path, change);
         }
     }
-    if line >= Line::V3_7 && program.style == HelpStyle::Etcdctl {
+    if minor >= Minor::V3_7 && program.style == HelpStyle::Etcdctl {
         program.style = HelpStyle::Grouped(GROUPS);
     }
     program

@@ -80,7 +80,7 @@ const SINCE_3_6: &[Flag] = &[
     flag("discovery-password", Text, "", DISCOVERY),
 ];
 
-/// The flags of the selected line.
+/// The flags of the selected release.
 pub(super) static FLAGS: LazyLock<Vec<Flag>> = LazyLock::new(|| {
     let mut flags = table::FLAGS.to_vec();
     if since_3_6() {
@@ -100,12 +100,12 @@ pub(super) static FLAGS: LazyLock<Vec<Flag>> = LazyLock::new(|| {
     flags
 });
 
-/// The selected line's flag of this name.
+/// The selected release's flag of this name.
 pub(super) fn find(name: &str) -> Option<&'static Flag> {
     FLAGS.iter().find(|flag| flag.name == name)
 }
 
-/// The default of a flag, even if the selected line doesn't have it; empty if no line does.
+/// The default of a flag, even if the selected release doesn't have it; empty if no release does.
 pub(super) fn default(name: &str) -> &'static str {
     let mut flags = FLAGS.iter().chain(table::FLAGS).chain(SINCE_3_6);
     flags
@@ -113,13 +113,13 @@ pub(super) fn default(name: &str) -> &'static str {
         .map_or("", |flag| flag.default)
 }
 
-/// The name that the selected line has given an experimental flag.
+/// The name that the selected release has given an experimental flag.
 pub(super) fn new_name(flag: &str) -> Option<&str> {
     flag.strip_prefix(EXPERIMENTAL)
         .filter(|_| since_3_6() && gates::replacing(flag).is_none())
 }
 
-/// What to type instead of an experimental flag in the selected line.
+/// What to type instead of an experimental flag in the selected release.
 pub(super) fn successor(flag: &str) -> Option<String> {
     let gate = gates::replacing(flag).map(|gate| format!("--{}={gate}=true", gates::FLAG));
     gate.or_else(|| new_name(flag).map(|name| format!("--{name}")))
