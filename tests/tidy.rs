@@ -28,7 +28,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("etcd/wal", &["etcd/vfs", "etcd/wire"]),
     (
         "etcd/mvcc",
-        &["base/etcd_version", "etcd/bolt", "etcd/vfs", "etcd/wire"],
+        &[
+            "base/go",
+            "base/etcd_version",
+            "etcd/bolt",
+            "etcd/vfs",
+            "etcd/wire",
+        ],
     ),
     (
         "etcd/server",

@@ -5,9 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{assert_none, crates, files, is_for_tests, shipped_lines, text};
 
-/// Crates that still have such cycles. Take one off the list when it has none left.
-const EXEMPT: &[&str] = &["etcd/mvcc"];
-
 /// For each pair of importer and imported module, a file with such an import.
 type Imports = BTreeMap<(String, String), String>;
 
@@ -123,17 +120,11 @@ fn top_level_modules_have_no_import_cycles() {
             }
         }
         let cyclic = cycles(&imports(&sources));
-        if !EXEMPT.contains(&folder.as_str()) {
-            found.extend(
-                cyclic
-                    .iter()
-                    .map(|import| format!("{home}{import} is part of a cycle")),
-            );
-        } else if cyclic.is_empty() {
-            found.push(format!(
-                "{folder} has no cycles left; remove it from EXEMPT"
-            ));
-        }
+        found.extend(
+            cyclic
+                .iter()
+                .map(|import| format!("{home}{import} is part of a cycle")),
+        );
     }
     assert_none(found);
 }

@@ -16,6 +16,21 @@ pub fn compact(value: &Value) -> String {
     out
 }
 
+/// Like [`compact`], for a struct, whose fields keep their order.
+///
+/// # Panics
+/// If the value has a map whose keys aren't strings.
+#[must_use]
+pub fn marshal(value: &impl serde::Serialize) -> String {
+    let mut json = serde_json::to_string(value).expect("maps have string keys");
+    for special in ['<', '>', '&', '\u{2028}', '\u{2029}'] {
+        if json.contains(special) {
+            json = json.replace(special, &format!("\\u{:04x}", u32::from(special)));
+        }
+    }
+    json
+}
+
 /// Indented JSON with a trailing newline, as kubectl's `-o json`.
 #[must_use]
 pub fn pretty(value: &Value) -> String {

@@ -12,14 +12,32 @@ use crate::alarm::Mode;
 use crate::auth::{AuthInfo, Entry, TokenChange, is_auth_request};
 use crate::index::Span;
 use crate::membership::{Attributes, member_to_json};
-use crate::state::{State, header};
+use crate::response::header;
+use crate::state::State;
 use crate::writer::Writer;
 use crate::{
-    Applied, ConfChanged, Downgrade, Error, Membership, Millis, Operations, Response, Result,
-    Store, bucket, request_cost, txn,
+    ConfChanged, Downgrade, Error, Membership, Millis, Operations, Response, Result, Store, bucket,
+    request_cost, txn,
 };
 
 const DEFAULT_BATCH: usize = 10_000;
+
+/// The result of applying a log entry.
+#[derive(Clone, Debug)]
+pub struct Applied {
+    /// The response for the client. Headers hold only the revision; the server fills in cluster,
+    /// member and term. An error with [`Error::is_fatal`] must stop the member.
+    pub response: Result<Response>,
+    /// The database exceeds its quota and no alarm is active yet. The server must propose a NOSPACE
+    /// alarm for this member.
+    pub raise_nospace: bool,
+    /// The batch is full, so [`Store::commit`] should run now.
+    pub batch_full: bool,
+    /// A compaction was scheduled: [`Store::compact_step`] has work.
+    pub compaction_scheduled: bool,
+    /// The effect on the server's auth tokens.
+    pub tokens: Option<TokenChange>,
+}
 
 impl Store {
     /// Applies an entry. An entry at or below the consistent index changes only what is rebuilt

@@ -2,7 +2,18 @@
 
 use crate::keep::Keep;
 use crate::revision::Rev;
-use crate::{KvHash, Result, bucket};
+use crate::{Result, bucket};
+
+/// The result of [`crate::Store::hash_kv`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KvHash {
+    /// CRC32C over the revisions.
+    pub hash: u32,
+    /// The compaction that the hash takes into account; -1 for none.
+    pub compact_revision: i64,
+    /// The newest revision that is hashed.
+    pub revision: i64,
+}
 
 /// Hashes revisions of the bucket `key` between a compaction and a revision.
 pub(crate) struct KvHasher {

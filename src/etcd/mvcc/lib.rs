@@ -33,6 +33,7 @@ mod maintain;
 mod membership;
 mod open;
 mod quota;
+mod response;
 mod revision;
 mod schema;
 mod state;
@@ -41,20 +42,23 @@ mod tally;
 mod txn;
 pub mod v2;
 mod view;
+mod wake;
 mod watch;
+mod watch_stream;
 mod writer;
 
 #[cfg(test)]
 mod store_tests;
 
+pub use apply::Applied;
 pub use auth::{AuthInfo, TokenChange};
 pub use check::{
     check_delete_range_request, check_put_request, check_range_request, check_txn_request,
     is_point_txn,
 };
-pub use config::{Applied, Config, Counts, KvHash, Millis, Response};
+pub use config::{Config, Millis};
 pub use error::{Error, Result};
-pub use kv_hash::hash_db;
+pub use kv_hash::{KvHash, hash_db};
 pub use lease::{Renewed, min_lease_ttl};
 pub use lock::Block;
 pub use membership::{
@@ -63,7 +67,10 @@ pub use membership::{
 };
 pub use open::consistent_index;
 pub use quota::{DEFAULT_QUOTA, is_read_only, is_serializable, request_cost};
+pub use response::Response;
 pub use schema::storage_version;
-pub use store::Store;
+pub use store::{Counts, Store};
 pub use tally::Operations;
-pub use watch::{SharedEvents, Wake, WatchEvents, WatchStream};
+pub use wake::Wake;
+pub use watch::{SharedEvents, WatchEvents};
+pub use watch_stream::WatchStream;

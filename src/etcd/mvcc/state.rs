@@ -7,6 +7,7 @@ use wire::mvccpb::KeyValue;
 
 use crate::auth::Auth;
 use crate::index::{Index, Span};
+use crate::response::header;
 use crate::revision::Rev;
 use crate::view::{Found, Resolver, View};
 use crate::{Error, Result};
@@ -179,12 +180,4 @@ fn sort(request: &pb::RangeRequest, kvs: &mut [KeyValue]) {
         SortOrder::Descend => kvs.sort_by(|a, b| compare(b, a)),
         _ => kvs.sort_by(compare),
     }
-}
-
-/// A header that holds only the revision; the server fills in the rest.
-pub(crate) fn header(revision: i64) -> Option<pb::ResponseHeader> {
-    Some(pb::ResponseHeader {
-        revision,
-        ..Default::default()
-    })
 }

@@ -12,13 +12,28 @@ use crate::kv_hash::KvHasher;
 use crate::lease::{Lessor, Renewed};
 use crate::lock::Lock;
 use crate::open::{self, Cluster, Loaded};
-use crate::state::{State, header};
+use crate::response::header;
+use crate::state::State;
 use crate::tally::Tally;
-use crate::watch::{Hub, Wake, WatchStream};
+use crate::watch::Hub;
 use crate::{
-    AuthInfo, Config, Counts, Error, KvHash, Membership, Millis, Operations, Result, hash_db,
-    quota, txn,
+    AuthInfo, Config, Error, KvHash, Membership, Millis, Operations, Result, hash_db, quota, txn,
 };
+
+/// Object counts, for metrics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Keys that exist at the newest revision.
+    pub keys: usize,
+    /// Leases.
+    pub leases: usize,
+    /// Watch streams.
+    pub watch_streams: usize,
+    /// Watches.
+    pub watches: usize,
+    /// Unsynced watches.
+    pub lagging_watches: usize,
+}
 
 /// The state machine of a member. Reads run on any thread at any time; `apply`,
 /// `apply_conf_change`, `advance` and `restore_from` are called from one thread,
@@ -307,17 +322,6 @@ impl Store {
             watches,
             lagging_watches,
         }
-    }
-
-    /// Creates a watch stream. `wake` is called when it has responses ready.
-    pub fn watch_stream(self: &Arc<Self>, wake: Arc<dyn Wake>) -> WatchStream {
-        WatchStream::new(self.clone(), wake)
-    }
-
-    /// Sends a bounded amount of history to unsynced watches. Call it every 100 ms, and again
-    /// immediately while it returns true.
-    pub fn watch_sync_step(&self) -> Result<bool> {
-        crate::watch::sync_step(self, None)
     }
 
     /// Whether [`Store::watch_sync_step`] has anything to do. Does no IO.

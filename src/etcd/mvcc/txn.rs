@@ -8,7 +8,8 @@ use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
 use crate::index::Span;
-use crate::state::{Plan, State, header};
+use crate::response::header;
+use crate::state::{Plan, State};
 use crate::tally::Operations;
 use crate::writer::Writer;
 use crate::{Error, Result};

@@ -223,7 +223,7 @@ impl Stats {
         let mut known = self.known.lock();
         let (recv_pkg_rate, recv_bandwidth_rate) = known.received.1.per_second();
         let (send_pkg_rate, send_bandwidth_rate) = known.sent.1.per_second();
-        mvcc::v2::as_go(&Own {
+        go::json::marshal(&Own {
             name,
             id: &self.id,
             state: match known.leads {
@@ -252,7 +252,7 @@ impl Stats {
             leader: &'a str,
             followers: BTreeMap<String, Follower>,
         }
-        mvcc::v2::as_go(&Led {
+        go::json::marshal(&Led {
             leader: &self.id,
             followers: followers
                 .into_iter()

@@ -93,7 +93,7 @@ impl Response {
                     say!("\n{}", self.node.value);
                 }
             }
-            "json" => say!("{}", mvcc::v2::as_go(self)),
+            "json" => say!("{}", go::json::marshal(self)),
             other => tell!("Unsupported output format: {other}"),
         }
     }

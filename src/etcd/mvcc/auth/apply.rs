@@ -4,7 +4,7 @@ use wire::etcdserverpb as pb;
 
 use super::{Auth, AuthInfo, TokenChange};
 use crate::batch::Batch;
-use crate::state::header;
+use crate::response::header;
 use crate::{Error, Response, Result};
 
 /// True for the requests that [`Auth::apply`] handles.

@@ -39,18 +39,6 @@ fn no_urls(urls: &Option<Vec<String>>) -> bool {
     urls.as_ref().is_none_or(Vec::is_empty)
 }
 
-/// Go's encoder escapes three characters that may appear in a URL or name.
-pub(crate) fn escape_as_go(json: String) -> String {
-    if !json.contains(['<', '>', '&', '\u{2028}', '\u{2029}']) {
-        return json;
-    }
-    json.replace('<', "\\u003c")
-        .replace('>', "\\u003e")
-        .replace('&', "\\u0026")
-        .replace('\u{2028}', "\\u2028")
-        .replace('\u{2029}', "\\u2029")
-}
-
 fn encode(member: &Member, is_promote: Option<bool>) -> String {
     let json = MemberJson {
         id: member.id,
@@ -60,8 +48,7 @@ fn encode(member: &Member, is_promote: Option<bool>) -> String {
         client_urls: Some(member.client_urls.clone()),
         is_promote,
     };
-    // A struct of strings, numbers and booleans always encodes.
-    escape_as_go(serde_json::to_string(&json).unwrap_or_default())
+    go::json::marshal(&json)
 }
 
 /// Encodes a member as the v2 store's `raftAttributes` and `attributes`.
@@ -81,11 +68,11 @@ pub(crate) fn member_to_parts(member: &Member) -> (String, String) {
         client_urls: &'a [String],
     }
     (
-        crate::v2::as_go(&RaftAttributes {
+        go::json::marshal(&RaftAttributes {
             peer_urls: &member.peer_urls,
             is_learner: member.is_learner,
         }),
-        crate::v2::as_go(&Attributes {
+        go::json::marshal(&Attributes {
             name: &member.name,
             client_urls: &member.client_urls,
         }),
@@ -149,8 +136,7 @@ pub(crate) fn conf_state_to_json(state: &raftpb::ConfState) -> String {
         learners_next: state.learners_next.clone(),
         auto_leave: state.auto_leave,
     };
-    // Numbers and booleans always encode.
-    serde_json::to_string(&json).unwrap_or_default()
+    go::json::marshal(&json)
 }
 
 /// Reads the key `confState`.
@@ -190,8 +176,7 @@ impl Downgrade {
             target_version: self.target_version.clone(),
             enabled: self.enabled,
         };
-        // A string and a boolean always encode.
-        escape_as_go(serde_json::to_string(&json).unwrap_or_default())
+        go::json::marshal(&json)
     }
 }
 

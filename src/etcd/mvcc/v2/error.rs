@@ -101,7 +101,7 @@ impl Error {
     /// The JSON response body, without a trailing newline.
     #[must_use]
     pub fn to_json(&self) -> String {
-        super::as_go(&Body {
+        go::json::marshal(&Body {
             code: self.code as u16,
             message: self.code.message(),
             cause: &self.cause,

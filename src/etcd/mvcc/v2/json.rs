@@ -4,14 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Nanos, Stats, Store, history::History, node::Node};
 
-/// JSON with the three characters escaped that Go escapes for the sake of HTML.
-#[must_use]
-pub fn as_go(value: &impl Serialize) -> String {
-    // Invariant: what is written here are structs of strings, numbers and string-keyed maps.
-    let json = serde_json::to_string(value).expect("strings and numbers always serialize");
-    crate::membership::escape_as_go(json)
-}
-
 fn to_text(time: Nanos) -> String {
     // Invariant: all of i64 in nanoseconds lies between the years 1677 and 2262.
     jiff::Timestamp::from_nanosecond(i128::from(time))
@@ -99,7 +91,7 @@ impl Store {
     #[must_use]
     pub fn save(&self) -> Vec<u8> {
         let hub = self.hub.lock();
-        as_go(&Document {
+        go::json::marshal(&Document {
             root: &self.root,
             watcher_hub: WatcherHub {
                 event_history: &hub.history,

@@ -21,7 +21,6 @@ mod write;
 pub use error::{Code, Error};
 pub use event::{Action, Event, NodeView};
 pub use hub::{Taken, Watcher};
-pub use json::as_go;
 pub use stats::Stats;
 pub use store::{Expiry, Store};
 

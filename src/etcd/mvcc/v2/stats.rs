@@ -29,6 +29,6 @@ impl Stats {
     /// The response body of `/v2/stats/store`.
     #[must_use]
     pub fn to_json(&self) -> String {
-        super::as_go(self)
+        go::json::marshal(self)
     }
 }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use wire::etcdserverpb as pb;
 use wire::mvccpb::{Event, event::EventType};
 
+use super::WatchEvents;
 use super::group::{Group, Keys, Number, Until};
 use super::shared::{SharedEvents, Subsets};
-use super::{Wake, WatchEvents};
-use crate::{Error, Result};
+use crate::{Error, Result, Wake};
 
 /// Responses that are queued for a stream before its watches lag (etcd's
 /// `chanBufLen`).

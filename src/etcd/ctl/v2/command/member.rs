@@ -68,7 +68,7 @@ fn with_urls(method: &'static str, path: String, urls: &[String]) -> Result<Requ
         method,
         path,
         content_type: Some(JSON),
-        body: Some(mvcc::v2::as_go(&Body { peer_urls })),
+        body: Some(go::json::marshal(&Body { peer_urls })),
         ..Request::default()
     })
 }

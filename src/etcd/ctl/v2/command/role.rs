@@ -68,7 +68,7 @@ pub fn add(context: &Context) -> Result<(), End> {
         role: name.to_owned(),
         ..Role::default()
     };
-    let body = mvcc::v2::as_go(&role);
+    let body = go::json::marshal(&role);
     let request = request("PUT", &format!("roles/{name}"), Some(body));
     ask(&mut client, &request, &[200, 201]).map_err(plain)?;
     say!("Role {name} created");
@@ -166,7 +166,7 @@ fn change(context: &Context, grant: bool) -> Result<(), End> {
         true => role.grant = permissions,
         false => role.revoke = permissions,
     }
-    let body = mvcc::v2::as_go(&role);
+    let body = go::json::marshal(&role);
     let request = request("PUT", &format!("roles/{name}"), Some(body));
     let answer = ask(&mut client, &request, &[200]).map_err(plain)?;
     let after: Role = go_json::read(&answer.body).map_err(plain)?;

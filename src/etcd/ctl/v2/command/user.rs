@@ -40,7 +40,7 @@ fn client_and_name(context: &Context) -> Result<(Client, &str), End> {
 
 fn put(client: &mut Client, change: &Change<'_>, wanted: &[u16]) -> Result<(), Failure> {
     let what = format!("users/{}", change.user);
-    let body = mvcc::v2::as_go(change);
+    let body = go::json::marshal(change);
     ask(client, &request("PUT", &what, Some(body)), wanted).map(drop)
 }
 

@@ -45,7 +45,7 @@ impl Shown {
     }
 
     fn to_line(&self) -> String {
-        v2::as_go(self) + "\n"
+        go::json::marshal(self) + "\n"
     }
 }
 

@@ -44,7 +44,7 @@ struct List<'a> {
 }
 
 fn line(status: StatusCode, value: &impl Serialize) -> Response {
-    json(status, v2::as_go(value) + "\n")
+    json(status, go::json::marshal(value) + "\n")
 }
 
 impl V2Handler {

@@ -113,7 +113,7 @@ fn refusal(status: StatusCode, message: &str) -> Response {
     struct Body<'a> {
         message: &'a str,
     }
-    json(status, mvcc::v2::as_go(&Body { message }))
+    json(status, go::json::marshal(&Body { message }))
 }
 
 /// The response for an internal server error.

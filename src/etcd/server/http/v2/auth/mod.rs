@@ -69,7 +69,7 @@ fn refused(status: StatusCode, text: impl Into<String>) -> Failure {
 
 /// JSON with a line feed, as Go's encoder ends it.
 fn line(status: StatusCode, value: &impl serde::Serialize) -> Response {
-    json(status, mvcc::v2::as_go(value) + "\n")
+    json(status, go::json::marshal(value) + "\n")
 }
 
 /// An empty success response.

@@ -286,7 +286,7 @@ impl AuthStore<'_> {
         let request = pb::Request {
             method: "PUT".into(),
             path: v2::path::join(PREFIX, what).into(),
-            val: v2::as_go(value).into(),
+            val: go::json::marshal(value).into(),
             prev_exist: Some(exists),
             ..pb::Request::default()
         };

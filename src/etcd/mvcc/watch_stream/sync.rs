@@ -2,9 +2,9 @@
 
 use wire::mvccpb::{Event, event::EventType};
 
-use super::shared::Subsets;
 use crate::state::State;
 use crate::view::decode;
+use crate::watch::Subsets;
 use crate::{Result, Store};
 
 /// Maximum number of watches per step (etcd's `maxWatchersPerSync`).
@@ -18,7 +18,7 @@ const BYTES: usize = 1 << 20;
 ///
 /// The state's lock is held throughout, so that nothing happens between reading the history and
 /// declaring a watch synced. The step limits keep this short.
-pub(crate) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
+pub(super) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
     let state = store.state.read();
     let hungry = {
         let mut hub = store.hub.lock();
