@@ -330,7 +330,7 @@ pub fn zones(args: &[String], default: &[String]) -> Vec<String> {
 /// Parses `[dns://]ZONE[:PORT]`. An IPv4 network stands for its reverse zones.
 pub fn parse_key(key: &str) -> Result<(Vec<String>, Option<i64>)> {
     let key = key.strip_prefix("dns://").unwrap_or(key);
-    if let Some((scheme, _)) = key.split_once("://") {
+    if let (Some(scheme), _) = go::url::split_scheme(key) {
         return Err(unsupported(&format!("{scheme}://")));
     }
     let (zone, port) = match key.rsplit_once(':') {

@@ -21,6 +21,7 @@ pub mod sort;
 pub mod strconv;
 pub mod tabwriter;
 pub mod template;
+pub mod url;
 pub mod yaml;
 mod zone;
 

@@ -26,7 +26,6 @@ mod password;
 mod print;
 mod snapshot;
 mod table;
-mod urls;
 mod v2;
 
 pub use client::client_records;

@@ -2,11 +2,11 @@
 
 use std::time;
 
-use etcd_server::flags::url::Url;
 use go::pflag::{
     Flag, FlagSet,
     Kind::{Bool, Duration, Int, List, Text, Uint},
 };
+use go::url::Url;
 
 pub(crate) const COMMON: &[Flag] = &[
     Flag::new(
@@ -202,6 +202,6 @@ pub(crate) fn listen_url(flags: &FlagSet) -> Url {
     Url {
         scheme: "http".into(),
         host: format!("{any}{address}"),
-        path: String::new(),
+        ..Url::default()
     }
 }

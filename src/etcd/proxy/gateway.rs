@@ -10,11 +10,11 @@ use std::{
 };
 
 use etcd_server::{
-    flags::url::split_host_port,
     http::serve::{SocketOptions, accept, bind},
     info, warn,
 };
 use go::pflag::FlagSet;
+use go::url::{split_host_port, split_scheme};
 use net::{Dialer, Stream, dns::Record};
 
 use crate::{discovery, flags};
@@ -62,9 +62,10 @@ pub(crate) async fn run(flags: &FlagSet) -> Result<(), String> {
 fn validate(flags: &FlagSet, mut records: Vec<Record>) -> Result<Vec<Record>, String> {
     if records.is_empty() {
         for endpoint in flags.list("endpoints") {
-            let address = endpoint
-                .split_once("://")
-                .map_or(endpoint.as_str(), |(_, rest)| rest.trim_end_matches('/'));
+            let address = match split_scheme(&endpoint) {
+                (Some(_), rest) => rest.trim_end_matches('/'),
+                (None, address) => address,
+            };
             let (host, port) =
                 split(address).ok_or_else(|| format!("error parsing endpoint {address:?}"))?;
             records.push(Record {

@@ -8,7 +8,6 @@ use std::{
 
 use axum::{Router, extract::Request};
 use etcd_server::{
-    flags::url::Url,
     http::{
         pprof,
         serve::{Http2, SocketOptions, Stop, TlsEndpoint, UnexpectedTls, bind, serve},
@@ -18,6 +17,7 @@ use etcd_server::{
     warn,
 };
 use go::pflag::FlagSet;
+use go::url::Url;
 use net::{
     http::Keepalive,
     tls::{ClientConfig, Names, Trust},
@@ -54,7 +54,7 @@ pub(crate) async fn run(flags: &FlagSet) -> Result<(), String> {
         info!("etcdmain/grpc_proxy.go:504", "gRPC proxy enabled pprof", "path" => pprof::PATH);
     }
     if !flags.text("metrics-addr").is_empty() {
-        let url = Url::parse(flags.text("metrics-addr"))?;
+        let url = etcd_server::flags::url::parse_member_url(flags.text("metrics-addr"))?;
         let tls = url.is_secure().then(|| tls.unwrap_or_default());
         let router =
             Router::new().fallback(move |request: Request| Arc::clone(&proxy).monitoring(request));

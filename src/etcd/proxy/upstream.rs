@@ -37,10 +37,10 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn dialer(&self, endpoint: &str) -> Dialer {
-        let (scheme, address) = endpoint.split_once("://").unwrap_or(("", endpoint));
+        let (scheme, address) = go::url::split_scheme(endpoint);
         let tls = match (scheme, self.tls.clone()) {
-            ("http", _) => None,
-            ("https" | "unixs", None) => {
+            (Some("http"), _) => None,
+            (Some("https" | "unixs"), None) => {
                 Some(net::tls::client(Trust::Roots(Roots::system()), None))
             }
             (_, tls) => tls,

@@ -146,15 +146,15 @@ fn field<'a>(entry: &'a Map<String, Value>, name: &str) -> Option<&'a str> {
 
 /// Whether the server uses TLS, its `host:port`, and its base path.
 fn parse_server(server: &str) -> Result<(bool, String, &str)> {
-    let (secure, rest) = match server.split_once("://") {
-        Some(("https", rest)) => (true, rest),
-        Some(("http", rest)) => (false, rest),
-        Some(_) => {
+    let (secure, rest) = match go::url::split_scheme(server) {
+        (Some("https"), rest) => (true, rest),
+        (Some("http"), rest) => (false, rest),
+        (Some(_), _) => {
             return fail(format!(
                 "unsupported scheme in server address {server:?}; use https://"
             ));
         }
-        None => (server.ends_with(":443"), server),
+        (None, _) => (server.ends_with(":443"), server),
     };
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let has_port = authority.rsplit_once(':').is_some_and(|(host, port)| {

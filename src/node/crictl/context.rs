@@ -22,11 +22,10 @@ pub struct Cx {
 impl Cx {
     /// Fails unless a runtime answers at the endpoint.
     pub fn connect(endpoint: &str, args: Args) -> Result<Self> {
-        let socket = match endpoint.split_once("://") {
-            None => endpoint,
-            Some(("unix", path)) => path,
-            Some(("tcp", _)) => return Err("only support unix socket endpoint".into()),
-            Some((scheme, _)) => return Err(format!("protocol {scheme:?} not supported").into()),
+        let socket = match go::url::split_scheme(endpoint) {
+            (None | Some("unix"), path) => path,
+            (Some("tcp"), _) => return Err("only support unix socket endpoint".into()),
+            (Some(scheme), _) => return Err(format!("protocol {scheme:?} not supported").into()),
         };
         let executor = Builder::new_current_thread()
             .enable_all()

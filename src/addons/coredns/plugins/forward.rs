@@ -55,7 +55,7 @@ pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings)
 /// Resolves an address, the path of a `resolv.conf`, or a host name.
 fn servers(target: &str) -> Result<Vec<SocketAddr>> {
     let target = target.strip_prefix("dns://").unwrap_or(target);
-    if let Some((scheme, _)) = target.split_once("://") {
+    if let (Some(scheme), _) = go::url::split_scheme(target) {
         return Err(corefile::unsupported(&format!("{scheme}://")));
     } else if let Ok(ip) = target.parse::<IpAddr>() {
         return Ok(vec![(ip, 53).into()]);

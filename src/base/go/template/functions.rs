@@ -96,7 +96,7 @@ pub(super) fn call(name: &str, args: Vec<MaybeValue>) -> Result<MaybeValue, Stri
         "println" => text(args.iter().map(shown).collect::<Vec<_>>().join(" ") + "\n"),
         "printf" => text(printf(&shown(&args[0]), &args[1..])),
         "html" => text(escape_html(&print(&args))),
-        "urlquery" => text(query_escape(&print(&args))),
+        "urlquery" => text(crate::url::query_escape(&print(&args))),
         _ => {
             let encoded = shown(&args[0]);
             let decoded = base64::engine::general_purpose::STANDARD.decode(&encoded);
@@ -307,14 +307,4 @@ fn one(verb: char, value: &MaybeValue, precision: Option<usize>, flags: &str) ->
         (verb, Some(value)) => format!("%!{verb}({}={})", type_of(value), verb_v(value)),
         (verb, None) => format!("%!{verb}(<nil>)"),
     }
-}
-
-/// `url.QueryEscape`.
-fn query_escape(text: &str) -> String {
-    let escape = |byte: u8| match byte {
-        b' ' => "+".to_owned(),
-        _ if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) => char::from(byte).into(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(escape).collect()
 }

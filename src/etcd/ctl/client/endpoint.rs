@@ -1,5 +1,6 @@
 //! Parses endpoints such as `10.0.0.1:2379` and `https://etcd:2379`.
 
+use go::url::split_scheme;
 use net::Address;
 
 /// Whether an endpoint wants TLS.
@@ -15,7 +16,7 @@ pub enum Scheme {
 
 /// The part after the scheme, as shown in logs.
 pub fn authority(endpoint: &str) -> &str {
-    if let Some((_, rest)) = endpoint.split_once("://") {
+    if let (Some(_), rest) = split_scheme(endpoint) {
         return rest;
     }
     let unix = ["unix:", "unixs:"];
@@ -32,9 +33,9 @@ pub fn interpret(endpoint: &str) -> (Scheme, Address) {
             return (scheme, Address::Unix(authority(endpoint).to_owned()));
         }
     }
-    let scheme = match endpoint.split_once("://") {
-        Some(("https", _)) => Scheme::Tls,
-        Some(("http", _)) => Scheme::Plain,
+    let scheme = match split_scheme(endpoint).0 {
+        Some("https") => Scheme::Tls,
+        Some("http") => Scheme::Plain,
         // An unknown scheme is dialed as typed, which fails with a suitable error.
         _ => return (Scheme::Either, Address::Tcp(endpoint.to_owned())),
     };

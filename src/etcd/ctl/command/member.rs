@@ -8,7 +8,6 @@ use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::print::{self, Format, Sentence, json};
-use crate::urls;
 use go::{quote, strconv};
 
 /// `member list`.
@@ -48,7 +47,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
     let (typed, peer_ur_ls) = peer_urls(invocation)?;
     let is_learner = invocation.flag("learner");
     let session = Session::open(invocation)?;
-    urls::check(&peer_ur_ls).map_err(|error| Exit::error(error.to_string()))?;
+    mvcc::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
     block_on(async {
         let request = pb::MemberAddRequest {
             peer_ur_ls,
@@ -142,7 +141,7 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
     let id = member_id(invocation)?;
     let (_, peer_ur_ls) = peer_urls(invocation)?;
     let session = Session::open(invocation)?;
-    urls::check(&peer_ur_ls).map_err(|error| Exit::error(error.to_string()))?;
+    mvcc::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
     block_on(async {
         let request = pb::MemberUpdateRequest { id, peer_ur_ls };
         let response: pb::MemberUpdateResponse = session

@@ -10,7 +10,6 @@ use mvcc::Member;
 
 use super::error::SnapshotError;
 use crate::log::{Field, Level, console};
-use crate::urls;
 use go::quote;
 
 /// How long to retry resolving a host in `--initial-advertise-peer-urls`.
@@ -39,7 +38,7 @@ impl NewCluster {
         token: &str,
         advertised: &[String],
     ) -> Result<Self, SnapshotError> {
-        let advertised = urls::check(advertised)?;
+        let advertised = mvcc::check_member_urls(advertised).map_err(SnapshotError::Url)?;
         let by_name = parse(cluster)?;
         let own = by_name
             .get(name)
@@ -86,7 +85,12 @@ fn parse(text: &str) -> Result<UrlsByName, SnapshotError> {
     }
     typed
         .into_iter()
-        .map(|(name, list)| Ok((name, urls::check(&list)?)))
+        .map(|(name, list)| {
+            Ok((
+                name,
+                mvcc::check_member_urls(&list).map_err(SnapshotError::Url)?,
+            ))
+        })
         .collect()
 }
 
@@ -175,7 +179,7 @@ fn same_urls(a: &[String], b: &[String]) -> Result<(), String> {
 
 /// Resolves a URL's host to an address, except for `localhost`.
 fn resolve(url: &str, deadline: Instant) -> Result<String, String> {
-    let Some((scheme @ ("http" | "https"), address)) = url.split_once("://") else {
+    let (Some(scheme @ ("http" | "https")), address) = go::url::split_scheme(url) else {
         return Ok(url.into());
     };
     if address.starts_with("localhost:") {

@@ -3,7 +3,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::urls::UrlError;
 use go::os;
 use go::quote;
 
@@ -65,8 +64,8 @@ pub enum SnapshotError {
     #[error("wal-dir {} exists", quote(.0.as_os_str().as_encoded_bytes()))]
     WalDir(PathBuf),
     /// An invalid member URL.
-    #[error(transparent)]
-    Url(#[from] UrlError),
+    #[error("{0}")]
+    Url(String),
     /// The member's name isn't in `--initial-cluster`.
     #[error("couldn't find local name {} in the initial cluster configuration", quote(.0.as_bytes()))]
     Name(String),

@@ -16,10 +16,10 @@ use super::{
     Context, End, code,
     http::{Answer, Request, Transport},
     password,
-    url::Url,
 };
 use crate::client;
 use go::quote;
+use go::url::Url;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:2379,http://127.0.0.1:4001";
 /// `defaultDialTimeout`.
@@ -388,7 +388,7 @@ impl Exchange<'_> {
 
     /// Sends a request to one endpoint, following redirects.
     async fn follow(&self, endpoint: &Url, request: &Request) -> Result<Answer, Failure> {
-        let path = super::url::canonical_path(&format!("{}{}", endpoint.path, request.path));
+        let path = canonical_path(&format!("{}{}", endpoint.path, request.path));
         let mut url = endpoint.with(&path, &request.query);
         for _ in 0..=REDIRECTS {
             self.show(&url, request);
@@ -504,4 +504,13 @@ fn shuffled(mut urls: Vec<Url>) -> Vec<Url> {
         urls.swap(at, (random % (at as u64 + 1)) as usize);
     }
     urls
+}
+
+/// `pathutil.CanonicalURLPath`: a clean path that keeps its slash at the end.
+pub fn canonical_path(path: &str) -> String {
+    let clean = mvcc::v2::path::clean(path);
+    match path.ends_with('/') && clean != "/" {
+        true => clean + "/",
+        false => clean,
+    }
 }

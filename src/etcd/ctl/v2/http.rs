@@ -7,7 +7,8 @@ use net::tls::ClientConfig;
 use net::{Dialer, ErrorKind};
 use tokio::time::timeout;
 
-use super::{client::Failure, url::Url};
+use super::client::Failure;
+use go::url::Url;
 
 /// An HTTP request.
 #[derive(Clone, Debug, Default)]

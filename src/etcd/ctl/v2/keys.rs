@@ -4,8 +4,8 @@ use super::{
     client::{Client, Failure},
     http::Request,
     response::{self, Response},
-    url::form,
 };
+use go::url::encode_form;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
@@ -71,9 +71,9 @@ pub fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failur
     let request = Request {
         method: "PUT",
         path: path(key),
-        query: form(&query),
+        query: encode_form(&query),
         content_type: Some(FORM),
-        body: Some(form(&body)),
+        body: Some(encode_form(&body)),
         waits: false,
     };
     let once = set.before == Before::Nothing;
@@ -92,7 +92,7 @@ pub fn create_in_order(
         method: "POST",
         path: path(dir),
         content_type: Some(FORM),
-        body: Some(form(&body)),
+        body: Some(encode_form(&body)),
         ..Request::default()
     };
     response::read(&client.ask(&request, false)?)
@@ -113,7 +113,7 @@ pub fn get(
     let request = Request {
         method: "GET",
         path: path(key),
-        query: form(&query),
+        query: encode_form(&query),
         ..Request::default()
     };
     response::read(&client.ask(&request, false)?)
@@ -147,7 +147,7 @@ pub fn delete(client: &mut Client, key: &str, delete: &Delete) -> Result<Respons
     let request = Request {
         method: "DELETE",
         path: path(key),
-        query: form(&query),
+        query: encode_form(&query),
         content_type: Some(FORM),
         ..Request::default()
     };
@@ -186,7 +186,7 @@ impl Watch {
             let request = Request {
                 method: "GET",
                 path: self.path.clone(),
-                query: form(&query),
+                query: encode_form(&query),
                 waits: true,
                 ..Request::default()
             };

@@ -15,7 +15,6 @@ mod keys;
 mod password;
 mod response;
 mod tables;
-mod url;
 
 use std::{ffi::OsString, process::ExitCode};
 

@@ -4,6 +4,7 @@ mod ids;
 mod json;
 mod sha1;
 mod state;
+mod urls;
 
 #[cfg(test)]
 mod tests;
@@ -12,3 +13,4 @@ pub use ids::{cluster_id, member_id};
 pub(crate) use json::{Attributes, conf_state_from_json, conf_state_to_json, member_to_parts};
 pub use json::{Context, member_from_json, member_to_json};
 pub use state::{ConfChanged, Downgrade, Member, Membership};
+pub use urls::{check_member_urls, parse_member_url};

@@ -1,11 +1,9 @@
 //! Default advertise URLs for a member that listens on all addresses
 //! (`embed.Config.UpdateDefaultClusterFromName`).
 
-use super::{
-    minors,
-    parse::Values,
-    url::{Url, split_host_port},
-};
+use go::url::{Url, split_host_port};
+
+use super::{minors, parse::Values};
 
 /// Each advertise flag and its corresponding listen flag.
 const PAIRS: [(&str, &str); 2] = [

@@ -3,10 +3,12 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use go::url::Url;
+
 use super::{
     parse::Values,
     table::{Kind, Support},
-    url::{self, Url},
+    url,
 };
 use crate::{
     server::{AutoCompaction, ClusterState, Config},

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use go::url::Url;
 use go::{flag, pflag, strconv};
 
 use super::{
@@ -70,7 +71,7 @@ impl Values {
 
     /// A list of URLs, sorted; empty for an empty value and for `*`.
     #[must_use]
-    pub fn urls(&self, name: &str) -> Vec<url::Url> {
+    pub fn urls(&self, name: &str) -> Vec<Url> {
         url::parse_list(self.text(name)).unwrap_or_default()
     }
 

@@ -120,7 +120,7 @@ impl ClientHandler {
             .and_then(|host| host.to_str().ok())
             .or_else(|| request.uri().host())
             .unwrap_or_default();
-        let host = crate::flags::url::split_host_port(host).map_or(host, |(name, _)| name);
+        let host = go::url::split_host_port(host).map_or(host, |(name, _)| name);
         if self.host_whitelist.iter().any(|allowed| allowed == host) {
             return None;
         }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use axum::{Router, extract::Request};
+use go::url::Url;
 use http::header;
 use net::Stream;
 use net::http::{Handler, Server};
@@ -20,7 +21,6 @@ use tower::ServiceExt;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::{
-    flags::url::Url,
     rpc,
     tls::{PeerCheck, TlsError, TlsInfo},
 };

@@ -1,8 +1,10 @@
 //! `--auto-tls` and `--peer-auto-tls` (`embed.Config.ClientSelfCert` and `PeerSelfCert`).
 
+use go::url::Url;
+
 use super::serving::Failure;
 use crate::{
-    flags::{Options, url::Url},
+    flags::Options,
     tls::{TlsError, TlsInfo, self_signed},
 };
 

@@ -9,10 +9,7 @@ use net::dns::Resolver;
 
 use super::serving::Failure;
 use crate::{
-    flags::{
-        Discovery, Options,
-        url::{self, Url},
-    },
+    flags::{Discovery, Options, url},
     log::{self, Level},
     server::{ClusterState, Config},
 };
@@ -120,7 +117,7 @@ async fn add_nodes(
 ) -> Result<(), String> {
     let mut own = Vec::new();
     for url in &config.peer_urls {
-        let url = Url::parse(url)?;
+        let url = mvcc::parse_member_url(url)?;
         own.push((address(&url.host).await?, url));
     }
     let (before, mut error) = (nodes.len(), String::new());

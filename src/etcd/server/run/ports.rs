@@ -1,12 +1,11 @@
 //! Opens the listeners of all ports, with their certificates
 //! (`embed.configurePeerListeners`, `embed.configureClientListeners`).
 
+use go::url::Url;
+
 use super::serving::Failure;
 use crate::{
-    flags::{
-        Options,
-        url::{Url, strings},
-    },
+    flags::{Options, url::strings},
     http::serve::{Listener, SocketOptions, TlsEndpoint, bind},
     http::{descriptors, pprof},
     log,

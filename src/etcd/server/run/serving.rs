@@ -6,6 +6,7 @@ pub(super) mod harness;
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
 use axum::{Router, extract::Request};
+use go::url::Url;
 use tokio::{
     signal::unix::{Signal, SignalKind, signal},
     task::JoinSet,
@@ -18,7 +19,7 @@ use super::{
     say::{log_close, log_start, log_urls},
 };
 use crate::{
-    flags::{Options, url::Url},
+    flags::Options,
     http::{
         client::{ClientHandler, monitoring},
         gateway::Gateway,

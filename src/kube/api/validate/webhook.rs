@@ -168,7 +168,8 @@ fn review_versions(hook: &Field<'_>) {
 fn url(url: &Field<'_>) {
     const FORM: &str = "; desired format: https://host[/path]";
     let text = url.text();
-    let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
+    let (scheme, rest) = go::url::split_scheme(text);
+    let scheme = scheme.unwrap_or("");
     let (rest, fragment) = rest.split_once('#').unwrap_or((rest, ""));
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     let authority = match scheme {

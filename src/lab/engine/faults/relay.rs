@@ -67,13 +67,13 @@ pub(super) fn behind(text: &str, port: u16) -> Option<(String, String)> {
             };
             let mut kept: Vec<String> = Vec::new();
             for url in urls.split(',') {
-                let (scheme, address) = url.split_once("://").unwrap_or(("", url));
+                let (scheme, address) = go::url::split_scheme(url);
                 let away = address.ends_with(&wanted) && !address.starts_with("127.");
                 if away {
                     listen = Some(address.to_owned());
                 }
                 let url = match away {
-                    true => format!("{scheme}://127.0.0.1{wanted}"),
+                    true => format!("{}://127.0.0.1{wanted}", scheme.unwrap_or("")),
                     false => url.to_owned(),
                 };
                 if !kept.contains(&url) {

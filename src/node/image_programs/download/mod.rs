@@ -45,7 +45,7 @@ fn defer_to_host(program: &str, args: &[String], reason: &str) -> Outcome {
 }
 
 fn scheme(url: &str) -> Option<&str> {
-    let (scheme, _) = url.split_once("://")?;
+    let scheme = go::url::split_scheme(url).0?;
     scheme.chars().all(char::is_alphanumeric).then_some(scheme)
 }
 

@@ -23,7 +23,7 @@ pub async fn serve(
         Ok(url) => url,
         Err(message) => return full(StatusCode::BAD_REQUEST, message),
     };
-    let id = url.split_once("://").map_or(url, |(_, id)| id).to_owned();
+    let id = go::url::strip_scheme(url).to_owned();
     let request = InspectRequest { id, verbose: false };
     // The real kubelet has sent its status by now, so these errors look like the log's text.
     let Ok(response) = runtime.call(method::CONTAINER_STATUS, &request).await else {

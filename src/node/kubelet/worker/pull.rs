@@ -205,7 +205,7 @@ fn login(config: &[u8], image: &str) -> Option<v1::AuthConfig> {
     };
     let config: Value = serde_json::from_slice(config).ok()?;
     let (_, entry) = object::map(&config, "auths")?.iter().find(|(url, _)| {
-        let url = url.split_once("://").map_or(url.as_str(), |(_, rest)| rest);
+        let url = go::url::strip_scheme(url);
         url.replace("index.docker.io", "docker.io")
             .split('/')
             .next()

@@ -63,7 +63,7 @@ fn with_urls(method: &'static str, path: String, urls: &[String]) -> Result<Requ
         #[serde(rename = "peerURLs")]
         peer_urls: Vec<String>,
     }
-    let peer_urls = urls::check(urls).map_err(|error| Failure::Other(error.to_string()))?;
+    let peer_urls = mvcc::check_member_urls(urls).map_err(Failure::Other)?;
     Ok(Request {
         method,
         path,

@@ -9,9 +9,9 @@ use super::{
 };
 use crate::v2::{
     Context,
+    client::canonical_path,
     client::{Client, Failure, assert_status},
     code, go_json, say,
-    url::canonical_path,
 };
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,7 @@
 //! Form parsing that matches Go's `http.Request.ParseForm`.
 
 use axum::{body::Body, extract::Request};
+use go::url::query_unescape;
 use http::{Method, header, request::Parts};
 use http_body_util::{BodyExt, Limited};
 
@@ -86,35 +87,11 @@ fn parse(text: &[u8], fields: &mut Vec<(Vec<u8>, Vec<u8>)>, wrong: &mut Option<S
             Some(cut) => (&pair[..cut], &pair[cut + 1..]),
             None => (pair, &[][..]),
         };
-        match (unescape(name), unescape(value)) {
+        match (query_unescape(name), query_unescape(value)) {
             (Ok(name), Ok(value)) => fields.push((name, value)),
             (Err(error), _) | (_, Err(error)) => {
                 wrong.get_or_insert(error);
             }
         }
     }
-}
-
-fn unescape(text: &[u8]) -> Result<Vec<u8>, String> {
-    let mut plain = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((&first, after)) = rest.split_first() {
-        rest = after;
-        match first {
-            b'+' => plain.push(b' '),
-            b'%' => {
-                let digit = |at: usize| after.get(at).and_then(|b| char::from(*b).to_digit(16));
-                let (Some(high), Some(low)) = (digit(0), digit(1)) else {
-                    let shown: Vec<u8> =
-                        [b'%'].iter().chain(after.iter().take(2)).copied().collect();
-                    let shown = String::from_utf8_lossy(&shown);
-                    return Err(format!("invalid URL escape {shown:?}"));
-                };
-                plain.push((high * 16 + low) as u8);
-                rest = &after[2..];
-            }
-            byte => plain.push(byte),
-        }
-    }
-    Ok(plain)
 }

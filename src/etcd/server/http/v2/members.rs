@@ -10,7 +10,6 @@ use wire::etcdserverpb as pb;
 use super::{V2Handler, auth::Asked, internal_error, json, refusal, refuse_method};
 use crate::{
     answer,
-    flags::url::Url,
     server::{Caller, EtcdError},
 };
 
@@ -221,17 +220,7 @@ async fn peer_urls(request: Request) -> Result<Vec<String>, Response> {
         .to_bytes();
     let asked: Asked =
         serde_json::from_slice(&body).map_err(|error| bad(go_words(&body, &error)))?;
-    let urls = asked.peer_urls.unwrap_or_default();
-    if urls.is_empty() {
-        return Err(bad("no valid URLs given".to_owned()));
-    }
-    let mut urls = urls
-        .iter()
-        .map(|url| Url::parse(url))
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(bad)?;
-    urls.sort();
-    Ok(urls.iter().map(ToString::to_string).collect())
+    mvcc::check_member_urls(&asked.peer_urls.unwrap_or_default()).map_err(bad)
 }
 
 /// Go's message for truncated JSON; our own for other errors.

@@ -5,21 +5,6 @@ use http::{HeaderValue, Method, StatusCode, header};
 
 use crate::answer;
 
-/// Percent-decodes a path; `None` if an escape is invalid.
-pub(super) fn decode(path: &str) -> Option<Vec<u8>> {
-    let mut bytes = path.bytes();
-    let mut decoded = Vec::with_capacity(path.len());
-    while let Some(byte) = bytes.next() {
-        if byte != b'%' {
-            decoded.push(byte);
-            continue;
-        }
-        let mut digit = || char::from(bytes.next()?).to_digit(16);
-        decoded.push((digit()? * 16 + digit()?) as u8);
-    }
-    Some(decoded)
-}
-
 /// The path without empty parts, `.` and `..`; a slash at the end stays.
 pub(super) fn clean(path: &[u8]) -> Vec<u8> {
     let mut parts: Vec<&[u8]> = Vec::new();
@@ -48,7 +33,7 @@ pub(super) fn redirect(request: &Request, path: &[u8]) -> Option<Response> {
     if cleaned == path {
         return None;
     }
-    let mut place = encode(&cleaned);
+    let mut place = go::url::escape_path(&cleaned);
     if let Some(query) = request.uri().query() {
         place = format!("{place}?{query}");
     }
@@ -67,16 +52,4 @@ pub(super) fn redirect(request: &Request, path: &[u8]) -> Option<Response> {
     let place = HeaderValue::from_str(&place).ok()?;
     response.headers_mut().insert(header::LOCATION, place);
     Some(response)
-}
-
-/// As Go's `url.URL.EscapedPath` writes a path.
-fn encode(path: &[u8]) -> String {
-    path.iter()
-        .map(|byte| match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' => char::from(*byte).to_string(),
-            b'-' | b'_' | b'.' | b'~' | b'$' | b'&' | b'+' | b',' | b'/' | b':' | b';' | b'='
-            | b'@' => char::from(*byte).to_string(),
-            byte => format!("%{byte:02X}"),
-        })
-        .collect()
 }

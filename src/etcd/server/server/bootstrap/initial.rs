@@ -299,7 +299,8 @@ fn difference(left: &[String], right: &[String]) -> Option<String> {
 
 /// Resolves a URL's host to an address. Unix sockets and `localhost` are left unchanged.
 fn resolve(url: &str) -> Result<String, String> {
-    let (scheme, place) = url.split_once("://").ok_or("it has no scheme")?;
+    let (scheme, place) = go::url::split_scheme(url);
+    let scheme = scheme.ok_or("it has no scheme")?;
     if scheme.starts_with("unix") || place.starts_with("localhost:") {
         return Ok(url.to_owned());
     }

@@ -75,7 +75,7 @@ fn words(answer: &str) -> BTreeSet<String> {
 /// Scheme, host and port of a URL in one form.
 fn url(text: &str) -> String {
     let text = text.trim_end_matches('/').to_lowercase();
-    match text.split_once("://") {
+    match go::url::split_scheme(&text).0 {
         Some(_) => text,
         None => format!("https://{text}"),
     }
@@ -90,7 +90,7 @@ fn is_id(word: &str, id: u64) -> bool {
 
 /// The host of a URL.
 pub fn host(text: &str) -> String {
-    let rest = text.split_once("://").map_or(text, |(_, rest)| rest);
+    let rest = go::url::strip_scheme(text);
     let end = rest.rfind(':').unwrap_or(rest.len());
     rest[..end].to_owned()
 }
