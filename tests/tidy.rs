@@ -20,6 +20,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
     ("base/etcd_version", &[]),
     ("base/logfile", &["base/go"]),
+    ("base/metrics", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/vfs", &[]),
@@ -39,6 +40,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "etcd/server",
         &[
+            "base/metrics",
             "base/go",
             "base/logfile",
             "base/etcd_version",
@@ -65,6 +67,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "etcd/proxy",
         &[
+            "base/metrics",
             "base/go",
             "base/net",
             "etcd/ctl",
@@ -97,6 +100,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "kube/apiserver",
         &[
+            "base/metrics",
             "base/go",
             "base/logfile",
             "base/net",
@@ -204,6 +208,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "addons/coredns",
         &[
+            "base/metrics",
             "base/go",
             "base/net",
             "kube/api",

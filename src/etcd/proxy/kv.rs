@@ -6,8 +6,8 @@ use std::sync::{
 };
 
 use bytes::Bytes;
-use etcd_server::metrics::{Cell, gauge};
 use http::HeaderMap;
+use metrics::{Cell, gauge};
 use parking_lot::Mutex;
 use tonic::Status;
 use wire::etcdserverpb as pb;

@@ -6,7 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use etcd_server::{answer, http::pprof, metrics};
+use etcd_server::{answer, http::pprof};
 use futures_util::{StreamExt as _, stream};
 use http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use net::http::{Body, Pool};
@@ -150,7 +150,7 @@ impl Proxy {
                     "Watchers that share another's watch on a member.",
                     self.watches.coalesced(),
                 );
-                answer::ok(METRICS_TYPE, metrics::text())
+                answer::ok(METRICS_TYPE, metrics::render())
             }
             _ => answer::not_found(),
         }

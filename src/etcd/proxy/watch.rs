@@ -12,8 +12,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use etcd_server::metrics::{self, Cell};
 use http::HeaderMap;
+use metrics::Cell;
 use net::http::Body;
 use parking_lot::Mutex;
 use tokio::task::AbortHandle;

@@ -11,7 +11,6 @@ pub mod fuzz;
 pub mod http;
 pub mod log;
 mod measures;
-pub mod metrics;
 mod network;
 mod progress;
 mod raft;

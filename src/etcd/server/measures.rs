@@ -7,11 +7,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use metrics::{Cell, Histogram, counter, exponential_buckets, gauge, histogram};
 use mvcc::Response;
 use parking_lot::Mutex;
 use wire::etcdserverpb::InternalRaftRequest;
-
-use crate::metrics::{Cell, Histogram, counter, doubling, gauge, histogram};
 
 /// The process-wide metrics.
 pub(crate) struct Metrics {
@@ -57,8 +56,9 @@ impl Metrics {
     fn new() -> Self {
         let count = |name, help| counter(name, help, &[]);
         let level = |name, help| gauge(name, help, &[]);
-        let times =
-            |name, help, start, buckets| histogram(name, help, doubling(start, buckets), &[]);
+        let times = |name, help, start, buckets| {
+            histogram(name, help, exponential_buckets(start, buckets), &[])
+        };
         // Register these before the first health check.
         count(
             "etcd_server_health_success",
@@ -238,7 +238,7 @@ fn applies(operation: &str, success: bool) -> Histogram {
     histogram(
         "etcd_server_apply_duration_seconds",
         "The latency distributions of v2 apply called by backend.",
-        doubling(0.0001, 20),
+        exponential_buckets(0.0001, 20),
         &[("version", "v3"), ("op", operation), ("success", success)],
     )
 }
@@ -332,20 +332,6 @@ impl Drop for GaugeGuard {
     }
 }
 
-/// The process's start time in Unix seconds, and its CPU time. A `/proc` tick is 10 ms.
-pub(crate) fn process_times(stat: &str, boot: &str) -> Option<(u64, Duration)> {
-    // The parenthesised program name may contain spaces.
-    let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
-    let ticks = |at: usize| fields.get(at)?.parse::<u64>().ok();
-    let (user, system, started) = (ticks(11)?, ticks(12)?, ticks(19)?);
-    let boot = boot.lines().find_map(|line| line.strip_prefix("btime "))?;
-    let boot: u64 = boot.trim().parse().ok()?;
-    Some((
-        boot + started / 100,
-        Duration::from_millis((user + system) * 10),
-    ))
-}
-
 #[cfg(test)]
 mod tests {
     use wire::etcdserverpb::TxnRequest;
@@ -360,17 +346,5 @@ mod tests {
         };
         assert_eq!(operation(&request), "Txn");
         assert_eq!(operation(&InternalRaftRequest::default()), "unknown");
-    }
-
-    #[test]
-    fn the_process_is_timed() {
-        let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 4 0 1200 1 2";
-        let boot = "cpu 1 2 3\nbtime 1000\nprocesses 5\n";
-        assert_eq!(
-            process_times(stat, boot),
-            Some((1012, Duration::from_secs(2)))
-        );
-        assert_eq!(process_times("", boot), None);
-        assert_eq!(process_times(stat, ""), None);
     }
 }

@@ -1,12 +1,10 @@
 //! The plugins that serve HTTP: `health`, `ready` and `prometheus`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use http::StatusCode;
-use parking_lot::Mutex;
 
 use super::{
     BlockSettings, GlobalSettings, OptionalPlugin, kubernetes::Cluster, require_single_use,
@@ -20,9 +18,6 @@ use crate::{message::rcode_name, record::type_name};
 const READY_WAIT: Duration = Duration::from_millis(800);
 
 pub static IS_STOPPING: AtomicBool = AtomicBool::new(false);
-
-/// By name, then by labels. They survive a reload.
-static COUNTERS: Mutex<BTreeMap<&str, BTreeMap<String, u64>>> = Mutex::new(BTreeMap::new());
 
 /// The image's tag, which its recipe puts in the environment, or else kubeadm's default.
 pub fn version() -> String {
@@ -129,27 +124,10 @@ async fn readiness(clusters: Vec<Arc<Cluster>>) -> (StatusCode, String) {
     (StatusCode::OK, "OK".into())
 }
 
+/// The counters survive a reload.
 fn metrics() -> String {
-    let mut text = format!(
-        "# TYPE coredns_build_info gauge\ncoredns_build_info{{version=\"{}\"}} 1\n",
-        version()
-    );
-    for (name, series) in COUNTERS.lock().iter() {
-        text += &format!("# TYPE {name} counter\n");
-        for (labels, count) in series {
-            text += &format!("{name}{{{labels}}} {count}\n");
-        }
-    }
-    text
-}
-
-fn count(name: &'static str, labels: String) {
-    *COUNTERS
-        .lock()
-        .entry(name)
-        .or_default()
-        .entry(labels)
-        .or_default() += 1;
+    metrics::gauge("coredns_build_info", "", &[("version", &version())]).set(1);
+    metrics::render()
 }
 
 struct Metrics;
@@ -163,17 +141,21 @@ impl Plugin for Metrics {
                     .as_ref()
                     .map_or_else(|failure| failure.rcode, |reply| reply.rcode),
             );
-            let server = format!(r#"server="dns://{}""#, next.server.address);
-            let zone = format!(r#"view="",zone="{}""#, next.zone);
-            let (protocol, kind) = (request.protocol(), type_name(request.query.kind));
-            count(
-                "coredns_dns_requests_total",
-                format!(r#"family="1",proto="{protocol}",{server},type="{kind}",{zone}"#),
-            );
-            count(
-                "coredns_dns_responses_total",
-                format!(r#"rcode="{rcode}",{server},{zone}"#),
-            );
+            let address = format!("dns://{}", next.server.address);
+            let (zone, kind) = (next.zone.to_string(), type_name(request.query.kind));
+            let (server, view, zone) = (("server", &*address), ("view", ""), ("zone", &*zone));
+            let protocol = ("proto", request.protocol());
+            let labels = [
+                ("family", "1"),
+                protocol,
+                server,
+                ("type", &kind),
+                view,
+                zone,
+            ];
+            metrics::counter("coredns_dns_requests_total", "", &labels).inc();
+            let labels = [("rcode", &*rcode), server, view, zone];
+            metrics::counter("coredns_dns_responses_total", "", &labels).inc();
             outcome
         })
     }

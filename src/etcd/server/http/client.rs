@@ -14,7 +14,7 @@ use super::{
     v2::V2Handler,
 };
 use crate::answer;
-use crate::{metrics, server::Server};
+use crate::server::Server;
 
 /// What a client port serves.
 pub struct ClientHandler {
@@ -172,7 +172,10 @@ pub async fn monitoring(server: &Server, request: Request) -> Response {
     drop(request);
     if path == "/metrics" {
         gauges::refresh(server);
-        return answer::ok("text/plain; version=0.0.4; charset=utf-8", metrics::text());
+        return answer::ok(
+            "text/plain; version=0.0.4; charset=utf-8",
+            metrics::render(),
+        );
     }
     match health::answer(server, &method, &path, &query).await {
         Some(response) => response,

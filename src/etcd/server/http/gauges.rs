@@ -2,11 +2,9 @@
 
 use std::fs;
 
-use crate::{
-    measures::{measures, process_times},
-    metrics::{counter, gauge, set_seconds},
-    server::Server,
-};
+use metrics::{Process, counter, gauge, set_seconds};
+
+use crate::{measures::measures, server::Server};
 
 /// Counts and logs leader changes until the member stops.
 pub async fn follow_leader(server: Server) {
@@ -191,7 +189,7 @@ pub fn refresh(server: &Server) {
         size(store.open_reads()),
     );
     of_v2(&store.v2_stats());
-    process(&set);
+    process();
     octets();
 }
 
@@ -270,68 +268,41 @@ fn column_of(text: &str, table: &str, column: &str) -> Option<u64> {
     lines.next()?.split(' ').nth(at)?.parse().ok()
 }
 
-fn process(set: &dyn Fn(&'static str, &'static str, u64)) {
-    let read = |path| fs::read_to_string(path).unwrap_or_default();
-    if let Some((started, worked)) = process_times(&read("/proc/self/stat"), &read("/proc/stat")) {
-        set(
-            "process_start_time_seconds",
-            "Start time of the process since unix epoch in seconds.",
-            started,
-        );
-        set_seconds(
-            "process_cpu_seconds_total",
-            "Total user and system CPU time spent in seconds.",
-            worked,
-        );
+fn process() {
+    let process = Process::read();
+    if let Some(time) = process.cpu_time {
+        let help = "Total user and system CPU time spent in seconds.";
+        set_seconds("process_cpu_seconds_total", help, time);
     }
-    let open = fs::read_dir("/proc/self/fd")
-        .map(|files| files.count() as u64)
-        .unwrap_or(0);
+    let set = |name, help, value: Option<u64>| {
+        if let Some(value) = value {
+            gauge(name, help, &[]).set(value);
+        }
+    };
+    set(
+        "process_start_time_seconds",
+        "Start time of the process since unix epoch in seconds.",
+        process.start_time.map(|time| time.as_secs()),
+    );
+    let (open, limit) = (process.open_fds, process.max_fds);
     set("os_fd_used", "The number of used file descriptors.", open);
     set("process_open_fds", "Number of open file descriptors.", open);
-    if let Some(limit) = fs::read_to_string("/proc/self/limits")
-        .ok()
-        .as_deref()
-        .and_then(fd_limit)
-    {
-        set("os_fd_limit", "The file descriptor limit.", limit);
-        set(
-            "process_max_fds",
-            "Maximum number of open file descriptors.",
-            limit,
-        );
-    }
-    if let Ok(status) = fs::read_to_string("/proc/self/status") {
-        let kilobytes = |key: &str| -> Option<u64> {
-            status
-                .lines()
-                .find_map(|line| line.strip_prefix(key))?
-                .split_whitespace()
-                .next()?
-                .parse()
-                .ok()
-        };
-        set(
-            "process_resident_memory_bytes",
-            "Resident memory size in bytes.",
-            kilobytes("VmRSS:").unwrap_or(0) * 1024,
-        );
-        set(
-            "process_virtual_memory_bytes",
-            "Virtual memory size in bytes.",
-            kilobytes("VmSize:").unwrap_or(0) * 1024,
-        );
-    }
-}
-
-fn fd_limit(limits: &str) -> Option<u64> {
-    limits
-        .lines()
-        .find_map(|line| line.strip_prefix("Max open files"))?
-        .split_whitespace()
-        .next()?
-        .parse()
-        .ok()
+    set("os_fd_limit", "The file descriptor limit.", limit);
+    set(
+        "process_max_fds",
+        "Maximum number of open file descriptors.",
+        limit,
+    );
+    set(
+        "process_resident_memory_bytes",
+        "Resident memory size in bytes.",
+        process.resident_bytes,
+    );
+    set(
+        "process_virtual_memory_bytes",
+        "Virtual memory size in bytes.",
+        process.virtual_bytes,
+    );
 }
 
 #[cfg(test)]
@@ -344,11 +315,5 @@ mod tests {
         assert_eq!(column_of(text, "IpExt:", "InOctets"), Some(77));
         assert_eq!(column_of(text, "IpExt:", "OutOctets"), None);
         assert_eq!(column_of("", "IpExt:", "InOctets"), None);
-    }
-
-    #[test]
-    fn the_limit_of_descriptors_is_found() {
-        let limits = "Limit                     Soft Limit           Hard Limit           Units     \nMax open files            1024                 524288               files     \n";
-        assert_eq!(fd_limit(limits), Some(1024));
     }
 }

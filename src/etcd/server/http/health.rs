@@ -8,10 +8,7 @@ use http::{Method, StatusCode};
 use wire::etcdserverpb::{AlarmType, RangeRequest};
 
 use crate::answer;
-use crate::{
-    metrics,
-    server::{Caller, EtcdError, Refused, Server},
-};
+use crate::server::{Caller, EtcdError, Refused, Server};
 
 /// A check of `/livez` or `/readyz`.
 #[derive(Clone, Copy)]

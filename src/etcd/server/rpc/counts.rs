@@ -9,9 +9,8 @@ use std::{
     time::Instant,
 };
 
+use metrics::{Cell, Histogram, counter, histogram};
 use tonic::Code;
-
-use crate::metrics::{Cell, Histogram, counter, histogram};
 
 /// Whether to record call latency (`--metrics=extensive`).
 static TIMED: AtomicBool = AtomicBool::new(false);

@@ -268,7 +268,7 @@ mod tests {
     #[tokio::test]
     async fn a_call_is_counted_with_its_final_status() {
         let counted = |code: &str| {
-            crate::metrics::text().contains(&format!(
+            metrics::render().contains(&format!(
                 "grpc_server_handled_total{{grpc_code=\"{code}\",grpc_method=\"End\",grpc_service=\"test\",grpc_type=\"unary\"}} 1\n"
             ))
         };

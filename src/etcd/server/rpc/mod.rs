@@ -17,16 +17,14 @@ mod watch;
 
 use std::{sync::Arc, time::Duration};
 
+use metrics::Cell;
 use parking_lot::RwLock;
 use tonic::{Code, Request, Status, metadata::MetadataMap};
 
 pub(crate) use backlog::Backlog;
 pub(crate) use counts::time_calls;
 
-use crate::{
-    metrics::{self, Cell},
-    server::{Caller, EtcdError, Server},
-};
+use crate::server::{Caller, EtcdError, Server};
 
 /// Allowance in bytes for gRPC overhead, on top of `--max-request-bytes`.
 const GRPC_OVERHEAD: usize = 512 * 1024;

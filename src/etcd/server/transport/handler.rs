@@ -19,7 +19,7 @@ use super::{
     stream,
 };
 use crate::{
-    answer, metrics,
+    answer,
     server::{EtcdError, IncomingSnapshot, Transport},
 };
 

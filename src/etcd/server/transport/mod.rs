@@ -23,18 +23,16 @@ use std::{
 use axum::body::Body;
 use http::{HeaderValue, Method, Request};
 use http_body_util::{BodyExt, Limited};
+use metrics::Cell;
 use net::http::Incoming;
 use parking_lot::RwLock;
 use tokio::{runtime::Handle, sync::watch};
 use tokio_util::sync::CancellationToken;
 use wire::raftpb::Message;
 
-use crate::{
-    metrics::{self, Cell},
-    server::{
-        BoxFuture, EtcdError, FollowerStats, Identity, Network, PeerClient, RaftInbox,
-        SnapshotSource, Transport,
-    },
+use crate::server::{
+    BoxFuture, EtcdError, FollowerStats, Identity, Network, PeerClient, RaftInbox, SnapshotSource,
+    Transport,
 };
 pub use client::{LeaseInternalRequest, LeaseInternalResponse};
 use connect::HttpClient;

@@ -20,7 +20,7 @@ use super::{
     Shared,
     status::{PeerStatus, UrlPicker},
 };
-use crate::{metrics, server::SnapshotSource};
+use crate::server::SnapshotSource;
 
 /// Maximum number of concurrent requests.
 const CONNECTIONS: usize = 4;
@@ -295,7 +295,7 @@ impl Target {
                 metrics::histogram(
                     "etcd_network_snapshot_send_total_duration_seconds",
                     "Total latency distributions of v3 snapshot sends",
-                    metrics::doubling(0.1, 10),
+                    metrics::exponential_buckets(0.1, 10),
                     &labels,
                 )
                 .observe(started.elapsed());

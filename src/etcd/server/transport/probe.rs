@@ -8,7 +8,6 @@ use tokio::time;
 use tokio_util::sync::CancellationToken;
 
 use super::pipeline::Target;
-use crate::metrics;
 
 /// Interval between probes.
 const INTERVAL: Duration = Duration::from_secs(4);
@@ -27,7 +26,7 @@ async fn probe(target: Target) {
     let rtt = metrics::histogram(
         "etcd_network_peer_round_trip_time_seconds",
         "Round-Trip-Time histogram between peers",
-        metrics::doubling(0.0001, 16),
+        metrics::exponential_buckets(0.0001, 16),
         &[("To", &to)],
     );
     let mut smoothed = Duration::ZERO;

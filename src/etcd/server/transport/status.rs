@@ -2,12 +2,10 @@
 
 use std::{sync::Arc, time::Instant};
 
+use metrics::Cell;
 use parking_lot::Mutex;
 
-use crate::{
-    metrics::{self, Cell},
-    server::FollowerStats,
-};
+use crate::server::FollowerStats;
 
 /// Whether a peer answers (`rafthttp/peer_status.go`).
 pub(super) struct PeerStatus {

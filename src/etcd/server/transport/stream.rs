@@ -17,6 +17,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::stream;
 use http::{Method, StatusCode};
 use http_body_util::BodyExt;
+use metrics::Cell;
 use net::http::Incoming;
 use tokio::{io::BufReader, sync::mpsc, time};
 use tokio_stream::wrappers::ReceiverStream;
@@ -28,7 +29,6 @@ use super::{
     codec::{Decoder, Encoder, Kind, is_link_heartbeat, link_heartbeat},
     status::{PeerStatus, UrlPicker},
 };
-use crate::metrics::{self, Cell};
 
 /// Capacity of a stream's message queue.
 const STREAM_BUFFER: usize = 4096;
