@@ -21,6 +21,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("base/etcd_version", &[]),
     ("base/logfile", &["base/go"]),
     ("base/metrics", &[]),
+    ("base/jwt", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/vfs", &[]),
@@ -40,6 +41,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "etcd/server",
         &[
+            "base/jwt",
             "base/metrics",
             "base/go",
             "base/logfile",
@@ -78,7 +80,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("kube/pki", &[]),
     ("kube/api", &["base/go", "kube/pki"]),
     ("kube/streaming", &["base/go", "base/net"]),
-    ("kube/component", &["base/go", "base/net", "kube/api"]),
+    (
+        "kube/component",
+        &["base/jwt", "base/go", "base/net", "kube/api"],
+    ),
     (
         "kube/client",
         &["base/go", "base/net", "kube/api", "kube/component"],

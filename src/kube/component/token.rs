@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as B64;
-use rustls::SignatureScheme;
+use jwt::{Key, Method, Token};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{PrivateKeyDer, SubjectPublicKeyInfoDer};
 use rustls::sign::SigningKey;
@@ -17,18 +17,15 @@ pub const LEGACY_ISSUER: &str = "kubernetes/serviceaccount";
 /// The prefix of their private claims.
 pub const LEGACY_PREFIX: &str = "kubernetes.io/serviceaccount/";
 
-/// A public key that tokens are checked with.
-#[derive(Debug, Clone)]
-struct PublicKey {
-    /// The key bits of its SubjectPublicKeyInfo.
-    bits: Vec<u8>,
-}
+const METHODS: [&str; 2] = ["RS256", "ES256"];
 
 /// Issues and verifies tokens.
 #[derive(Clone, Default)]
 pub struct Tokens {
-    signer: Option<(Arc<dyn SigningKey>, String)>,
-    keys: Vec<PublicKey>,
+    /// The signing key, and the header of its tokens.
+    signer: Option<Arc<(Key, Value)>>,
+    /// The key bits of the public keys.
+    keys: Vec<Vec<u8>>,
     issuers: Vec<String>,
     /// Audiences of the API server itself.
     pub audiences: Vec<String>,
@@ -42,11 +39,10 @@ impl std::fmt::Debug for Tokens {
     }
 }
 
-fn public_key(spki: &[u8]) -> Option<PublicKey> {
+/// The key bits of a SubjectPublicKeyInfo.
+fn public_bits(spki: &[u8]) -> Option<Vec<u8>> {
     let (_, parsed) = SubjectPublicKeyInfo::from_der(spki).ok()?;
-    Some(PublicKey {
-        bits: parsed.subject_public_key.data.to_vec(),
-    })
+    Some(parsed.subject_public_key.data.to_vec())
 }
 
 fn key_id(spki: &[u8]) -> String {
@@ -75,7 +71,7 @@ impl Tokens {
                     .ok_or("the key has no public part")?
                     .to_vec(),
             };
-            keys.push(public_key(&spki).ok_or("not a public key")?);
+            keys.push(public_bits(&spki).ok_or("not a public key")?);
         }
         let signer = match signing {
             None => None,
@@ -84,9 +80,12 @@ impl Tokens {
                 let spki = key.public_key().ok_or("the key has no public part")?;
                 let id = key_id(&spki);
                 if keys.is_empty() {
-                    keys.extend(public_key(&spki));
+                    keys.extend(public_bits(&spki));
                 }
-                Some((key, id))
+                METHODS.into_iter().find_map(|name| {
+                    let key = Key::from_pem(Method::from_name(name)?, b"", pem).ok()?;
+                    Some(Arc::new((key, json!({"alg": name, "kid": id}))))
+                })
             }
         };
         let audiences = if audiences.is_empty() {
@@ -109,64 +108,20 @@ impl Tokens {
 
     /// Signs claims; `None` if there is no signing key.
     pub fn sign(&self, claims: &Value) -> Option<String> {
-        let (key, id) = self.signer.as_ref()?;
-        let schemes = [
-            SignatureScheme::RSA_PKCS1_SHA256,
-            SignatureScheme::ECDSA_NISTP256_SHA256,
-        ];
-        let signer = key.choose_scheme(&schemes)?;
-        let elliptic = signer.scheme() == SignatureScheme::ECDSA_NISTP256_SHA256;
-        let header = json!({"alg": if elliptic { "ES256" } else { "RS256" }, "kid": id});
-        let text = format!(
-            "{}.{}",
-            B64.encode(header.to_string()),
-            B64.encode(claims.to_string())
-        );
-        let signature = signer.sign(text.as_bytes()).ok()?;
-        let signature = if elliptic {
-            raw_signature(&signature)?
-        } else {
-            signature
-        };
-        Some(format!("{text}.{}", B64.encode(signature)))
+        let (key, header) = self.signer.as_deref()?;
+        jwt::sign(key, header, claims).ok()
     }
 
     /// Returns a token's claims if its signature is valid. The claims aren't checked.
     fn verify(&self, token: &str) -> Option<Value> {
-        let mut parts = token.split('.');
-        let (header, claims, signature) = (parts.next()?, parts.next()?, parts.next()?);
-        if parts.next().is_some() {
-            return None;
-        }
-        let text = &token[..header.len() + 1 + claims.len()];
-        let header: Value = serde_json::from_slice(&B64.decode(header).ok()?).ok()?;
-        let signature = B64.decode(signature).ok()?;
-        let (scheme, signature) = match header["alg"].as_str()? {
-            "RS256" => (SignatureScheme::RSA_PKCS1_SHA256, signature),
-            "ES256" => (
-                SignatureScheme::ECDSA_NISTP256_SHA256,
-                der_signature(&signature)?,
-            ),
-            _ => return None,
-        };
-        let provider = rustls::crypto::ring::default_provider();
-        let algorithms = provider
-            .signature_verification_algorithms
-            .mapping
+        let token = Token::parse(token).ok()?;
+        let method = Method::from_name(token.method().filter(|name| METHODS.contains(name))?)?;
+        let mut keys = self
+            .keys
             .iter()
-            .find(|(known, _)| *known == scheme)?
-            .1;
-        let good = self.keys.iter().any(|key| {
-            algorithms.iter().any(|algorithm| {
-                algorithm
-                    .verify_signature(&key.bits, text.as_bytes(), &signature)
-                    .is_ok()
-            })
-        });
-        if !good {
-            return None;
-        }
-        serde_json::from_slice(&B64.decode(claims).ok()?).ok()
+            .filter_map(|bits| Key::from_public_bits(method, bits.clone()));
+        let is_valid = keys.any(|key| token.verify(&key).is_ok());
+        is_valid.then(|| token.claims.into())
     }
 
     /// A valid token's claims, and those of the `wanted` audiences that it is for. `None` if the
@@ -211,46 +166,6 @@ impl Tokens {
         }
         Ok(Some((claims, shared)))
     }
-}
-
-/// Converts an ASN.1 signature to JWT's fixed-width `r || s` form.
-fn raw_signature(der: &[u8]) -> Option<Vec<u8>> {
-    let body = der.strip_prefix(&[0x30])?;
-    let (length, mut rest) = body.split_first()?;
-    if usize::from(*length) != rest.len() {
-        return None;
-    }
-    let mut out = Vec::with_capacity(64);
-    for _ in 0..2 {
-        let tail = rest.strip_prefix(&[0x02])?;
-        let (length, tail) = tail.split_first()?;
-        let (number, tail) = tail.split_at_checked(usize::from(*length))?;
-        let number = number.strip_prefix(&[0]).unwrap_or(number);
-        out.extend(std::iter::repeat_n(0, 32usize.checked_sub(number.len())?));
-        out.extend_from_slice(number);
-        rest = tail;
-    }
-    Some(out)
-}
-
-/// Converts a fixed-width `r || s` signature to ASN.1.
-fn der_signature(raw: &[u8]) -> Option<Vec<u8>> {
-    if raw.len() != 64 {
-        return None;
-    }
-    let mut body = Vec::with_capacity(72);
-    for half in raw.chunks(32) {
-        let start = half.iter().position(|b| *b != 0).unwrap_or(31);
-        let number = &half[start..];
-        let pad = usize::from(number[0] & 0x80 != 0);
-        body.push(0x02);
-        body.push((number.len() + pad) as u8);
-        body.extend(std::iter::repeat_n(0, pad));
-        body.extend_from_slice(number);
-    }
-    let mut out = vec![0x30, body.len() as u8];
-    out.extend(body);
-    Some(out)
 }
 
 #[cfg(test)]

@@ -1,18 +1,12 @@
 //! JSON web tokens (`server/auth/jwt.go`, `server/auth/options.go`).
-//!
-//! Libraries do the cryptography. This module implements the RFC 7519 envelope, compatible with
-//! golang-jwt 4.4.
 
 use std::{collections::BTreeMap, time::Duration};
 
-use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD as BASE64};
+use jwt::{Key, Method, Token};
 use mvcc::AuthInfo;
 use serde_json::{Map, Value, json};
 
-use super::{
-    BAD_OPTIONS,
-    keys::{Family, Key},
-};
+use super::BAD_OPTIONS;
 
 const DEFAULT_TTL: Duration = Duration::from_secs(300);
 const BAD_METHOD: &str = "auth: invalid auth signature method";
@@ -31,7 +25,7 @@ impl Jwt {
     /// # Errors
     /// Invalid options or keys, with etcd's message.
     pub fn new(options: &BTreeMap<&str, &str>) -> Result<Self, String> {
-        let (method, family, ttl, files) = read(options).map_err(|error| {
+        let (name, method, ttl, files) = read(options).map_err(|error| {
             crate::error!("auth/jwt.go:134", "problem loading JWT options", "error" => error);
             BAD_OPTIONS.to_owned()
         })?;
@@ -42,9 +36,9 @@ impl Jwt {
         if !unknown.is_empty() {
             crate::warn!("auth/jwt.go:145", "unknown JWT options", "keys" => unknown);
         }
-        let key = Key::new(family, &files.0, &files.1)?;
+        let key = Key::from_pem(method, &files.0, &files.1)?;
         Ok(Self {
-            method: method.to_owned(),
+            method: name.to_owned(),
             key,
             ttl,
         })
@@ -62,31 +56,13 @@ impl Jwt {
     }
 
     fn read(&self, token: &str, now: u64) -> Result<AuthInfo, &'static str> {
-        let mut segments = token.split('.');
-        let (Some(header), Some(claims), Some(signature), None) = (
-            segments.next(),
-            segments.next(),
-            segments.next(),
-            segments.next(),
-        ) else {
-            return Err("token contains an invalid number of segments");
-        };
-        let parsed = |segment: &str| -> Option<Map<String, Value>> {
-            serde_json::from_slice(&BASE64.decode(segment).ok()?).ok()
-        };
-        let signed = &token[..header.len() + 1 + claims.len()];
-        let header = parsed(header).ok_or("the header is not base64-encoded JSON")?;
-        let claims = parsed(claims).ok_or("the claims are not base64-encoded JSON")?;
+        let token = Token::parse(token)?;
         // Never let the token choose the verification algorithm.
-        if header.get("alg").and_then(Value::as_str) != Some(&self.method) {
+        if token.method() != Some(&self.method) {
             return Err("invalid signing method");
         }
-        let signature = BASE64
-            .decode(signature)
-            .map_err(|_| "the signature is not base64")?;
-        if !self.key.verify(signed.as_bytes(), &signature) {
-            return Err("signature is invalid");
-        }
+        token.verify(&self.key)?;
+        let claims = token.claims;
         check_times(&claims, now as f64)?;
         let username = claims.get("username").and_then(Value::as_str);
         let revision = claims.get("revision").and_then(Value::as_f64);
@@ -104,17 +80,11 @@ impl Jwt {
         let expires = (now_ms + self.ttl.as_millis() as u64) / 1000;
         let header = json!({ "alg": self.method, "typ": "JWT" });
         let claims = json!({ "exp": expires, "revision": revision, "username": user });
-        let signed = format!(
-            "{}.{}",
-            BASE64.encode(header.to_string()),
-            BASE64.encode(claims.to_string())
-        );
-        let signature = self.key.sign(signed.as_bytes())?;
-        Ok(format!("{signed}.{}", BASE64.encode(signature)))
+        jwt::sign(&self.key, &header, &claims)
     }
 }
 
-type Read<'a> = (&'a str, Family, Duration, (Vec<u8>, Vec<u8>));
+type Read<'a> = (&'a str, Method, Duration, (Vec<u8>, Vec<u8>));
 
 fn read<'a>(options: &BTreeMap<&str, &'a str>) -> Result<Read<'a>, String> {
     let option = |name| options.get(name).copied().unwrap_or_default();
@@ -130,9 +100,9 @@ fn read<'a>(options: &BTreeMap<&str, &'a str>) -> Result<Read<'a>, String> {
         path => std::fs::read(path).map_err(|error| format!("open {path}: {}", go::errno(&error))),
     };
     let files = (file("pub-key")?, file("priv-key")?);
-    let method = option("sign-method");
-    let family = Family::of(method).ok_or(BAD_METHOD)?;
-    Ok((method, family, ttl, files))
+    let name = option("sign-method");
+    let method = Method::from_name(name).ok_or(BAD_METHOD)?;
+    Ok((name, method, ttl, files))
 }
 
 /// Validates the time claims like `MapClaims.Valid`: absent or zero claims are ignored, and
@@ -158,6 +128,8 @@ fn check_times(claims: &Map<String, Value>, now: f64) -> Result<(), &'static str
 
 #[cfg(test)]
 mod tests {
+    use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD as BASE64};
+
     use super::*;
 
     fn hmac(dir: &std::path::Path, ttl: &str) -> Jwt {

@@ -1,13 +1,11 @@
 //! Authentication tokens (`server/auth/store.go`, `--auth-token`).
 
-mod ecdsa;
 mod jwt;
-mod keys;
 mod simple;
 
 use std::{collections::BTreeMap, time::Duration};
 
-pub use jwt::Jwt;
+pub use self::jwt::Jwt;
 pub use simple::Simple;
 
 /// etcd's message for invalid options.

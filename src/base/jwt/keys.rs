@@ -1,4 +1,4 @@
-//! Loads JWT signing keys from PEM files (`server/auth/options.go`).
+//! Loads keys from PEM files, like etcd's `server/auth/options.go`.
 
 use ring::{
     hmac,
@@ -18,8 +18,12 @@ const MISMATCH: &str = "auth: public and private keys don't match";
 pub(super) const VERIFY_ONLY: &str = "auth: token signing attempted with verify-only key";
 pub(super) const NOT_SIGNED: &str = "auth: the token could not be signed";
 
-/// A signing method's algorithm family.
-pub(super) enum Family {
+/// A signing method, such as `RS256`.
+#[derive(Clone, Copy)]
+pub struct Method(Family);
+
+#[derive(Clone, Copy)]
+enum Family {
     Hmac(hmac::Algorithm),
     Rsa(
         &'static dyn signature::RsaEncoding,
@@ -30,32 +34,35 @@ pub(super) enum Family {
     Unsupported(&'static str),
 }
 
-impl Family {
-    /// Looks up a `sign-method=` value; `None` if it is unknown.
-    pub(super) fn of(name: &str) -> Option<Self> {
+impl Method {
+    /// Looks up an `alg` value; `None` if it is unknown.
+    pub fn from_name(name: &str) -> Option<Self> {
         use signature as s;
-        Some(match name {
-            "HS256" => Self::Hmac(hmac::HMAC_SHA256),
-            "HS384" => Self::Hmac(hmac::HMAC_SHA384),
-            "HS512" => Self::Hmac(hmac::HMAC_SHA512),
-            "RS256" => Self::Rsa(&s::RSA_PKCS1_SHA256, &s::RSA_PKCS1_2048_8192_SHA256),
-            "RS384" => Self::Rsa(&s::RSA_PKCS1_SHA384, &s::RSA_PKCS1_2048_8192_SHA384),
-            "RS512" => Self::Rsa(&s::RSA_PKCS1_SHA512, &s::RSA_PKCS1_2048_8192_SHA512),
-            "PS256" => Self::Rsa(&s::RSA_PSS_SHA256, &s::RSA_PSS_2048_8192_SHA256),
-            "PS384" => Self::Rsa(&s::RSA_PSS_SHA384, &s::RSA_PSS_2048_8192_SHA384),
-            "PS512" => Self::Rsa(&s::RSA_PSS_SHA512, &s::RSA_PSS_2048_8192_SHA512),
-            "ES256" => Self::Ecdsa(Curve::P256),
-            "ES384" => Self::Ecdsa(Curve::P384),
-            "ES512" => Self::Ecdsa(Curve::P521),
-            "none" => Self::Unsupported("unsupported signing method: *jwt.signingMethodNone"),
-            "EdDSA" => Self::Unsupported("unsupported signing method: *jwt.SigningMethodEd25519"),
+        let family = match name {
+            "HS256" => Family::Hmac(hmac::HMAC_SHA256),
+            "HS384" => Family::Hmac(hmac::HMAC_SHA384),
+            "HS512" => Family::Hmac(hmac::HMAC_SHA512),
+            "RS256" => Family::Rsa(&s::RSA_PKCS1_SHA256, &s::RSA_PKCS1_2048_8192_SHA256),
+            "RS384" => Family::Rsa(&s::RSA_PKCS1_SHA384, &s::RSA_PKCS1_2048_8192_SHA384),
+            "RS512" => Family::Rsa(&s::RSA_PKCS1_SHA512, &s::RSA_PKCS1_2048_8192_SHA512),
+            "PS256" => Family::Rsa(&s::RSA_PSS_SHA256, &s::RSA_PSS_2048_8192_SHA256),
+            "PS384" => Family::Rsa(&s::RSA_PSS_SHA384, &s::RSA_PSS_2048_8192_SHA384),
+            "PS512" => Family::Rsa(&s::RSA_PSS_SHA512, &s::RSA_PSS_2048_8192_SHA512),
+            "ES256" => Family::Ecdsa(Curve::P256),
+            "ES384" => Family::Ecdsa(Curve::P384),
+            "ES512" => Family::Ecdsa(Curve::P521),
+            "none" => Family::Unsupported("unsupported signing method: *jwt.signingMethodNone"),
+            "EdDSA" => Family::Unsupported("unsupported signing method: *jwt.SigningMethodEd25519"),
             _ => return None,
-        })
+        };
+        Some(Self(family))
     }
 }
 
-/// A key and its algorithm. Without the private half it can only verify.
-pub(super) enum Key {
+/// A key and its method. Without the private half it can only verify.
+pub struct Key(Material);
+
+enum Material {
     Hmac(hmac::Key),
     Rsa {
         private: Option<Box<RsaKeyPair>>,
@@ -69,30 +76,48 @@ pub(super) enum Key {
 
 impl Key {
     /// From the contents of the key files; empty for a file that was not named.
-    pub(super) fn new(family: Family, public: &[u8], private: &[u8]) -> Result<Self, String> {
-        match family {
+    pub fn from_pem(method: Method, public: &[u8], private: &[u8]) -> Result<Self, String> {
+        let material = match method.0 {
             Family::Unsupported(why) => Err(why.into()),
             Family::Hmac(_) if private.is_empty() => Err(MISSING.into()),
-            Family::Hmac(algorithm) => Ok(Self::Hmac(hmac::Key::new(algorithm, private))),
+            Family::Hmac(algorithm) => Ok(Material::Hmac(hmac::Key::new(algorithm, private))),
             Family::Rsa(encoding, parameters) => {
-                let private = given(private).map(rsa_private).transpose()?;
+                let private = non_empty(private).map(rsa_private).transpose()?;
                 let of_private = private.as_ref().map(|key| key.public().as_ref().to_vec());
-                let public = halves(of_private, given(public).map(rsa_public).transpose()?)?;
-                Ok(Self::Rsa {
+                let public = matching_public_key(
+                    of_private,
+                    non_empty(public).map(rsa_public).transpose()?,
+                )?;
+                Ok(Material::Rsa {
                     private,
                     public,
                     encoding,
                     parameters,
                 })
             }
-            Family::Ecdsa(curve) => ecdsa::Key::new(curve, public, private).map(Self::Ecdsa),
-        }
+            Family::Ecdsa(curve) => ecdsa::Key::new(curve, public, private).map(Material::Ecdsa),
+        };
+        material.map(Self)
+    }
+
+    /// From the key bits of a SubjectPublicKeyInfo; `None` if the method has no public keys.
+    pub fn from_public_bits(method: Method, public: Vec<u8>) -> Option<Self> {
+        Some(Self(match method.0 {
+            Family::Rsa(encoding, parameters) => Material::Rsa {
+                private: None,
+                public,
+                encoding,
+                parameters,
+            },
+            Family::Ecdsa(curve) => Material::Ecdsa(ecdsa::Key::from_point(curve, public)),
+            Family::Hmac(_) | Family::Unsupported(_) => return None,
+        }))
     }
 
     pub(super) fn sign(&self, message: &[u8]) -> Result<Vec<u8>, String> {
-        match self {
-            Self::Hmac(key) => Ok(hmac::sign(key, message).as_ref().to_vec()),
-            Self::Rsa {
+        match &self.0 {
+            Material::Hmac(key) => Ok(hmac::sign(key, message).as_ref().to_vec()),
+            Material::Rsa {
                 private: Some(key),
                 encoding,
                 ..
@@ -102,30 +127,33 @@ impl Key {
                     .map_err(|_| NOT_SIGNED)?;
                 Ok(signature)
             }
-            Self::Rsa { private: None, .. } => Err(VERIFY_ONLY.into()),
-            Self::Ecdsa(key) => key.sign(message),
+            Material::Rsa { private: None, .. } => Err(VERIFY_ONLY.into()),
+            Material::Ecdsa(key) => key.sign(message),
         }
     }
 
     pub(super) fn verify(&self, message: &[u8], signature: &[u8]) -> bool {
-        match self {
-            Self::Hmac(key) => hmac::verify(key, message, signature).is_ok(),
-            Self::Rsa {
+        match &self.0 {
+            Material::Hmac(key) => hmac::verify(key, message, signature).is_ok(),
+            Material::Rsa {
                 public, parameters, ..
             } => UnparsedPublicKey::new(*parameters, public)
                 .verify(message, signature)
                 .is_ok(),
-            Self::Ecdsa(key) => key.verify(message, signature),
+            Material::Ecdsa(key) => key.verify(message, signature),
         }
     }
 }
 
-pub(super) fn given(pem: &[u8]) -> Option<&[u8]> {
+pub(super) fn non_empty(pem: &[u8]) -> Option<&[u8]> {
     (!pem.is_empty()).then_some(pem)
 }
 
 /// The public key for verification. If both keys are given, they must match.
-pub(super) fn halves<T: PartialEq>(of_private: Option<T>, public: Option<T>) -> Result<T, String> {
+pub(super) fn matching_public_key<T: PartialEq>(
+    of_private: Option<T>,
+    public: Option<T>,
+) -> Result<T, String> {
     match (of_private, public) {
         (Some(one), Some(other)) if one != other => Err(MISMATCH.into()),
         (Some(public), _) | (None, Some(public)) => Ok(public),

@@ -16,7 +16,7 @@ use x509_parser::{
     x509::SubjectPublicKeyInfo,
 };
 
-use super::keys::{NOT_SIGNED, VERIFY_ONLY, given, halves, public_key, section};
+use super::keys::{NOT_SIGNED, VERIFY_ONLY, matching_public_key, non_empty, public_key, section};
 
 /// golang-jwt's error message.
 const NOT_PRIVATE: &str = "key is not a valid ECDSA private key";
@@ -59,16 +59,26 @@ pub(super) struct Key {
 impl Key {
     /// From the contents of the key files; empty for a file that was not named.
     pub(super) fn new(wanted: Curve, public: &[u8], private: &[u8]) -> Result<Self, String> {
-        let private = given(private).map(read_private).transpose()?;
-        let public = given(public).map(read_public).transpose()?;
+        let private = non_empty(private).map(read_private).transpose()?;
+        let public = non_empty(public).map(read_public).transpose()?;
         let of_private = private.as_ref().map(|(curve, key)| (*curve, key.public()));
-        let (curve, public) = halves(of_private, public)?;
+        let (curve, public) = matching_public_key(of_private, public)?;
         Ok(Self {
             wanted,
             curve,
             private: private.map(|(_, key)| key),
             public,
         })
+    }
+
+    /// A verifying key from an uncompressed point.
+    pub(super) fn from_point(curve: Curve, public: Vec<u8>) -> Self {
+        Self {
+            wanted: curve,
+            curve,
+            private: None,
+            public,
+        }
     }
 
     pub(super) fn sign(&self, message: &[u8]) -> Result<Vec<u8>, String> {
@@ -173,12 +183,12 @@ fn read_public(pem: &[u8]) -> Result<(Curve, Vec<u8>), String> {
 /// Wraps a SEC 1 key, as written by `openssl ecparam -genkey`, in PKCS#8.
 fn to_pkcs8(sec1: &[u8], algorithm: &[u8]) -> Vec<u8> {
     let version = [0x02, 0x01, 0x00];
-    let body = [&version[..], algorithm, &tagged(0x04, sec1)].concat();
-    tagged(0x30, &body)
+    let body = [&version[..], algorithm, &der_element(0x04, sec1)].concat();
+    der_element(0x30, &body)
 }
 
 /// DER: a tag, the length, the contents.
-fn tagged(tag: u8, contents: &[u8]) -> Vec<u8> {
+fn der_element(tag: u8, contents: &[u8]) -> Vec<u8> {
     let length = contents.len();
     let mut out = vec![tag];
     if length < 0x80 {
@@ -210,19 +220,19 @@ mod tests {
     }
 
     /// The private key of RFC 6979, A.2.7, as SEC 1 has it.
-    fn key_of_the_rfc() -> Vec<u8> {
+    fn rfc_6979_key() -> Vec<u8> {
         let secret = unhex(
             "00fad06daa62ba3b25d2fb40133da757205de67f5bb0018fee8c86e1b68c7e75caa896eb32f1f47c7085\
              5836a6d16fcc1466f6d8fbec67db89ec0c08b0e996b83538",
         );
-        let curve = tagged(0xa0, &tagged(0x06, &[0x2b, 0x81, 0x04, 0x00, 0x23]));
-        let body = [&[2, 1, 1][..], &tagged(0x04, &secret), &curve].concat();
-        pem("EC PRIVATE KEY", &tagged(0x30, &body))
+        let curve = der_element(0xa0, &der_element(0x06, &[0x2b, 0x81, 0x04, 0x00, 0x23]));
+        let body = [&[2, 1, 1][..], &der_element(0x04, &secret), &curve].concat();
+        pem("EC PRIVATE KEY", &der_element(0x30, &body))
     }
 
     #[test]
-    fn es512_signs_as_the_rfc_says() {
-        let key = Key::new(Curve::P521, b"", &key_of_the_rfc()).expect("a key");
+    fn es512_matches_rfc_6979() {
+        let key = Key::new(Curve::P521, b"", &rfc_6979_key()).expect("a key");
         let expected = unhex(
             "00c328fafcbd79dd77850370c46325d987cb525569fb63c5d3bc53950e6d4c5f174e25a1ee9017b5d450\
              606add152b534931d7d4e8455cc91f9b15bf05ec36e377fa\
@@ -239,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_another_curve_is_read_and_of_no_use() {
+    fn a_key_of_another_curve_loads_but_cannot_be_used() {
         let made = |algorithm| rcgen::KeyPair::generate_for(algorithm).expect("a key");
         let (p256, p384) = (
             made(&rcgen::PKCS_ECDSA_P256_SHA256),
@@ -248,7 +258,7 @@ mod tests {
         let keys = [
             (Curve::P256, p256.serialize_pem().into_bytes()),
             (Curve::P384, p384.serialize_pem().into_bytes()),
-            (Curve::P521, key_of_the_rfc()),
+            (Curve::P521, rfc_6979_key()),
         ];
         for (curve, pem) in &keys {
             let fit = Key::new(*curve, b"", pem).expect("a key");
@@ -270,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_told() {
+    fn invalid_keys_are_reported() {
         let error = |public: &[u8], private: &[u8]| {
             Key::new(Curve::P521, public, private)
                 .map(drop)
