@@ -1,8 +1,10 @@
 //! JSON as Go's `encoding/json` reads and writes it.
 
 mod parse;
+mod scanner;
 
 pub use parse::{MAX_DEPTH, OnKey, depth, parse, type_name};
+pub use scanner::{Scanner, Token};
 
 use crate::fmt::exponent;
 use serde_json::{Number, Value};
@@ -90,6 +92,14 @@ fn json(value: &Value, indent: Option<&str>, depth: usize, out: &mut String) {
             out.push('}');
         }
     }
+}
+
+/// A JSON string.
+#[must_use]
+pub fn string(text: &str) -> String {
+    let mut out = String::new();
+    json_string(text, &mut out);
+    out
 }
 
 /// A string in quotes; `<`, `>` and `&` are escaped, as Go does for HTML's sake.

@@ -3,37 +3,7 @@
 //! `<`, `>` and `&` escaped.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-
-/// Which characters are escaped beyond what JSON requires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Escape {
-    /// `encoding/json`: HTML's characters and the two line separators.
-    Html,
-    /// zap: none.
-    Plain,
-}
-
-/// Writes a JSON string.
-pub fn push_string(out: &mut String, value: &str, escape: Escape) {
-    out.push('"');
-    for c in value.chars() {
-        match c {
-            '"' => out.push_str("\\\""),
-            '\\' => out.push_str("\\\\"),
-            '\n' => out.push_str("\\n"),
-            '\r' => out.push_str("\\r"),
-            '\t' => out.push_str("\\t"),
-            '\u{8}' if escape == Escape::Html => out.push_str("\\b"),
-            '\u{c}' if escape == Escape::Html => out.push_str("\\f"),
-            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' if escape == Escape::Html => {
-                out.push_str(&format!("\\u{:04x}", c as u32));
-            }
-            c if (c as u32) < 0x20 => out.push_str(&format!("\\u{:04x}", c as u32)),
-            c => out.push(c),
-        }
-    }
-    out.push('"');
-}
+pub use go::json::string;
 
 /// An object under construction. Methods that end in `_omit` leave zero values out.
 #[derive(Debug)]
@@ -53,7 +23,7 @@ impl Object {
         if self.out.len() > 1 {
             self.out.push(',');
         }
-        push_string(&mut self.out, name, Escape::Html);
+        self.out.push_str(&string(name));
         self.out.push(':');
         self.out.push_str(json);
         self
@@ -130,13 +100,6 @@ pub fn list<T>(values: &[T], each: impl Fn(&T) -> String) -> String {
         "[{}]",
         values.iter().map(each).collect::<Vec<_>>().join(",")
     )
-}
-
-/// A JSON string.
-pub fn string(value: &str) -> String {
-    let mut out = String::new();
-    push_string(&mut out, value, Escape::Html);
-    out
 }
 
 /// Bytes in base64.

@@ -4,8 +4,6 @@
 use std::fmt::Write as _;
 use std::io::Write as _;
 
-use crate::json;
-
 /// Log severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
@@ -77,7 +75,15 @@ impl Field {
 
 /// zap escapes only what JSON demands, and bytes that aren't UTF-8.
 fn push_zap_string(out: &mut String, value: &str) {
-    json::push_string(out, value, json::Escape::Plain);
+    out.push('"');
+    for c in value.chars() {
+        match c {
+            '"' | '\\' | '\n' | '\r' | '\t' => out.extend(c.escape_default()),
+            ..' ' => out.push_str(&format!("\\u{:04x}", u32::from(c))),
+            c => out.push(c),
+        }
+    }
+    out.push('"');
 }
 
 /// Lines such as `{"level":"warn","ts":"…","logger":"client","caller":"…","msg":"…",…}`.

@@ -1,6 +1,8 @@
 //! A JSON parser that records source positions. Syntax errors match those of Go's `encoding/json`,
 //! which etcd's gateway runs first.
 
+use go::json::{Scanner, Token};
+
 /// Maximum nesting depth, to protect the stack.
 const MAX_DEPTH: usize = 300;
 /// Maximum number of values. A parsed value can be 25 times as large as its text.
@@ -55,18 +57,12 @@ pub(super) fn place(text: &str, offset: usize) -> (usize, usize) {
 /// # Errors
 /// Go's message for the syntax error.
 pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> {
-    let mut reader = Reader {
-        text,
-        at: 0,
-        values: 0,
-    };
-    reader.blanks();
-    if reader.at == text.len() {
+    let mut reader = Reader::new(text);
+    if reader.scanner.skip_space().is_none() {
         return Ok(None);
     }
-    let start = reader.at;
-    reader.value(MAX_DEPTH)?;
-    Ok(Some((start, reader.at)))
+    let start = reader.value(MAX_DEPTH)?.start;
+    Ok(Some((start, reader.offset())))
 }
 
 /// Reads a text that holds one value.
@@ -74,41 +70,44 @@ pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> 
 /// # Errors
 /// Go's message for the syntax error.
 pub(super) fn read(text: &str) -> Result<Node<'_>, String> {
-    let mut reader = Reader {
-        text,
-        at: 0,
-        values: 0,
-    };
-    reader.blanks();
-    reader.value(MAX_DEPTH)
+    Reader::new(text).value(MAX_DEPTH)
+}
+
+fn describe(rest: &[u8], context: &str) -> String {
+    let first = rest
+        .utf8_chunks()
+        .next()
+        .and_then(|chunk| chunk.valid().chars().next());
+    match first.map(go::strconv::quote_char) {
+        Some(found) => format!("invalid character {found} {context}"),
+        None => "unexpected EOF".to_owned(),
+    }
 }
 
 struct Reader<'a> {
     text: &'a str,
-    at: usize,
+    scanner: Scanner<'a>,
     values: usize,
 }
 
 impl<'a> Reader<'a> {
-    fn peek(&self) -> Option<char> {
-        self.text[self.at..].chars().next()
+    fn new(text: &'a str) -> Self {
+        let rest = text.as_bytes();
+        Self {
+            text,
+            scanner: Scanner { rest, describe },
+            values: 0,
+        }
     }
 
-    fn blanks(&mut self) {
-        let rest = &self.text[self.at..];
-        let left = rest.trim_start_matches([' ', '\t', '\r', '\n']);
-        self.at += rest.len() - left.len();
+    fn offset(&self) -> usize {
+        self.text.len() - self.scanner.rest.len()
     }
 
-    /// The error for an unexpected character or end of input.
-    fn unexpected<T>(&self, context: &str) -> Result<T, String> {
-        Err(match self.peek() {
-            None => "unexpected EOF".to_owned(),
-            Some(found) => format!(
-                "invalid character {} {context}",
-                go::strconv::quote_char(found)
-            ),
-        })
+    /// The offset of the next token.
+    fn start(&mut self) -> usize {
+        self.scanner.skip_space();
+        self.offset()
     }
 
     fn value(&mut self, depth: usize) -> Result<Node<'a>, String> {
@@ -119,156 +118,37 @@ impl<'a> Reader<'a> {
         if self.values > MAX_VALUES {
             return Err(TOO_MANY_VALUES.to_owned());
         }
-        let start = self.at;
-        let kind = match self.peek() {
-            Some('{') => self.object(depth)?,
-            Some('[') => self.list(depth)?,
-            Some('"') => self.string()?,
-            Some('-' | '0'..='9') => self.number()?,
-            Some('t') => self.literal("true", Kind::Bool(true))?,
-            Some('f') => self.literal("false", Kind::Bool(false))?,
-            Some('n') => self.literal("null", Kind::Null)?,
-            _ => return self.unexpected("looking for beginning of value"),
+        let start = self.start();
+        let token = self.scanner.value()?;
+        let raw = &self.text[start..self.offset()];
+        let kind = match token {
+            Token::Null => Kind::Null,
+            Token::Bool(value) => Kind::Bool(value),
+            Token::Number(_) => Kind::Number(raw),
+            Token::String(text) => Kind::String(raw, text),
+            Token::Array => self.list(depth)?,
+            Token::Object => self.object(depth)?,
         };
         Ok(Node { kind, start })
     }
 
-    fn literal(&mut self, word: &str, kind: Kind<'a>) -> Result<Kind<'a>, String> {
-        for wanted in word.chars() {
-            if self.peek() != Some(wanted) {
-                return self.unexpected(&format!("in literal {word} (expecting '{wanted}')"));
-            }
-            self.at += 1;
-        }
-        Ok(kind)
-    }
-
-    fn digits(&mut self) -> usize {
-        let rest = &self.text[self.at..];
-        let count = rest.bytes().take_while(u8::is_ascii_digit).count();
-        self.at += count;
-        count
-    }
-
-    fn number(&mut self) -> Result<Kind<'a>, String> {
-        let start = self.at;
-        if self.peek() == Some('-') {
-            self.at += 1;
-        }
-        if self.peek() == Some('0') {
-            self.at += 1;
-        } else if self.digits() == 0 {
-            return self.unexpected("in numeric literal");
-        }
-        if self.peek() == Some('.') {
-            self.at += 1;
-            if self.digits() == 0 {
-                return self.unexpected("after decimal point in numeric literal");
-            }
-        }
-        if matches!(self.peek(), Some('e' | 'E')) {
-            self.at += 1;
-            if matches!(self.peek(), Some('+' | '-')) {
-                self.at += 1;
-            }
-            if self.digits() == 0 {
-                return self.unexpected("in exponent of numeric literal");
-            }
-        }
-        Ok(Kind::Number(&self.text[start..self.at]))
-    }
-
-    fn string(&mut self) -> Result<Kind<'a>, String> {
-        let start = self.at;
-        self.at += 1;
-        loop {
-            match self.peek() {
-                Some('"') => break,
-                Some('\\') => {
-                    self.at += 1;
-                    self.escape()?;
-                }
-                Some('\0'..='\x1f') | None => return self.unexpected("in string literal"),
-                Some(other) => self.at += other.len_utf8(),
-            }
-        }
-        self.at += 1;
-        let raw = &self.text[start..self.at];
-        // Only an unpaired surrogate can fail here; Go substitutes a replacement character.
-        let meaning = serde_json::from_str(raw).unwrap_or_else(|_| "\u{fffd}".to_owned());
-        Ok(Kind::String(raw, meaning))
-    }
-
-    /// What follows a backslash.
-    fn escape(&mut self) -> Result<(), String> {
-        match self.peek() {
-            Some('b' | 'f' | 'n' | 'r' | 't' | '\\' | '/' | '"') => self.at += 1,
-            Some('u') => {
-                self.at += 1;
-                for _ in 0..4 {
-                    if !self.peek().is_some_and(|digit| digit.is_ascii_hexdigit()) {
-                        return self.unexpected("in \\u hexadecimal character escape");
-                    }
-                    self.at += 1;
-                }
-            }
-            _ => return self.unexpected("in string escape code"),
-        }
-        Ok(())
-    }
-
     fn list(&mut self, depth: usize) -> Result<Kind<'a>, String> {
-        self.at += 1;
-        self.blanks();
         let mut items = Vec::new();
-        if self.peek() == Some(']') {
-            self.at += 1;
-            return Ok(Kind::List(items));
-        }
-        loop {
-            self.blanks();
+        while self.scanner.has_item(items.is_empty())? {
             items.push(self.value(depth - 1)?);
-            self.blanks();
-            match self.peek() {
-                Some(',') => self.at += 1,
-                Some(']') => break,
-                _ => return self.unexpected("after array element"),
-            }
         }
-        self.at += 1;
         Ok(Kind::List(items))
     }
 
     fn object(&mut self, depth: usize) -> Result<Kind<'a>, String> {
-        self.at += 1;
-        self.blanks();
         let mut fields = Vec::new();
-        if self.peek() == Some('}') {
-            self.at += 1;
-            return Ok(Kind::Object(fields));
-        }
-        loop {
-            self.blanks();
-            let start = self.at;
-            if self.peek() != Some('"') {
-                return self.unexpected("looking for beginning of object key string");
-            }
-            let kind = self.string()?;
-            self.blanks();
-            if self.peek() != Some(':') {
-                return self.unexpected("after object key");
-            }
-            self.at += 1;
-            self.blanks();
+        while self.scanner.has_field(fields.is_empty())? {
+            let start = self.start();
+            let key = self.scanner.key()?;
+            let kind = Kind::String(&self.text[start..self.offset()], key);
+            self.scanner.colon()?;
             fields.push((Node { kind, start }, self.value(depth - 1)?));
-            self.blanks();
-            match self.peek() {
-                Some(',') => self.at += 1,
-                Some('}') => break,
-                _ => return self.unexpected("after object key:value pair"),
-            }
         }
-        self.at += 1;
         Ok(Kind::Object(fields))
     }
 }

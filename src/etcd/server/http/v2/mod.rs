@@ -45,7 +45,7 @@ impl V2Handler {
 
     /// Handles a request for a v2 path, and returns any other request as the error.
     pub async fn handle(&self, request: Request) -> Result<Response, Box<Request>> {
-        let Some(path) = go::url::path_unescape(request.uri().path().as_bytes()).ok() else {
+        let Ok(path) = go::url::path_unescape(request.uri().path().as_bytes()) else {
             return Ok(answer::error(StatusCode::BAD_REQUEST, "400 Bad Request"));
         };
         if !path.starts_with(b"/v2") && !mux::clean(&path).starts_with(b"/v2") {
