@@ -11,7 +11,6 @@ use wire::etcdserverpb as pb;
 use crate::{
     grpc::{Result, decode, encode},
     kv::Kv,
-    namespace::prefix_end,
     upstream::Upstream,
 };
 
@@ -46,7 +45,7 @@ impl Registry {
         if !self.prefix.is_empty() {
             let key = Bytes::from(format!("{}/", self.prefix));
             let request = pb::RangeRequest {
-                range_end: prefix_end(&key),
+                range_end: wire::request::prefix_end(&key).into(),
                 key,
                 ..Default::default()
             };

@@ -4,18 +4,11 @@ use bytes::Bytes;
 use wire::{
     etcdserverpb::{TxnRequest, TxnResponse, request_op::Request, response_op::Response},
     mvccpb::KeyValue,
+    request::prefix_end,
 };
 
 /// The prefix; an empty one changes nothing.
 pub(crate) struct Namespace(pub Bytes);
-
-/// The end of the range of all keys with this prefix.
-pub(crate) fn prefix_end(prefix: &[u8]) -> Bytes {
-    match prefix.iter().rposition(|byte| *byte < 0xff) {
-        Some(at) => [&prefix[..at], &[prefix[at] + 1]].concat().into(),
-        None => Bytes::from_static(&[0]),
-    }
-}
 
 impl Namespace {
     pub(crate) fn enter(&self, key: &mut Bytes) {
@@ -27,7 +20,7 @@ impl Namespace {
         self.enter(key);
         match end[..] {
             [] => {}
-            [0] => *end = prefix_end(&self.0),
+            [0] => *end = prefix_end(&self.0).into(),
             _ => self.enter(end),
         }
     }

@@ -6,11 +6,13 @@
 //! fields here, so that the encodings match. Every `bytes` field is [`bytes::Bytes`], so that a
 //! decoded message shares its buffer.
 //!
-//! This crate holds no logic: types only.
+//! Apart from the constructors in [`request`], this crate holds only types.
 
 #![forbid(unsafe_code)]
 // Generated code is not ours to lint.
 #![allow(clippy::all, rust_2018_idioms)]
+
+pub mod request;
 
 pub mod mvccpb {
     tonic::include_proto!("mvccpb");

@@ -285,17 +285,3 @@ pub fn deadline(invocation: &Invocation) -> Instant {
 fn nanos(nanos: i64) -> Duration {
     Duration::from_nanos(nanos.max(0) as u64)
 }
-
-/// The end of the range of all keys that begin with `prefix`.
-pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.last_mut() {
-        if *last < 0xff {
-            *last += 1;
-            return end;
-        }
-        end.pop();
-    }
-    // Nothing but 0xff: to the end of all keys.
-    vec![0]
-}

@@ -29,12 +29,13 @@ pub mod watch;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
+pub use crate::client::block_on;
 use crate::client::{self, CallOptions, Client, Config, Retry, RpcError, login};
-pub use crate::client::{block_on, prefix_end};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::{self, Invocation};
 use crate::print::{Format, Printer, Show, Style};
 use go::strconv;
+use wire::request::prefix_end;
 
 /// `etcdctl help`.
 pub fn help(invocation: &mut Invocation) -> Outcome {

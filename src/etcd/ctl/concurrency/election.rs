@@ -2,12 +2,9 @@
 
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
+use wire::request::{self, created_at, delete_op, first_kv, oldest, prefix_end, put_op, range_op};
 
-use super::{
-    CLEAN_UP, Error, Lease, created_at, first_created, get, is_delete, own_key, put_op, range_of,
-    range_op, txn, wait_for_older,
-};
-use crate::client::prefix_end;
+use super::{CLEAN_UP, Error, Lease, get, is_delete, own_key, txn, wait_for_older};
 use crate::client::{Client, RpcError, WatchEvent, Watcher};
 use crate::exit::Outcome;
 
@@ -53,10 +50,7 @@ impl<'a> Election<'a> {
 
     async fn stand(&self, lease: &Lease, proposal: &[u8]) -> Result<Candidate, Error> {
         let key = own_key(&self.prefix, lease.id);
-        let own = pb::RangeRequest {
-            key: key.clone().into(),
-            ..Default::default()
-        };
+        let own = request::get(&key);
         let request = pb::TxnRequest {
             compare: vec![created_at(&key, 0)],
             success: vec![put_op(&key, proposal, lease.id)],
@@ -70,7 +64,7 @@ impl<'a> Election<'a> {
         if response.succeeded {
             return Ok(candidate);
         }
-        let own = range_of(&response, 0).and_then(|range| range.kvs.first());
+        let own = first_kv(&response.responses, 0);
         candidate.revision = own.map_or(0, |kv| kv.create_revision);
         if own.is_none_or(|kv| kv.value[..] != *proposal)
             && let Err(error) = self.proclaim(&candidate, lease, proposal).await
@@ -101,15 +95,9 @@ impl<'a> Election<'a> {
 
     /// Withdraws from the election.
     pub async fn resign(&self, candidate: &Candidate) -> Result<(), RpcError> {
-        let delete = pb::DeleteRangeRequest {
-            key: candidate.key.clone().into(),
-            ..Default::default()
-        };
         let request = pb::TxnRequest {
             compare: vec![created_at(&candidate.key, candidate.revision)],
-            success: vec![pb::RequestOp {
-                request: Some(pb::request_op::Request::RequestDeleteRange(delete)),
-            }],
+            success: vec![delete_op(&candidate.key)],
             failure: Vec::new(),
         };
         txn(self.client, request).await.map(|_| ())
@@ -121,7 +109,7 @@ impl<'a> Election<'a> {
         mut tell: impl FnMut(&pb::RangeResponse) -> Outcome,
     ) -> Result<Outcome, RpcError> {
         loop {
-            let mut response = get(self.client, first_created(&self.prefix)).await?;
+            let mut response = get(self.client, oldest(&self.prefix)).await?;
             let now = response.header.unwrap_or_default();
             let (mut header, leader) = match response.kvs.first() {
                 Some(leader) => (now, leader.clone()),

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use wire::etcdserverpb as pb;
-use wire::etcdserverpb::range_request::{SortOrder, SortTarget};
+use wire::etcdserverpb::range_request::SortOrder;
+use wire::request::{self, oldest};
 
-use crate::client::prefix_end;
 use crate::client::{self, Client, Retry, RpcError, WatchEvent, Watcher, keep_alive};
 
 pub use election::Election;
@@ -112,27 +112,11 @@ async fn get(client: &Client, request: pb::RangeRequest) -> Result<pb::RangeResp
 
 /// Reads one key.
 pub async fn get_key(client: &Client, key: &[u8]) -> Result<pb::RangeResponse, RpcError> {
-    let request = pb::RangeRequest {
-        key: key.to_vec().into(),
-        ..Default::default()
-    };
-    get(client, request).await
+    get(client, request::get(key)).await
 }
 
 async fn txn(client: &Client, request: pb::TxnRequest) -> Result<pb::TxnResponse, RpcError> {
     ask(client, "/etcdserverpb.KV/Txn", request, Retry::Once).await
-}
-
-/// The oldest key of a prefix.
-fn first_created(prefix: &[u8]) -> pb::RangeRequest {
-    pb::RangeRequest {
-        key: prefix.to_vec().into(),
-        range_end: prefix_end(prefix).into(),
-        limit: 1,
-        sort_order: SortOrder::Ascend.into(),
-        sort_target: SortTarget::Create.into(),
-        ..Default::default()
-    }
 }
 
 /// `PREFIX` and the lease's ID in hexadecimal.
@@ -142,43 +126,6 @@ fn own_key(prefix: &[u8], lease: i64) -> Vec<u8> {
     key
 }
 
-/// Whether the key was created at that revision; 0 when it must not exist.
-fn created_at(key: &[u8], revision: i64) -> pb::Compare {
-    pb::Compare {
-        result: pb::compare::CompareResult::Equal.into(),
-        target: pb::compare::CompareTarget::Create.into(),
-        key: key.to_vec().into(),
-        target_union: Some(pb::compare::TargetUnion::CreateRevision(revision)),
-        ..Default::default()
-    }
-}
-
-fn put_op(key: &[u8], value: &[u8], lease: i64) -> pb::RequestOp {
-    let put = pb::PutRequest {
-        key: key.to_vec().into(),
-        value: value.to_vec().into(),
-        lease,
-        ..Default::default()
-    };
-    pb::RequestOp {
-        request: Some(pb::request_op::Request::RequestPut(put)),
-    }
-}
-
-fn range_op(range: pb::RangeRequest) -> pb::RequestOp {
-    pb::RequestOp {
-        request: Some(pb::request_op::Request::RequestRange(range)),
-    }
-}
-
-/// The range response at index `at` of a transaction.
-fn range_of(response: &pb::TxnResponse, at: usize) -> Option<&pb::RangeResponse> {
-    match response.responses.get(at)?.response.as_ref()? {
-        pb::response_op::Response::ResponseRange(range) => Some(range),
-        _ => None,
-    }
-}
-
 /// Waits until all keys under the prefix created at or before `revision` are deleted. Only the
 /// newest is watched, so each deletion wakes a single waiter.
 async fn wait_for_older(client: &Client, prefix: &[u8], revision: i64) -> Result<(), Error> {
@@ -186,7 +133,7 @@ async fn wait_for_older(client: &Client, prefix: &[u8], revision: i64) -> Result
         let request = pb::RangeRequest {
             sort_order: SortOrder::Descend.into(),
             max_create_revision: revision,
-            ..first_created(prefix)
+            ..oldest(prefix)
         };
         let response = get(client, request).await?;
         let Some(last) = response.kvs.first() else {

@@ -1,11 +1,9 @@
 //! A distributed lock, as in `mutex.go`.
 
 use wire::etcdserverpb as pb;
+use wire::request::{self, created_at, first_kv, oldest, put_op, range_op};
 
-use super::{
-    CLEAN_UP, Error, Lease, ask, created_at, first_created, get_key, own_key, put_op, range_of,
-    range_op, txn, wait_for_older,
-};
+use super::{CLEAN_UP, Error, Lease, ask, get_key, own_key, txn, wait_for_older};
 use crate::client::{Client, Retry, RpcError};
 
 /// One contender's handle on a lock.
@@ -69,11 +67,8 @@ impl<'a> Mutex<'a> {
     }
 
     async fn ask_for_it(&self) -> Result<Asked, RpcError> {
-        let own = pb::RangeRequest {
-            key: self.key.clone().into(),
-            ..Default::default()
-        };
-        let owner = || range_op(first_created(&self.prefix));
+        let own = request::get(&self.key);
+        let owner = || range_op(oldest(&self.prefix));
         let request = pb::TxnRequest {
             compare: vec![created_at(&self.key, 0)],
             success: vec![put_op(&self.key, b"", self.lease), owner()],
@@ -83,11 +78,9 @@ impl<'a> Mutex<'a> {
         let now = response.header.map_or(0, |header| header.revision);
         let mine = match response.succeeded {
             true => now,
-            false => range_of(&response, 0)
-                .and_then(|range| range.kvs.first())
-                .map_or(0, |kv| kv.create_revision),
+            false => first_kv(&response.responses, 0).map_or(0, |kv| kv.create_revision),
         };
-        let owner = range_of(&response, 1).and_then(|range| range.kvs.first());
+        let owner = first_kv(&response.responses, 1);
         Ok(match owner.is_none_or(|kv| kv.create_revision == mine) {
             true => Asked::Had(now),
             false => Asked::Behind(mine),

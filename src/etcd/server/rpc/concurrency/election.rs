@@ -7,6 +7,7 @@ use tonic::{Request, Response, Status};
 use wire::{
     etcdserverpb::{ResponseHeader, TxnRequest},
     mvccpb::KeyValue,
+    request::{created_at, delete_op, first_kv, get, oldest, prefix_end, put_op, range_op},
     v3electionpb::{
         CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
         ProclaimRequest, ProclaimResponse, ResignRequest, ResignResponse,
@@ -14,10 +15,7 @@ use wire::{
     },
 };
 
-use super::{
-    Caller, Context, Watch, created_at, delete_op, first_kv, get, is_delete, oldest, own_key,
-    prefix, prefix_end, put_op, range_op, revision,
-};
+use super::{Caller, Context, Watch, is_delete, own_key, prefix, revision};
 
 /// Number of proclamations buffered for a slow observer.
 const BUFFER: usize = 16;
@@ -202,7 +200,12 @@ impl Caller {
         prefix: &Bytes,
         since: i64,
     ) -> Result<(ResponseHeader, KeyValue), Ended> {
-        let watch = Watch::new(&self.context, prefix.clone(), prefix_end(prefix), since);
+        let watch = Watch::new(
+            &self.context,
+            prefix.clone(),
+            prefix_end(prefix).into(),
+            since,
+        );
         let mut watch = watch.map_err(|_| Ended)?;
         loop {
             let ready = watch.next().await.map_err(|_| Ended)?;

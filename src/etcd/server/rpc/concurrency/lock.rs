@@ -1,16 +1,13 @@
 //! `v3lockpb.Lock` (`server/etcdserver/api/v3lock`).
 
-use bytes::Bytes;
 use tonic::{Request, Response, Status};
 use wire::{
     etcdserverpb::{DeleteRangeRequest, TxnRequest},
+    request::{created_at, delete_op, first_kv, get, oldest, put_op, range_op},
     v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse, lock_server::Lock},
 };
 
-use super::{
-    Caller, Context, answer, created_at, delete_op, first_kv, get, oldest, own_key, prefix, put_op,
-    range_op, revision,
-};
+use super::{Caller, Context, answer, own_key, prefix, revision};
 
 #[tonic::async_trait]
 impl Lock for Context {
@@ -22,10 +19,7 @@ impl Lock for Context {
         let key = own_key(&prefix, lease);
         let acquire = TxnRequest {
             compare: vec![created_at(&key, 0)],
-            success: vec![
-                put_op(&key, &Bytes::new(), lease),
-                range_op(oldest(&prefix)),
-            ],
+            success: vec![put_op(&key, b"", lease), range_op(oldest(&prefix))],
             failure: vec![range_op(get(&key)), range_op(oldest(&prefix))],
         };
         let tried = caller.txn(acquire).await?;

@@ -11,13 +11,11 @@ use mvcc::{Wake, WatchEvents, WatchStream};
 use tonic::{Extensions, Request, Response, Status, metadata::MetadataMap};
 use wire::{
     etcdserverpb::{
-        self as pb, Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RangeRequest,
-        RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse, WatchCreateRequest,
-        compare::{CompareResult, CompareTarget, TargetUnion},
-        range_request::{SortOrder, SortTarget},
-        request_op, response_op,
+        self as pb, LeaseGrantRequest, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
+        WatchCreateRequest, range_request::SortOrder,
     },
-    mvccpb::{Event, KeyValue},
+    mvccpb::Event,
+    request::oldest,
 };
 
 use super::{Context, watch::Waker};
@@ -198,86 +196,11 @@ fn prefix(name: &[u8]) -> Bytes {
     [name, b"/"].concat().into()
 }
 
-/// The range end for a prefix that ends in a slash.
-fn prefix_end(prefix: &Bytes) -> Bytes {
-    let mut end = prefix.to_vec();
-    if let Some(last) = end.last_mut() {
-        *last += 1;
-    }
-    end.into()
-}
-
 /// The key of a lease; Go writes a negative number with its sign.
 fn own_key(prefix: &Bytes, lease: i64) -> Bytes {
     let sign = if lease < 0 { "-" } else { "" };
     let digits = format!("{sign}{:x}", lease.unsigned_abs());
     [prefix, digits.as_bytes()].concat().into()
-}
-
-/// Reads the oldest key of a prefix.
-fn oldest(prefix: &Bytes) -> RangeRequest {
-    RangeRequest {
-        key: prefix.clone(),
-        range_end: prefix_end(prefix),
-        limit: 1,
-        sort_order: SortOrder::Ascend.into(),
-        sort_target: SortTarget::Create.into(),
-        ..RangeRequest::default()
-    }
-}
-
-fn get(key: &Bytes) -> RangeRequest {
-    RangeRequest {
-        key: key.clone(),
-        ..RangeRequest::default()
-    }
-}
-
-/// A compare that succeeds if the key was created at `revision`; 0 means it doesn't exist.
-fn created_at(key: &Bytes, revision: i64) -> Compare {
-    Compare {
-        result: CompareResult::Equal.into(),
-        target: CompareTarget::Create.into(),
-        key: key.clone(),
-        target_union: Some(TargetUnion::CreateRevision(revision)),
-        ..Compare::default()
-    }
-}
-
-fn put_op(key: &Bytes, value: &Bytes, lease: i64) -> RequestOp {
-    op(request_op::Request::RequestPut(PutRequest {
-        key: key.clone(),
-        value: value.clone(),
-        lease,
-        ..PutRequest::default()
-    }))
-}
-
-fn range_op(request: RangeRequest) -> RequestOp {
-    op(request_op::Request::RequestRange(request))
-}
-
-fn delete_op(key: &Bytes) -> RequestOp {
-    op(request_op::Request::RequestDeleteRange(
-        DeleteRangeRequest {
-            key: key.clone(),
-            ..DeleteRangeRequest::default()
-        },
-    ))
-}
-
-fn op(request: request_op::Request) -> RequestOp {
-    RequestOp {
-        request: Some(request),
-    }
-}
-
-/// The first key of a range within a transaction's response.
-fn first_kv(responses: &[ResponseOp], at: usize) -> Option<&KeyValue> {
-    match responses.get(at)?.response.as_ref()? {
-        response_op::Response::ResponseRange(range) => range.kvs.first(),
-        _ => None,
-    }
 }
 
 fn revision(header: Option<&pb::ResponseHeader>) -> i64 {
@@ -292,7 +215,7 @@ mod tests {
     fn keys_are_named_as_the_reference_names_them() {
         let prefix = prefix(b"lock");
         assert_eq!(prefix, &b"lock/"[..]);
-        assert_eq!(prefix_end(&prefix), &b"lock0"[..]);
+        assert_eq!(wire::request::prefix_end(&prefix), &b"lock0"[..]);
         assert_eq!(own_key(&prefix, 0x39_0d), &b"lock/390d"[..]);
         assert_eq!(own_key(&prefix, -255), &b"lock/-ff"[..]);
         assert_eq!(own_key(&prefix, i64::MIN), &b"lock/-8000000000000000"[..]);
