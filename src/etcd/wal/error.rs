@@ -67,9 +67,6 @@ pub enum Error {
     /// A snapshot's db file is missing.
     #[error("snap: snapshot file doesn't exist")]
     NoDbSnapshot,
-    /// The v2 store can't be parsed.
-    #[error("the v2 store in a snapshot can't be read: {0}")]
-    V2Store(String),
 }
 
 /// `Result` of this crate.

@@ -4,7 +4,7 @@
 //!   A segment is a run of 8-byte aligned frames, each a `walpb.Record`; a CRC-32C
 //!   runs through all records of all segments. [`Wal`] appends, [`read_all`] reads.
 //! * A snapshot file `<term>-<index>.snap` is a `snappb.snapshot` around a
-//!   `raftpb.Snapshot` whose data is etcd's v2 store as JSON ([`v2store`]).
+//!   `raftpb.Snapshot` whose data is etcd's v2 store as JSON.
 //!   [`Snapshotter`] saves and loads them, and the `<index>.snap.db` files beside them.
 //!
 //! Both formats are interchangeable with etcd 3.5.16's (`server/wal`,
@@ -21,7 +21,6 @@ mod log;
 mod name;
 mod read;
 mod snap;
-pub mod v2store;
 
 pub use audit::{Audit, Damage, audit};
 pub use error::Error;

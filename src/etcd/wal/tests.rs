@@ -252,7 +252,7 @@ fn snapshots_are_saved_and_the_newest_good_one_is_loaded() {
     let snapshotter = Snapshotter::new(home.path());
     assert!(matches!(snapshotter.load(), Err(Error::NoSnapshot)));
     let snapshot = |index| wire::raftpb::Snapshot {
-        data: Some(v2store::document(&[], &[], None).into()),
+        data: Some(b"{}".to_vec().into()),
         metadata: SnapshotMetadata {
             index,
             term: 2,
@@ -290,43 +290,6 @@ fn snapshots_are_saved_and_the_newest_good_one_is_loaded() {
     drop(snapshotter.receive_db(10).unwrap());
     snapshotter.release_dbs(10).unwrap();
     assert!(snapshotter.db_path(9).is_err());
-}
-
-#[test]
-fn a_v2_document_lists_the_members() {
-    let member = v2store::Member {
-        id: 0xbe2d_219f_31d8_3897,
-        peer_urls: vec!["http://127.0.0.1:2380".into()],
-        is_learner: false,
-        name: "a".into(),
-        client_urls: vec!["http://127.0.0.1:2379".into()],
-    };
-    let text = String::from_utf8(v2store::document(
-        std::slice::from_ref(&member),
-        &[7],
-        Some("3.5.0"),
-    ))
-    .unwrap();
-    let read = v2store::parse(text.as_bytes()).unwrap();
-    assert_eq!(read.members, [member]);
-    assert_eq!(read.removed, [7]);
-    assert_eq!(read.version.as_deref(), Some("3.5.0"));
-    let value: serde_json::Value = serde_json::from_str(&text).unwrap();
-    let cluster = &value["Root"]["Children"]["0"]["Children"];
-    let files = &cluster["members"]["Children"]["be2d219f31d83897"]["Children"];
-    assert_eq!(
-        files["raftAttributes"]["Value"],
-        r#"{"peerURLs":["http://127.0.0.1:2380"]}"#
-    );
-    assert_eq!(
-        files["attributes"]["Value"],
-        r#"{"name":"a","clientURLs":["http://127.0.0.1:2379"]}"#
-    );
-    assert_eq!(cluster["version"]["Value"], "3.5.0");
-    assert_eq!(
-        cluster["removed_members"]["Children"]["7"]["Path"],
-        "/0/removed_members/7"
-    );
 }
 
 proptest! {

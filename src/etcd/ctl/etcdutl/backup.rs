@@ -229,15 +229,7 @@ fn translate(document: &[u8], member: &Member) -> Result<Vec<u8>, OfflineError> 
     };
     let mut store: serde_json::Value =
         serde_json::from_slice(document).map_err(|error| failed(&error))?;
-    let mine = wal::v2store::document(
-        &[wal::v2store::Member {
-            id: member.id,
-            peer_urls: member.peer_urls.clone(),
-            ..Default::default()
-        }],
-        &[],
-        None,
-    );
+    let mine = mvcc::v2::initial_document(std::slice::from_ref(member));
     let mine: serde_json::Value = serde_json::from_slice(&mine).map_err(|error| failed(&error))?;
     let cluster = store
         .pointer_mut("/Root/Children/0/Children")

@@ -397,17 +397,8 @@ fn write_log(wal_dir: &Path, snap_dir: &Path, cluster: &NewCluster) -> Result<()
         voters,
         ..Default::default()
     };
-    let members: Vec<wal::v2store::Member> = cluster
-        .members
-        .iter()
-        .map(|member| wal::v2store::Member {
-            id: member.id,
-            peer_urls: member.peer_urls.clone(),
-            ..Default::default()
-        })
-        .collect();
     let snapshot = raftpb::Snapshot {
-        data: Some(wal::v2store::document(&members, &[], None).into()),
+        data: Some(mvcc::v2::initial_document(&cluster.members).into()),
         metadata: raftpb::SnapshotMetadata {
             conf_state: conf_state.clone(),
             index: commit,

@@ -5,6 +5,7 @@
 //! snapshot's data (see [`Store::save`]) and the later log entries. Every change comes from an
 //! entry, which carries its own time; the caller's clock only affects reported TTLs.
 
+mod cluster;
 mod error;
 mod event;
 mod history;
@@ -18,6 +19,7 @@ mod store;
 mod tests;
 mod write;
 
+pub use cluster::{initial_document, read_membership};
 pub use error::{Code, Error};
 pub use event::{Action, Event, NodeView};
 pub use hub::{Taken, Watcher};

@@ -339,8 +339,8 @@ impl Applier {
         if self.store().compaction_pending().is_some() {
             self.server.0.compaction.notify_one();
         }
-        let mut membership =
-            snapshots::membership(&snapshot).map_err(|error| trouble("its members", &error))?;
+        let mut membership = mvcc::v2::read_membership(snapshot.data())
+            .map_err(|error| trouble("its members", &error))?;
         membership.downgrade = self.store().membership().downgrade.clone();
         self.store().set_membership(membership);
         crate::info!("etcdserver/server.go:1400", "restoring v2 store");

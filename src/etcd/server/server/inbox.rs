@@ -60,8 +60,10 @@ impl RaftInbox for Inbox {
             }
             // Once in the log, a snapshot that can't be installed would prevent every start.
             if message.r#type() == MessageType::MsgSnap {
-                super::snapshots::membership(&message.snapshot)
-                    .and_then(|_| inner.snapshotter.db_path(message.snapshot.metadata.index))
+                mvcc::v2::read_membership(message.snapshot.data()).map_err(EtcdError::Peer)?;
+                inner
+                    .snapshotter
+                    .db_path(message.snapshot.metadata.index)
                     .map_err(|error| EtcdError::Peer(error.to_string()))?;
             }
             if message.r#type() == MessageType::MsgApp {

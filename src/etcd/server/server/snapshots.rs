@@ -3,8 +3,7 @@
 
 use std::io;
 
-use mvcc::{Member, Membership, Store};
-use wal::v2store;
+use mvcc::Store;
 use wire::raftpb as pb;
 
 use super::Config;
@@ -53,27 +52,6 @@ pub(crate) fn recover_v2(
         );
     }
     Ok(())
-}
-
-/// The membership that a snapshot holds.
-pub(crate) fn membership(snapshot: &pb::Snapshot) -> Result<Membership, wal::Error> {
-    let read = v2store::parse(snapshot.data())?;
-    let members = read.members.into_iter().map(|member| {
-        let member = Member {
-            id: member.id,
-            peer_urls: member.peer_urls,
-            is_learner: member.is_learner,
-            name: member.name,
-            client_urls: member.client_urls,
-        };
-        (member.id, member)
-    });
-    Ok(Membership {
-        members: members.collect(),
-        removed: read.removed.into_iter().collect(),
-        version: read.version,
-        ..Membership::default()
-    })
 }
 
 /// The db as it is sent.

@@ -102,9 +102,9 @@ fn snapshots(
             Ok(snapshot) => {
                 let metadata = &snapshot.metadata;
                 if let Err(error) =
-                    wal::v2store::parse(snapshot.data.as_deref().unwrap_or_default())
+                    mvcc::v2::read_membership(snapshot.data.as_deref().unwrap_or_default())
                 {
-                    report.error(&name, error.to_string());
+                    report.error(&name, error);
                 }
                 let known = recorded
                     .iter()

@@ -116,7 +116,7 @@ pub(super) fn restart(
     // Membership is rebuilt from the snapshot and all later entries. The database only applies
     // those above its consistent index.
     let mut membership = match &snapshot {
-        Some(snapshot) => snapshots::membership(snapshot).map_err(storage)?,
+        Some(snapshot) => mvcc::v2::read_membership(snapshot.data()).map_err(EtcdError::Storage)?,
         None => mvcc::Membership::default(),
     };
     let stored = backend.store.membership();
