@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use proptest::prelude::*;
 
 use crate::fault_disk::FaultDisk;
-use crate::surgery::{RawFile, locate};
+use crate::surgery::{RawFile, tests::locate};
 use crate::{Bucket, Db, HEADER_BYTES, Meta, Options, PageHeader, Result, check};
 
 const PAGE: usize = 1024;
@@ -291,16 +291,12 @@ proptest! {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), bytes).unwrap();
         let raw = RawFile::open(file.path()).unwrap();
-        let _ = raw.list_pages();
         let _ = locate(file.path(), &[b"flat"], b"key");
         let _ = raw.clear_elements(page, 1, Some(3));
-        let _ = raw.clear_page(page + 1);
+        let _ = raw.clear_elements(page + 1, 0, None);
         let _ = raw.flip(page, 5, 1);
-        let _ = raw.copy_page(page, page + 2);
         let _ = raw.zero_page(page + 3);
-        let _ = raw.revert_meta();
         let _ = raw.abandon_freelist();
-        let _ = raw.list_pages();
     }
 }
 
@@ -400,6 +396,6 @@ fn a_page_size_that_cannot_be_is_refused() {
         std::fs::write(file.path(), bytes).unwrap();
         let raw = RawFile::open(file.path()).unwrap();
         assert_eq!(raw.page_size(), 4096);
-        assert!(raw.list_pages().is_ok());
+        assert!(raw.read_page(2).is_ok());
     }
 }

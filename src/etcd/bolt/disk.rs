@@ -45,13 +45,6 @@ pub(crate) struct FileDisk {
 const LOCK_RETRY: Duration = Duration::from_millis(50);
 
 impl FileDisk {
-    /// Wraps an open file without locking it.
-    pub(crate) fn unlocked(file: std::fs::File) -> FileDisk {
-        FileDisk {
-            file: Box::new(file),
-        }
-    }
-
     /// Opens and locks the file; creates it (mode 0600) unless read-only.
     pub(crate) fn open(path: &Path, options: &Options) -> Result<FileDisk> {
         let name: Arc<str> = path.display().to_string().into();

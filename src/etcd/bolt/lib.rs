@@ -53,8 +53,6 @@ mod scan;
 mod spill;
 pub mod surgery;
 #[cfg(test)]
-mod surgery_tests;
-#[cfg(test)]
 mod tests;
 #[cfg(test)]
 mod thread_tests;

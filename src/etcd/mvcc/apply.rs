@@ -410,7 +410,6 @@ impl Store {
                 Some(_) => {}
                 None => {
                     batch.put(bucket::MEMBERS_REMOVED, &key, bucket::REMOVED);
-                    cluster.stored_removed.insert(change.node_id);
                     if cluster.stored.remove(&change.node_id) {
                         batch.delete(bucket::MEMBERS, &key);
                     }
@@ -431,26 +430,6 @@ impl Store {
         let mut state = self.state.write();
         state.view.gathering.conf_state = Some(conf_state.clone());
         self.cluster.lock().conf_state = Some(conf_state.clone());
-    }
-
-    /// Overwrites the stored members with the in-memory ones and clears the stored removed IDs, as
-    /// etcd does for force-new-cluster and snapshot restore. Persisted by the next commit.
-    pub fn push_membership(&self) {
-        let mut state = self.state.write();
-        let batch = &mut state.view.gathering;
-        let mut cluster = self.cluster.lock();
-        for id in std::mem::take(&mut cluster.stored) {
-            batch.delete(bucket::MEMBERS, &member_key(id));
-        }
-        for id in std::mem::take(&mut cluster.stored_removed) {
-            batch.delete(bucket::MEMBERS_REMOVED, &member_key(id));
-        }
-        let membership = cluster.membership.clone();
-        for (id, member) in &membership.members {
-            let json = member_to_json(member);
-            batch.put(bucket::MEMBERS, &member_key(*id), json.as_bytes());
-            cluster.stored.insert(*id);
-        }
     }
 
     /// Sets the consistent index and term. They may move backwards, because a restored snapshot

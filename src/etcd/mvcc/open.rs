@@ -26,7 +26,6 @@ pub(crate) struct Loaded {
     pub membership: Membership,
     /// Members that the buckets `members` and `members_removed` have.
     pub stored_members: BTreeSet<u64>,
-    pub stored_removed: BTreeSet<u64>,
     pub compactions: Compactions,
     pub conf_state: Option<ConfState>,
 }
@@ -95,7 +94,6 @@ pub(crate) fn load(db: &bolt::Db, config: &Config) -> Result<Loaded> {
         lessor,
         alarms,
         stored_members: membership.members.keys().copied().collect(),
-        stored_removed: membership.removed.clone(),
         membership,
         compactions,
         conf_state,
@@ -226,6 +224,5 @@ fn each(
 pub(crate) struct Cluster {
     pub membership: Arc<Membership>,
     pub stored: BTreeSet<u64>,
-    pub stored_removed: BTreeSet<u64>,
     pub conf_state: Option<ConfState>,
 }

@@ -74,7 +74,6 @@ impl Store {
             cluster: Mutex::new(Cluster {
                 membership: Arc::new(loaded.membership),
                 stored: loaded.stored_members,
-                stored_removed: loaded.stored_removed,
                 conf_state: loaded.conf_state,
             }),
             compactions: Mutex::new(loaded.compactions),
@@ -99,7 +98,6 @@ impl Store {
             alarms,
             membership,
             stored_members,
-            stored_removed,
             compactions,
             conf_state,
         } = open::load(&db, &self.config)?;
@@ -111,7 +109,6 @@ impl Store {
             *self.cluster.lock() = Cluster {
                 membership: Arc::new(membership),
                 stored: stored_members,
-                stored_removed,
                 conf_state,
             };
             *self.compactions.lock() = compactions;

@@ -2,7 +2,6 @@
 
 mod ids;
 mod json;
-mod sha1;
 mod state;
 mod urls;
 

@@ -1,9 +1,119 @@
-//! Tests that page edits take effect and that the consistency check detects them.
+//! Page edits for the tests of this crate, and tests that they take effect and that the
+//! consistency check detects them.
 
 use std::path::{Path, PathBuf};
 
-use crate::surgery::{RawFile, locate};
-use crate::{Db, Options, PageKind, check};
+use super::{RawFile, locate_in};
+use crate::format::{FLAG_BRANCH, FLAG_LEAF, Meta, NO_FREELIST, PageHeader};
+use crate::node::{Child, Encoder, Items, Node};
+use crate::{Db, Error, Options, Page, PageKind, Result, check};
+
+impl RawFile {
+    /// Inverts the bits of `mask` in one byte of page `id`.
+    pub(crate) fn flip(&self, id: u64, at: usize, mask: u8) -> Result<()> {
+        let page = self.read_page(id)?;
+        match page.data.get(at) {
+            Some(byte) => self.write_bytes(id, at, &[byte ^ mask]),
+            None => Err(self.argument(format!(
+                "page {id} has {} bytes; offset {at} is out of range",
+                page.data.len()
+            ))),
+        }
+    }
+
+    /// Fills page `id` and its overflow with zeros.
+    pub(crate) fn zero_page(&self, id: u64) -> Result<()> {
+        let page = self.read_page(id)?;
+        self.write_page(id, &vec![0; page.data.len()])
+    }
+
+    /// Removes elements `start..end` (`None` means to the end) from a branch or leaf. Returns true
+    /// if pages may have become unreachable, which invalidates the on-disk freelist: see
+    /// [`RawFile::abandon_freelist`].
+    pub(crate) fn clear_elements(&self, id: u64, start: usize, end: Option<usize>) -> Result<bool> {
+        let raw = self.read_page(id)?;
+        if !matches!(raw.header.kind(), PageKind::Branch | PageKind::Leaf) {
+            return Err(self.argument(format!(
+                "can't clear elements in {:?} page",
+                raw.header.kind().to_string()
+            )));
+        }
+        let page =
+            Page::parse(raw.header.id, raw.data.into()).map_err(|damage| Error::Corrupt {
+                file: self.name.clone(),
+                page: id,
+                expected: damage.expected,
+                found: damage.found,
+            })?;
+        if page.is_empty() {
+            return Ok(false);
+        }
+        let end = end.unwrap_or(page.len());
+        if start >= end || end > page.len() {
+            return Err(self.argument(format!(
+                "elements {start} to {end} are not a valid range of the {} elements in page {id}",
+                page.len()
+            )));
+        }
+        let mut node = Node::from_page(&page);
+        match &mut node.items {
+            Items::Branch(items) => drop(items.drain(start..end)),
+            Items::Leaf(items) => drop(items.drain(start..end)),
+        }
+        node.measure();
+        let pages = node.size.div_ceil(self.page_size);
+        self.write_page(id, &encode(&node, page.id(), pages, self.page_size))?;
+        Ok(!page.is_leaf() || pages as u32 - 1 != page.overflow())
+    }
+
+    /// Removes the freelist from both meta pages, so that it is rebuilt on the next open.
+    pub(crate) fn abandon_freelist(&self) -> Result<()> {
+        for (id, meta) in (0..).zip(self.metas()?) {
+            if let Ok(meta) = meta {
+                let mut page = vec![0; self.page_size];
+                Meta {
+                    freelist: NO_FREELIST,
+                    ..meta
+                }
+                .write(&mut page, id);
+                self.write_page(id, &page)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Like [`locate_in`], for a file that isn't open for writing.
+pub(crate) fn locate(path: &Path, bucket: &[&[u8]], key: &[u8]) -> Result<Vec<u64>> {
+    let options = Options {
+        read_only: true,
+        lock_timeout: Some(std::time::Duration::ZERO),
+        ..Options::default()
+    };
+    locate_in(&Db::open(path, options)?, bucket, key)
+}
+
+/// A node whose children are all pages, as bytes.
+fn encode(node: &Node, id: u64, pages: usize, page_size: usize) -> Vec<u8> {
+    let leaf = matches!(node.items, Items::Leaf(_));
+    let mut out = Encoder::new(id, leaf, node.len(), pages, pages * page_size);
+    match &node.items {
+        Items::Leaf(items) => items.iter().for_each(|item| out.leaf(item)),
+        Items::Branch(items) => {
+            for item in items {
+                if let Child::Page(child) = item.child {
+                    out.branch(&item.key, child);
+                }
+            }
+        }
+    }
+    let data = out.finish();
+    debug_assert!(matches!(
+        PageHeader::read(&data).map(|header| header.flags),
+        Some(FLAG_BRANCH | FLAG_LEAF)
+    ));
+    data.to_vec()
+}
 
 /// A database of 3000 keys in `key`, and the path it lies at.
 fn sample(freelist_sync: bool) -> (tempfile::TempDir, PathBuf) {
@@ -57,33 +167,6 @@ fn key_count(path: &Path) -> usize {
 }
 
 #[test]
-fn the_list_shows_every_page_once() {
-    for freelist_sync in [false, true] {
-        let (_dir, path) = sample(freelist_sync);
-        let raw = RawFile::open_read_only(&path).unwrap();
-        let list = raw.list_pages().unwrap();
-        assert_eq!(list[0].kind, PageKind::Meta);
-        assert_eq!(list[1].kind, PageKind::Meta);
-        let (_, meta) = raw.active_meta().unwrap();
-        let pages: u64 = list
-            .iter()
-            .map(|page| match page.free {
-                Some(true) => 1,
-                _ => u64::from(page.overflow) + 1,
-            })
-            .sum();
-        assert_eq!(pages, meta.high_water);
-        assert!(
-            list.iter()
-                .any(|page| page.overflow == 2 && page.free == Some(false))
-        );
-        let free = list.iter().filter(|page| page.free == Some(true)).count();
-        let db = Db::open(&path, Options::default()).unwrap();
-        assert_eq!(db.free_bytes(), free as u64 * 4096);
-    }
-}
-
-#[test]
 fn a_key_is_located_and_its_leaf_damaged() {
     let (_dir, path) = sample(false);
     assert_eq!(findings(&path), [""; 0]);
@@ -134,7 +217,7 @@ fn elements_are_cleared() {
     assert_eq!(findings(&path), [""; 0]);
     assert!(raw.clear_elements(leaf, 5, Some(5)).is_err());
     assert!(raw.clear_elements(0, 0, None).is_err());
-    assert!(!raw.clear_page(leaf).unwrap());
+    assert!(!raw.clear_elements(leaf, 0, None).unwrap());
     assert_eq!(key_count(&path), all - on_leaf);
     // A branch that loses a child leaves a page that nobody owns.
     assert!(raw.clear_elements(way[0], 2, Some(3)).unwrap());
@@ -153,15 +236,6 @@ fn elements_are_cleared() {
 }
 
 #[test]
-fn the_last_commit_is_undone() {
-    let (_dir, path) = sample(false);
-    assert_eq!(key_count(&path), 3001);
-    RawFile::open(&path).unwrap().revert_meta().unwrap();
-    assert_eq!(key_count(&path), 2001);
-    assert_eq!(findings(&path), [""; 0]);
-}
-
-#[test]
 fn pages_that_are_not_there_are_refused() {
     let (_dir, path) = sample(false);
     let raw = RawFile::open(&path).unwrap();
@@ -171,8 +245,6 @@ fn pages_that_are_not_there_are_refused() {
     assert!(raw.write_page(3, &[0; 100]).is_err());
     assert!(raw.flip(3, 5000, 1).is_err());
     assert!(RawFile::open(&path.with_extension("none")).is_err());
-    raw.copy_page(3, 4).unwrap();
-    assert_eq!(raw.read_page(4).unwrap().header.id, 4);
 }
 
 /// Freelist errors are reported with bbolt's messages.
