@@ -25,6 +25,7 @@ mod log;
 mod password;
 mod print;
 mod snapshot;
+mod staging;
 mod table;
 mod v2;
 

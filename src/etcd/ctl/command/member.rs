@@ -118,21 +118,15 @@ pub fn remove(invocation: &mut Invocation) -> Outcome {
             )
             .await
             .map_err(failed)?;
-        let header = response.header.unwrap_or_default();
-        session.show(&Sentence {
-            text: format!(
-                "Member {id:16x} removed from cluster {:16x}",
-                header.cluster_id
-            ),
-            json: json::members(
-                session.printer.style.hex,
-                response.header.as_ref(),
-                None,
-                &response.members,
-            ),
-            protobuf: Some(response.encode_to_vec()),
-            fields: None,
-        })
+        let (header, members) = (response.header, &response.members);
+        confirm(
+            &session,
+            id,
+            "removed from",
+            header,
+            members,
+            response.encode_to_vec(),
+        )
     })
 }
 
@@ -148,21 +142,15 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
             .ask("/etcdserverpb.Cluster/MemberUpdate", request, Retry::Once)
             .await
             .map_err(failed)?;
-        let header = response.header.unwrap_or_default();
-        session.show(&Sentence {
-            text: format!(
-                "Member {id:16x} updated in cluster {:16x}",
-                header.cluster_id
-            ),
-            json: json::members(
-                session.printer.style.hex,
-                response.header.as_ref(),
-                None,
-                &response.members,
-            ),
-            protobuf: Some(response.encode_to_vec()),
-            fields: None,
-        })
+        let (header, members) = (response.header, &response.members);
+        confirm(
+            &session,
+            id,
+            "updated in",
+            header,
+            members,
+            response.encode_to_vec(),
+        )
     })
 }
 
@@ -179,22 +167,34 @@ pub fn promote(invocation: &mut Invocation) -> Outcome {
             )
             .await
             .map_err(failed)?;
-        let header = response.header.unwrap_or_default();
         // The reference crashes here in every format but the simple one; ours prints.
-        session.show(&Sentence {
-            text: format!(
-                "Member {id:16x} promoted in cluster {:16x}",
-                header.cluster_id
-            ),
-            json: json::members(
-                session.printer.style.hex,
-                response.header.as_ref(),
-                None,
-                &response.members,
-            ),
-            protobuf: Some(response.encode_to_vec()),
-            fields: None,
-        })
+        let (header, members) = (response.header, &response.members);
+        confirm(
+            &session,
+            id,
+            "promoted in",
+            header,
+            members,
+            response.encode_to_vec(),
+        )
+    })
+}
+
+/// Prints that a member was changed; `change` is, for example, `removed from`.
+fn confirm(
+    session: &Session,
+    id: u64,
+    change: &str,
+    header: Option<pb::ResponseHeader>,
+    members: &[pb::Member],
+    protobuf: Vec<u8>,
+) -> Outcome {
+    let cluster = header.unwrap_or_default().cluster_id;
+    session.show(&Sentence {
+        text: format!("Member {id:16x} {change} cluster {cluster:16x}"),
+        json: json::members(session.printer.style.hex, header.as_ref(), None, members),
+        protobuf: Some(protobuf),
+        fields: None,
     })
 }
 

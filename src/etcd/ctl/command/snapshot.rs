@@ -7,7 +7,8 @@ use crate::client::{self, Config};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
 use crate::print;
-use crate::snapshot::{self, RestoreOptions, StatusFormat};
+use crate::print::Format;
+use crate::snapshot::{self, RestoreOptions};
 
 /// `etcdctl snapshot save`.
 pub fn save(invocation: &mut Invocation) -> Outcome {
@@ -69,7 +70,7 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
     {
         return Err(Exit::error(go::os::path_error("stat", &path(file), &error)));
     }
-    let format = StatusFormat::parse(invocation.text("write-out"))?;
+    let format = Format::parse(invocation.text("write-out"))?;
     let status = snapshot::status(&path(file)).map_err(|error| Exit::error(error.to_string()))?;
     print::stdout(status.show(format)?.as_bytes())
 }

@@ -17,6 +17,7 @@ use wire::walpb;
 
 use super::{OfflineError, database_file, open, snap_dir, wal_dir};
 use crate::log::{Field, Level, console};
+use crate::staging::Staging;
 
 /// The source and destination of a backup.
 #[derive(Debug, Clone)]
@@ -52,12 +53,16 @@ pub fn backup(plan: &Backup) -> Result<(), OfflineError> {
         demand_empty(dir)?;
     }
     let member = lonely_member()?;
-    let work = Work::begin(&plan.backup_dir, plan.backup_wal_dir.as_deref())?;
+    let mut work = Staging::create(&plan.backup_dir, plan.backup_wal_dir.as_deref(), "copying")?;
     let from = copy_snapshot(&plan.data_dir, &work.member.join("snap"), &member)?;
     let log = read_log(&source_wal, &from, plan.with_v3)?;
     copy_database(plan, &work.member.join("snap").join("db"), &member, &log)?;
     write_log(&work.wal, &log, &from)?;
-    work.finish()
+    // A rename replaces an empty directory, but not one that holds empty directories.
+    for dir in [target_snap, wal_dir(&plan.backup_dir)] {
+        let _ = fs::remove_dir(dir);
+    }
+    Ok(work.finish()?)
 }
 
 fn demand_empty(dir: &Path) -> Result<(), OfflineError> {
@@ -84,90 +89,6 @@ fn lonely_member() -> Result<Member, OfflineError> {
         peer_urls: vec![PEER_URL.into()],
         ..Member::default()
     })
-}
-
-/// Staging directories, which etcd ignores until they are renamed.
-struct Work {
-    member: PathBuf,
-    wal: PathBuf,
-    renames: Vec<(PathBuf, PathBuf)>,
-    /// The backup's directory, if it was not there before.
-    made: Option<PathBuf>,
-    done: bool,
-}
-
-impl Work {
-    fn begin(backup_dir: &Path, wal: Option<&Path>) -> Result<Self, OfflineError> {
-        let made = (!backup_dir.exists()).then(|| backup_dir.to_owned());
-        let part = backup_dir.join("member.copying");
-        // Remove leftovers from an earlier attempt.
-        let _ = fs::remove_dir_all(&part);
-        make_dir(&part.join("snap"))?;
-        let mut renames = Vec::new();
-        let wal = match wal {
-            None => part.join("wal"),
-            Some(dir) => {
-                let mut name = dir.as_os_str().to_owned();
-                name.push(".copying");
-                let wal = PathBuf::from(name);
-                let _ = fs::remove_dir_all(&wal);
-                if let Some(parent) = wal.parent().filter(|p| !p.as_os_str().is_empty()) {
-                    make_dir(parent)?;
-                }
-                renames.push((wal.clone(), dir.to_owned()));
-                wal
-            }
-        };
-        renames.push((part.clone(), backup_dir.join("member")));
-        Ok(Self {
-            member: part,
-            wal,
-            renames,
-            made,
-            done: false,
-        })
-    }
-
-    fn finish(mut self) -> Result<(), OfflineError> {
-        for (from, to) in &self.renames {
-            // The target may exist and contain empty directories.
-            let _ = fs::remove_dir(to.join("snap"));
-            let _ = fs::remove_dir(to.join("wal"));
-            let _ = fs::remove_dir(to);
-            fs::rename(from, to).map_err(OfflineError::file("rename", from))?;
-            let parent = to.parent().filter(|p| !p.as_os_str().is_empty());
-            let parent = parent.unwrap_or(Path::new("."));
-            File::open(parent)
-                .and_then(|dir| dir.sync_all())
-                .map_err(OfflineError::file("sync", parent))?;
-        }
-        self.done = true;
-        Ok(())
-    }
-}
-
-impl Drop for Work {
-    fn drop(&mut self) {
-        if !self.done {
-            for (from, _) in &self.renames {
-                // Best effort; leftovers are recognisable by name.
-                let _ = fs::remove_dir_all(from);
-            }
-            if let Some(dir) = &self.made {
-                // Not empty means that someone else has put something there.
-                let _ = fs::remove_dir(dir);
-            }
-        }
-    }
-}
-
-fn make_dir(dir: &Path) -> Result<(), OfflineError> {
-    use std::os::unix::fs::DirBuilderExt as _;
-    fs::DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(dir)
-        .map_err(OfflineError::file("mkdir", dir))
 }
 
 /// Copies the latest raft snapshot with the new membership, and returns its WAL record (index 0 if

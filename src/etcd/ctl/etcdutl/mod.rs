@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use bolt::{Db, Options};
 
+use crate::staging::FileError;
+
 /// How long to wait for the database lock before reporting it as in use.
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -31,15 +33,8 @@ pub enum OfflineError {
     #[error(transparent)]
     Log(#[from] wal::Error),
     /// A file operation failed.
-    #[error("{}", go::os::path_error(.operation, .path, .source))]
-    File {
-        /// Go's name of the operation.
-        operation: &'static str,
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        source: std::io::Error,
-    },
+    #[error(transparent)]
+    File(#[from] FileError),
     /// Any other error.
     #[error("{0}")]
     Other(String),
@@ -59,11 +54,7 @@ impl OfflineError {
     }
 
     fn file(operation: &'static str, path: &Path) -> impl Fn(std::io::Error) -> Self {
-        move |source| Self::File {
-            operation,
-            path: path.to_owned(),
-            source,
-        }
+        move |source| FileError::new(operation, path, source).into()
     }
 }
 

@@ -6,19 +6,14 @@ use std::path::{Path, PathBuf};
 use go::os;
 use go::quote;
 
+use crate::staging::FileError;
+
 /// Why a snapshot operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
     /// A file operation failed.
-    #[error("{}", os::path_error(.operation, .path, .source))]
-    File {
-        /// Go's name of the operation.
-        operation: &'static str,
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    File(#[from] FileError),
     /// The snapshot's temporary file can't be created.
     #[error("could not open {} ({})", .path.display(), os::path_error("open", .path, .source))]
     Part {
@@ -103,11 +98,7 @@ impl SnapshotError {
 
     /// A failed file operation.
     pub fn file(operation: &'static str, path: &Path, source: io::Error) -> Self {
-        Self::File {
-            operation,
-            path: path.to_owned(),
-            source,
-        }
+        FileError::new(operation, path, source).into()
     }
 }
 

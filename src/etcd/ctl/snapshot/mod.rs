@@ -12,7 +12,7 @@ mod status;
 pub use defrag::defragment;
 pub use restore::{RestoreOptions, restore};
 pub use save::save;
-pub use status::{StatusFormat, status};
+pub use status::status;
 
 /// Bytes of the SHA-256 at the end of a snapshot.
 const HASH_LENGTH: u64 = 32;

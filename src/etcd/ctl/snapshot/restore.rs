@@ -5,9 +5,8 @@
 //! that covers the entries. Unlike etcd, we only rename the directories into place once they are
 //! complete.
 
-use std::fs::{self, DirBuilder, File};
-use std::os::unix::fs::DirBuilderExt as _;
-use std::path::{Component, Path, PathBuf};
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bolt::{Db, Options, WriteTx};
@@ -20,6 +19,7 @@ use super::copy::{Copied, Source};
 use super::error::SnapshotError;
 use super::status::main_revision;
 use crate::log::{Field, Level, console};
+use crate::staging::{Staging, clean};
 
 /// Options for a restore.
 #[derive(Debug, Clone)]
@@ -49,8 +49,8 @@ pub struct RestoreOptions {
 /// The term of a restored log's initial entries.
 const TERM: u64 = 1;
 
-/// The temporary name of the `member` directory.
-const PART: &str = "member.restoring";
+/// The suffix of directories that are being restored.
+const SUFFIX: &str = "restoring";
 
 /// Restores a snapshot into a new data directory.
 pub fn restore(options: &RestoreOptions) -> Result<(), SnapshotError> {
@@ -87,13 +87,15 @@ pub fn restore(options: &RestoreOptions) -> Result<(), SnapshotError> {
     );
 
     let source = Source::open(&options.snapshot)?;
-    let mut work = Workplace::prepare(data_dir, &member, options.wal_dir.as_deref())?;
+    let mut work = Staging::create(data_dir, options.wal_dir.as_deref(), SUFFIX)?;
     let snap_dir = work.member.join("snap");
-    make_dir(&snap_dir)?;
     let copied = source
         .copy_to(&snap_dir.join("db"), options.skip_hash_check)
         .map_err(|error| match error {
-            SnapshotError::MissingHash | SnapshotError::WrongHash { .. } => work.leave(error),
+            // etcd leaves the copy of a rejected file, which must be removed before retrying.
+            SnapshotError::MissingHash | SnapshotError::WrongHash { .. } => {
+                work.keep_unfinished().map_or_else(Into::into, |()| error)
+            }
             error => error,
         })?;
     rewrite(copied, &cluster, options.revision_bump)?;
@@ -114,139 +116,7 @@ fn is_empty(dir: &Path) -> bool {
         Ok(entries) => entries,
         Err(_) => return false,
     };
-    entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == PART))
-}
-
-/// Normalises a path like Go's `filepath.Join`.
-fn clean(path: &Path) -> PathBuf {
-    let mut cleaned = PathBuf::new();
-    for part in path.components() {
-        match part {
-            Component::CurDir => {}
-            Component::ParentDir
-                if matches!(cleaned.components().next_back(), Some(Component::Normal(_))) =>
-            {
-                cleaned.pop();
-            }
-            part => cleaned.push(part),
-        }
-    }
-    cleaned
-}
-
-fn make_dir(dir: &Path) -> Result<(), SnapshotError> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(dir)
-        .map_err(|error| SnapshotError::file("mkdir", dir, error))
-}
-
-/// Staging directories, which etcd ignores until they are renamed.
-struct Workplace {
-    member: PathBuf,
-    wal: PathBuf,
-    /// Pairs of temporary and final paths, in rename order.
-    renames: Vec<(PathBuf, PathBuf)>,
-    /// A directory that we created, and remove on failure.
-    made: Option<PathBuf>,
-    done: bool,
-}
-
-impl Workplace {
-    fn prepare(
-        data_dir: &Path,
-        member: &Path,
-        wal_dir: Option<&Path>,
-    ) -> Result<Self, SnapshotError> {
-        let made = (!data_dir.exists()).then(|| data_dir.to_owned());
-        make_dir(data_dir)?;
-        let part = data_dir.join(PART);
-        // Remove leftovers from an earlier attempt.
-        let _ = fs::remove_dir_all(&part);
-        let mut renames = Vec::new();
-        let wal = match wal_dir {
-            None => part.join("wal"),
-            Some(dir) => {
-                let mut name = clean(dir).into_os_string();
-                name.push(".restoring");
-                let wal = PathBuf::from(name);
-                if let Some(parent) = wal.parent().filter(|p| !p.as_os_str().is_empty()) {
-                    make_dir(parent)?;
-                }
-                // Remove leftovers from an earlier attempt.
-                let _ = fs::remove_dir_all(&wal);
-                renames.push((wal.clone(), dir.to_owned()));
-                wal
-            }
-        };
-        renames.push((part.clone(), member.to_owned()));
-        Ok(Self {
-            member: part,
-            wal,
-            renames,
-            made,
-            done: false,
-        })
-    }
-
-    /// Leaves the copy of a rejected file where etcd would, so that it must be removed before
-    /// retrying. Returns `refused`.
-    fn leave(&mut self, refused: SnapshotError) -> SnapshotError {
-        let Some((part, member)) = self.renames.last() else {
-            return refused;
-        };
-        match fs::rename(part, member) {
-            Ok(()) => {
-                self.done = true;
-                refused
-            }
-            Err(error) => SnapshotError::file("rename", part, error),
-        }
-    }
-
-    /// Renames the directories into place, rolling back on failure.
-    fn finish(&mut self) -> Result<(), SnapshotError> {
-        sync_dir(&self.member.join("snap"))?;
-        sync_dir(&self.member)?;
-        for (count, (from, to)) in self.renames.iter().enumerate() {
-            if let Err(error) = fs::rename(from, to) {
-                for (from, to) in &self.renames[..count] {
-                    // Move it back, so that it is cleaned up with the rest.
-                    let _ = fs::rename(to, from);
-                }
-                return Err(SnapshotError::file("rename", from, error));
-            }
-        }
-        self.done = true;
-        for (_, to) in &self.renames {
-            let parent = to.parent().filter(|p| !p.as_os_str().is_empty());
-            sync_dir(parent.unwrap_or(Path::new(".")))?;
-        }
-        Ok(())
-    }
-}
-
-fn sync_dir(dir: &Path) -> Result<(), SnapshotError> {
-    File::open(dir)
-        .and_then(|file| file.sync_all())
-        .map_err(|error| SnapshotError::file("sync", dir, error))
-}
-
-impl Drop for Workplace {
-    fn drop(&mut self) {
-        if self.done {
-            return;
-        }
-        for (from, _) in &self.renames {
-            // Best effort; leftovers are recognisable by name.
-            let _ = fs::remove_dir_all(from);
-        }
-        if let Some(dir) = &self.made {
-            // Not empty means that someone else has put something there.
-            let _ = fs::remove_dir(dir);
-        }
-    }
+    entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == *format!("member.{SUFFIX}")))
 }
 
 /// Replaces the members in one transaction. etcd uses four, but the intermediate states are never

@@ -11,6 +11,7 @@ use wire::mvccpb::KeyValue;
 use super::error::SnapshotError;
 use crate::exit::{Exit, code};
 use crate::json::Object;
+use crate::print::Format;
 use crate::table;
 use go::humanize;
 
@@ -30,38 +31,9 @@ pub struct Status {
     pub version: String,
 }
 
-/// The formats that a status has.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StatusFormat {
-    /// Human-readable text.
-    Simple,
-    /// One field per line.
-    Fields,
-    /// JSON.
-    Json,
-    /// A valid format that this command doesn't support.
-    Protobuf,
-    /// A table.
-    Table,
-}
-
-impl StatusFormat {
-    /// Reads the value of `--write-out`.
-    pub fn parse(name: &str) -> Result<Self, Exit> {
-        Ok(match name {
-            "simple" => Self::Simple,
-            "fields" => Self::Fields,
-            "json" => Self::Json,
-            "protobuf" => Self::Protobuf,
-            "table" => Self::Table,
-            _ => return Err(Exit::new(code::BAD_FEATURE, "unsupported output format")),
-        })
-    }
-}
-
 impl Status {
     /// The text to print.
-    pub fn show(&self, format: StatusFormat) -> Result<String, Exit> {
+    pub fn show(&self, format: Format) -> Result<String, Exit> {
         let columns = if etcd_version::since_3_6() { 5 } else { 4 };
         let row = &[
             format!("{:x}", self.hash),
@@ -72,8 +44,8 @@ impl Status {
         ][..columns];
         let version = row.get(4);
         Ok(match format {
-            StatusFormat::Simple => format!("{}\n", row.join(", ")),
-            StatusFormat::Fields => format!(
+            Format::Simple => format!("{}\n", row.join(", ")),
+            Format::Fields => format!(
                 "\"Hash\" : {}\n\"Revision\" : {}\n\"Keys\" : {}\n\"Size\" : {}\n{}",
                 self.hash,
                 self.revision,
@@ -81,7 +53,7 @@ impl Status {
                 self.bytes,
                 version.map_or_else(String::new, |version| format!("\"Version\" : {version}\n"))
             ),
-            StatusFormat::Json => {
+            Format::Json => {
                 let object = Object::default()
                     .plain("hash", self.hash)
                     .plain("revision", self.revision)
@@ -90,11 +62,11 @@ impl Status {
                     .option("version", version, |version| crate::json::string(version));
                 format!("{}\n", object.end())
             }
-            StatusFormat::Table => table::render(
+            Format::Table => table::render(
                 &["hash", "revision", "total keys", "total size", "version"][..columns],
                 &[row.to_vec()],
             ),
-            StatusFormat::Protobuf => {
+            Format::Protobuf => {
                 return Err(Exit::new(
                     code::BAD_FEATURE,
                     "protobuf not supported as output format",

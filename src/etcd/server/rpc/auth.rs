@@ -5,7 +5,7 @@ use mvcc::Response as Applied;
 use tonic::{Request, Response, Status};
 use wire::etcdserverpb::{auth_server::Auth, *};
 
-use super::{Context, caller, status};
+use super::{Context, caller, respond, status};
 use crate::server::EtcdError;
 
 /// Proposes a request and extracts the matching response type.
@@ -59,11 +59,7 @@ impl Auth for Context {
         request: Request<AuthenticateRequest>,
     ) -> Result<Response<AuthenticateResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .authenticate(request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(self.server.authenticate(request.into_inner()).await)
     }
 
     async fn user_add(

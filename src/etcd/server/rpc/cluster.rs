@@ -7,7 +7,7 @@ use wire::etcdserverpb::{
     MemberUpdateRequest, MemberUpdateResponse, cluster_server::Cluster,
 };
 
-use super::{Context, access::Access, caller, status};
+use super::{Context, access::Access, caller, respond};
 
 #[tonic::async_trait]
 impl Cluster for Context {
@@ -16,11 +16,11 @@ impl Cluster for Context {
         request: Request<MemberAddRequest>,
     ) -> Result<Response<MemberAddResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .member_add(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .member_add(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     async fn member_remove(
@@ -28,11 +28,11 @@ impl Cluster for Context {
         request: Request<MemberRemoveRequest>,
     ) -> Result<Response<MemberRemoveResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .member_remove(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .member_remove(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     async fn member_update(
@@ -40,11 +40,11 @@ impl Cluster for Context {
         request: Request<MemberUpdateRequest>,
     ) -> Result<Response<MemberUpdateResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .member_update(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .member_update(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     async fn member_list(
@@ -54,11 +54,7 @@ impl Cluster for Context {
         self.admit_unary(request.metadata(), false)?;
         self.require_since_3_6(&caller(&request), Access::User)
             .await?;
-        self.server
-            .member_list(request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(self.server.member_list(request.into_inner()).await)
     }
 
     async fn member_promote(
@@ -66,10 +62,10 @@ impl Cluster for Context {
         request: Request<MemberPromoteRequest>,
     ) -> Result<Response<MemberPromoteResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .member_promote(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .member_promote(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 }

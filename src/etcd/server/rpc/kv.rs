@@ -7,7 +7,7 @@ use wire::etcdserverpb::{
 };
 
 use super::framing::{Chunk, Reply, Responses};
-use super::{Context, access::Access, caller, status};
+use super::{Context, access::Access, caller, respond};
 
 impl Context {
     pub(super) async fn range_stream(
@@ -22,11 +22,11 @@ impl Context {
         request: &Request<RangeRequest>,
     ) -> Result<Response<RangeResponse>, Status> {
         self.admit_unary(request.metadata(), request.get_ref().serializable)?;
-        self.server
-            .range(&caller(request), request.get_ref().clone())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .range(&caller(request), request.get_ref().clone())
+                .await,
+        )
     }
 
     /// If the connection has no room for the response, drops it, waits and reads again.
@@ -47,11 +47,11 @@ impl Context {
         request: Request<PutRequest>,
     ) -> Result<Response<PutResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .put(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .put(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     pub(super) async fn delete_range(
@@ -59,11 +59,11 @@ impl Context {
         request: Request<DeleteRangeRequest>,
     ) -> Result<Response<DeleteRangeResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .delete_range(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .delete_range(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     pub(super) async fn txn(
@@ -71,11 +71,11 @@ impl Context {
         request: Request<TxnRequest>,
     ) -> Result<Response<TxnResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
-        self.server
-            .txn(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .txn(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     pub(super) async fn compact(
@@ -85,10 +85,10 @@ impl Context {
         self.admit_unary(request.metadata(), false)?;
         self.require_since_3_6(&caller(&request), Access::Admin)
             .await?;
-        self.server
-            .compact(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .compact(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 }

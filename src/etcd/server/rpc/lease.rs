@@ -9,7 +9,7 @@ use wire::etcdserverpb::{
 };
 
 use super::framing::{Chunk, Requests, Responses, decode};
-use super::{Context, access::Access, caller, status};
+use super::{Context, access::Access, caller, respond, status};
 use crate::server::{Caller, EtcdError};
 
 fn not_found(error: &EtcdError) -> bool {
@@ -27,11 +27,11 @@ impl Context {
         self.admit_unary(request.metadata(), false)?;
         self.require_since_3_6(&caller(&request), Access::User)
             .await?;
-        self.server
-            .lease_grant(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .lease_grant(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     pub(super) async fn lease_revoke(
@@ -41,11 +41,11 @@ impl Context {
         self.admit_unary(request.metadata(), false)?;
         self.require_since_3_6(&caller(&request), Access::User)
             .await?;
-        self.server
-            .lease_revoke(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .lease_revoke(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     pub(super) fn lease_keep_alive(

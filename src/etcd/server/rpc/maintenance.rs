@@ -14,7 +14,7 @@ use wire::etcdserverpb::{
     alarm_request::AlarmAction, maintenance_server::Maintenance,
 };
 
-use super::{Context, access::Access, caller, status};
+use super::{Context, access::Access, caller, respond, status};
 use crate::{measures::measures, server::EtcdError};
 
 /// Snapshot chunk size in bytes, as in etcd.
@@ -38,11 +38,11 @@ impl Maintenance for Context {
             _ => Access::Admin,
         };
         self.require_since_3_6(&caller(&request), access).await?;
-        self.server
-            .alarm(&caller(&request), request.into_inner())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(
+            self.server
+                .alarm(&caller(&request), request.into_inner())
+                .await,
+        )
     }
 
     async fn status(
@@ -75,11 +75,7 @@ impl Maintenance for Context {
     async fn hash(&self, request: Request<HashRequest>) -> Result<Response<HashResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.admit_admin(&request).await?;
-        self.server
-            .hash()
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(self.server.hash().await)
     }
 
     async fn hash_kv(
@@ -88,11 +84,7 @@ impl Maintenance for Context {
     ) -> Result<Response<HashKvResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.admit_admin(&request).await?;
-        self.server
-            .hash_kv(request.into_inner().revision)
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(self.server.hash_kv(request.into_inner().revision).await)
     }
 
     async fn snapshot(
@@ -141,11 +133,7 @@ impl Maintenance for Context {
         self.admit_unary(request.metadata(), false)?;
         self.require_since_3_6(&caller(&request), Access::Admin)
             .await?;
-        self.server
-            .downgrade(request.get_ref())
-            .await
-            .map(Response::new)
-            .map_err(|error| status(&error))
+        respond(self.server.downgrade(request.get_ref()).await)
     }
 }
 

@@ -192,6 +192,13 @@ fn caller<T>(request: &Request<T>) -> Caller {
     )
 }
 
+/// Converts the result of a unary call.
+fn respond<T>(result: Result<T, EtcdError>) -> Result<tonic::Response<T>, Status> {
+    result
+        .map(tonic::Response::new)
+        .map_err(|error| status(&error))
+}
+
 /// Converts an error to a gRPC status.
 fn status(error: &EtcdError) -> Status {
     Status::new(Code::from_i32(error.code()), error.to_string())

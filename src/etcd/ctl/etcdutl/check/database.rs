@@ -51,7 +51,7 @@ pub fn check(
     check_hash(path, &place, report)?;
     let db = match open(path, true) {
         Ok(db) => db,
-        Err(error @ (OfflineError::InUse(_) | OfflineError::File { .. })) => return Err(error),
+        Err(error @ (OfflineError::InUse(_) | OfflineError::File(_))) => return Err(error),
         Err(error) => {
             let text = error.to_string();
             let prefix = format!("{}: ", path.display());

@@ -16,19 +16,15 @@ use crate::{
 
 const JSON: &str = "application/json";
 
-fn line(text: impl std::fmt::Display) -> End {
-    End::line(code::ERROR, text)
-}
-
 /// `member list`.
 pub fn list(context: &Context) -> Result<(), End> {
     if !context.args.is_empty() {
-        return Err(line("No arguments accepted"));
+        return Err(plain("No arguments accepted"));
     }
     let mut client = Client::new(context)?;
     let members = client.members(true).map_err(plain)?;
-    let leader =
-        leader(&mut client).map_err(|failure| line(format!("Failed to get leader:  {failure}")))?;
+    let leader = leader(&mut client)
+        .map_err(|failure| plain(format!("Failed to get leader:  {failure}")))?;
     for member in members {
         let (id, peers) = (&member.id, member.peer_urls.join(","));
         if member.name.is_empty() {
@@ -89,7 +85,7 @@ pub(super) fn message(answer: &Answer) -> Failure {
 /// `member add`.
 pub fn add(context: &Context) -> Result<(), End> {
     let [name, url] = context.args.as_slice() else {
-        return Err(line("Provide a name and a single member peerURL"));
+        return Err(plain("Provide a name and a single member peerURL"));
     };
     let mut client = Client::new(context)?;
     let added = add_member(&mut client, url).map_err(plain)?;
@@ -130,11 +126,11 @@ fn add_member(client: &mut Client, url: &str) -> Result<Member, Failure> {
 /// `member remove`.
 pub fn remove(context: &Context) -> Result<(), End> {
     let [id] = context.args.as_slice() else {
-        return Err(line("Provide a single member ID"));
+        return Err(plain("Provide a single member ID"));
     };
     let mut client = Client::new(context)?;
     let members = client.members(true).map_err(|failure| {
-        line(format!(
+        plain(format!(
             "Error while verifying ID against known members: {failure}"
         ))
     })?;
@@ -149,7 +145,7 @@ pub fn remove(context: &Context) -> Result<(), End> {
         );
     }
     if !members.iter().any(|member| member.id == *id) {
-        return Err(line(format!(
+        return Err(plain(format!(
             "Couldn't find a member in the cluster with an ID of {id}."
         )));
     }
@@ -172,7 +168,7 @@ pub fn remove(context: &Context) -> Result<(), End> {
 /// `member update`.
 pub fn update(context: &Context) -> Result<(), End> {
     let [id, urls] = context.args.as_slice() else {
-        return Err(line(
+        return Err(plain(
             "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)",
         ));
     };

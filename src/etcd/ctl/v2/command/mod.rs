@@ -46,7 +46,7 @@ fn server_error(failure: Failure) -> End {
 }
 
 /// A failure without a prefix, as the member and user commands print it.
-fn plain(failure: Failure) -> End {
+fn plain(failure: impl std::fmt::Display) -> End {
     End::line(code::ERROR, failure)
 }
 

@@ -38,13 +38,9 @@ struct Role {
     revoke: Option<Permissions>,
 }
 
-fn line(text: impl std::fmt::Display) -> End {
-    End::line(code::ERROR, text)
-}
-
 fn client_and_name(context: &Context) -> Result<(Client, &str), End> {
     let [name] = context.args.as_slice() else {
-        return Err(line("Please provide a role name"));
+        return Err(plain("Please provide a role name"));
     };
     Ok((client(context)?, name))
 }
@@ -62,7 +58,7 @@ fn fetch(client: &mut Client, name: &str) -> Result<Role, Failure> {
 pub fn add(context: &Context) -> Result<(), End> {
     let (mut client, name) = client_and_name(context)?;
     if fetch(&mut client, name).is_ok() {
-        return Err(line(format!("Role {name} already exists")));
+        return Err(plain(format!("Role {name} already exists")));
     }
     let role = Role {
         role: name.to_owned(),
@@ -98,7 +94,7 @@ pub fn list(context: &Context) -> Result<(), End> {
         roles: Option<Vec<Role>>,
     }
     if !context.args.is_empty() {
-        return Err(line("No arguments accepted"));
+        return Err(plain("No arguments accepted"));
     }
     let mut client = client(context)?;
     let answer = client
@@ -134,17 +130,17 @@ pub fn revoke(context: &Context) -> Result<(), End> {
 fn change(context: &Context, grant: bool) -> Result<(), End> {
     let path = context.text("path");
     if path.is_empty() {
-        return Err(line("No path specified; please use `--path`"));
+        return Err(plain("No path specified; please use `--path`"));
     }
     let canonical = canonical_path(&path);
     if canonical != path {
-        return Err(line(format!(
+        return Err(plain(format!(
             "Not canonical path; please use `--path={canonical}`"
         )));
     }
     let kinds = ["read", "write", "readwrite"].map(|kind| context.is_set(kind));
     if kinds.iter().filter(|kind| **kind).count() != 1 {
-        return Err(line(
+        return Err(plain(
             "Please specify exactly one of --read, --write or --readwrite",
         ));
     }

@@ -27,13 +27,9 @@ struct Change<'a> {
     revoke: &'a [String],
 }
 
-fn line(text: impl std::fmt::Display) -> End {
-    End::line(code::ERROR, text)
-}
-
 fn client_and_name(context: &Context) -> Result<(Client, &str), End> {
     let [name] = context.args.as_slice() else {
-        return Err(line("Please provide a username"));
+        return Err(plain("Please provide a username"));
     };
     Ok((client(context)?, name))
 }
@@ -48,7 +44,7 @@ fn put(client: &mut Client, change: &Change<'_>, wanted: &[u16]) -> Result<(), F
 pub fn add(context: &Context) -> Result<(), End> {
     let (mut client, word) = client_and_name(context)?;
     let (name, password) = password::of(word, "New password: ")
-        .map_err(|error| line(format!("Error reading password: {error}")))?;
+        .map_err(|error| plain(format!("Error reading password: {error}")))?;
     let change = Change {
         user: &name,
         password: &password,
@@ -106,7 +102,7 @@ pub fn list(context: &Context) -> Result<(), End> {
         users: Option<Vec<User>>,
     }
     if !context.args.is_empty() {
-        return Err(line("No arguments accepted"));
+        return Err(plain("No arguments accepted"));
     }
     let mut client = client(context)?;
     let answer = ask(&mut client, &request("GET", "users", None), &[200]).map_err(plain)?;
@@ -150,7 +146,7 @@ fn change_roles(
 ) -> Result<(), End> {
     let roles = context.list("roles");
     if roles.is_empty() {
-        return Err(line("No roles specified; please use `--roles`"));
+        return Err(plain("No roles specified; please use `--roles`"));
     }
     let (mut client, name) = client_and_name(context)?;
     put(&mut client, &change(name, &roles), &[200]).map_err(plain)?;
@@ -162,7 +158,7 @@ fn change_roles(
 pub fn passwd(context: &Context) -> Result<(), End> {
     let (mut client, name) = client_and_name(context)?;
     let password = password::ask("New password: ")
-        .map_err(|error| line(format!("Error reading password: {error}")))?;
+        .map_err(|error| plain(format!("Error reading password: {error}")))?;
     let change = Change {
         user: name,
         password: &password,
