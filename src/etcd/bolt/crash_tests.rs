@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::fault_disk::{Dice, FaultDisk};
+use crate::fault_disk::{FaultDisk, Rng};
 use crate::{Db, Error, Options, Result};
 
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -19,16 +19,16 @@ fn options(freelist_sync: bool) -> Options {
     }
 }
 
-fn batch(db: &Db, model: &mut Model, dice: &mut Dice) -> Result<()> {
+fn batch(db: &Db, model: &mut Model, rng: &mut Rng) -> Result<()> {
     let mut tx = db.begin_write()?;
     tx.create_bucket_if_missing(b"b")?;
-    for _ in 0..1 + dice.below(20) {
-        let key = dice.below(120).to_be_bytes().to_vec();
-        if dice.below(3) == 0 {
+    for _ in 0..1 + rng.below(20) {
+        let key = rng.below(120).to_be_bytes().to_vec();
+        if rng.below(3) == 0 {
             tx.delete(b"b", &key)?;
             model.remove(&key);
         } else {
-            let value = vec![dice.below(256) as u8; dice.below(1500) as usize];
+            let value = vec![rng.below(256) as u8; rng.below(1500) as usize];
             tx.put(b"b", &key, &value)?;
             model.insert(key, value);
         }
@@ -78,19 +78,19 @@ fn crash_at_every_step(freelist_sync: bool) {
             let what = format!("seed {seed}, step {step}");
             let disk = FaultDisk::default();
             disk.crash_after(step);
-            let mut dice = Dice(seed);
+            let mut rng = Rng(seed);
             let (mut done, mut flying) = (Model::new(), Model::new());
             let outcome = (|| {
                 let db = Db::open_with(Arc::new(disk.clone()), options(freelist_sync))?;
                 for _ in 0..COMMITS {
-                    batch(&db, &mut flying, &mut dice)?;
+                    batch(&db, &mut flying, &mut rng)?;
                     done = flying.clone();
                 }
                 Ok::<(), Error>(())
             })();
             for variant in 0..6 {
-                let mut dice = Dice(seed * 1000 + step as u64 * 10 + variant + 1);
-                let bytes = disk.after_crash(&mut dice);
+                let mut rng = Rng(seed * 1000 + step as u64 * 10 + variant + 1);
+                let bytes = disk.after_crash(&mut rng);
                 judge(
                     bytes,
                     freelist_sync,
@@ -118,26 +118,26 @@ fn a_crash_at_any_step_loses_nothing_acknowledged_with_a_free_list() {
 }
 
 #[test]
-fn many_crashes_one_after_another() {
+fn survives_repeated_crashes() {
     for seed in 1..6u64 {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         let mut disk = FaultDisk::default();
         let mut done = Model::new();
         for life in 0..40 {
-            disk.crash_after(dice.below(25) as usize);
-            let freelist_sync = dice.below(2) == 0;
+            disk.crash_after(rng.below(25) as usize);
+            let freelist_sync = rng.below(2) == 0;
             let mut flying = done.clone();
             let result = (|| {
                 let db = Db::open_with(Arc::new(disk.clone()), options(freelist_sync))?;
                 loop {
-                    batch(&db, &mut flying, &mut dice)?;
+                    batch(&db, &mut flying, &mut rng)?;
                     done = flying.clone();
                 }
             })();
             let Err::<(), Error>(_) = result else {
                 unreachable!("the disk fails at last");
             };
-            let bytes = disk.after_crash(&mut dice);
+            let bytes = disk.after_crash(&mut rng);
             // Opening may write a freelist, so continue with the disk that `judge` returned.
             let what = format!("seed {seed}, life {life}");
             let found;
@@ -149,42 +149,42 @@ fn many_crashes_one_after_another() {
 
 #[test]
 fn a_full_disk_fails_the_batch_and_nothing_else() {
-    let mut dice = Dice(7);
+    let mut rng = Rng(7);
     let disk = FaultDisk::default();
     let db = Db::open_with(Arc::new(disk.clone()), options(false)).unwrap();
     let mut model = Model::new();
     for _ in 0..40 {
         // The first write of a commit is one of data, never the meta page.
         disk.fail_writes(1);
-        let error = batch(&db, &mut model.clone(), &mut dice).unwrap_err();
+        let error = batch(&db, &mut model.clone(), &mut rng).unwrap_err();
         assert!(
             error.to_string().contains("could not write page"),
             "{error}"
         );
         assert_eq!(contents(&db), model);
         assert_eq!(db.check().unwrap(), []);
-        batch(&db, &mut model, &mut dice).unwrap();
+        batch(&db, &mut model, &mut rng).unwrap();
         assert_eq!(contents(&db), model);
         assert_eq!(db.check().unwrap(), []);
     }
-    let bytes = disk.after_crash(&mut dice);
+    let bytes = disk.after_crash(&mut rng);
     judge(bytes, false, [&model, &model], "after a full disk");
 }
 
 #[test]
-fn after_a_failed_sync_no_more_writes_are_taken() {
-    let mut dice = Dice(9);
+fn writes_are_refused_after_a_failed_sync() {
+    let mut rng = Rng(9);
     let disk = FaultDisk::default();
     let db = Db::open_with(Arc::new(disk.clone()), options(false)).unwrap();
     let mut model = Model::new();
-    batch(&db, &mut model, &mut dice).unwrap();
+    batch(&db, &mut model, &mut rng).unwrap();
     let mut flying = model.clone();
     disk.fail_syncs(1);
-    assert!(batch(&db, &mut flying, &mut dice).is_err());
+    assert!(batch(&db, &mut flying, &mut rng).is_err());
     assert!(matches!(db.begin_write(), Err(Error::Poisoned { .. })));
     assert_eq!(contents(&db), model);
     judge(
-        disk.after_crash(&mut dice),
+        disk.after_crash(&mut rng),
         false,
         [&model, &flying],
         "after a failed sync",
@@ -192,10 +192,10 @@ fn after_a_failed_sync_no_more_writes_are_taken() {
 }
 
 #[test]
-fn an_interrupted_creation_is_begun_again() {
+fn an_interrupted_creation_restarts() {
     let disk = FaultDisk::with(vec![0; 4096]);
     let db = Db::open_with(Arc::new(disk.clone()), options(false)).unwrap();
-    batch(&db, &mut Model::new(), &mut Dice(1)).unwrap();
+    batch(&db, &mut Model::new(), &mut Rng(1)).unwrap();
     assert!(disk.steps() > 4);
     // A larger all-zero file once held data, so it must not be reinitialised.
     let disk = FaultDisk::with(vec![0; 5 * 1024]);

@@ -151,7 +151,7 @@ impl<'tx> Tree<'tx> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Position {
     /// Not positioned yet.
     Unset,
     /// On the element that the stack leads to.
@@ -163,7 +163,7 @@ enum Place {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     Forth,
     Back,
 }
@@ -177,7 +177,7 @@ enum Way {
 pub struct Cursor<'tx> {
     tree: Tree<'tx>,
     stack: Vec<(View<'tx>, usize)>,
-    place: Place,
+    place: Position,
     read_ahead: Option<ReadAhead>,
 }
 
@@ -186,7 +186,7 @@ impl<'tx> Cursor<'tx> {
         Cursor {
             tree,
             stack: Vec::new(),
-            place: Place::Unset,
+            place: Position::Unset,
             read_ahead: None,
         }
     }
@@ -198,18 +198,18 @@ impl<'tx> Cursor<'tx> {
 
     /// Moves to the first element and returns it; `None` if there is none.
     pub fn first(&mut self) -> Result<Option<Pair>> {
-        self.edge(Way::Forth)
+        self.first_or_last(Direction::Forth)
     }
 
     /// Moves to the last element and returns it; `None` if there is none.
     pub fn last(&mut self) -> Result<Option<Pair>> {
-        self.edge(Way::Back)
+        self.first_or_last(Direction::Back)
     }
 
     /// Moves to the first element whose key is `>= key` and returns it; `None` if there is none.
     pub fn seek(&mut self, key: &[u8]) -> Result<Option<Pair>> {
         self.stack.clear();
-        self.place = Place::Unset;
+        self.place = Position::Unset;
         let mut view = self.tree.view(&self.tree.start)?;
         loop {
             if view.is_leaf() {
@@ -218,11 +218,11 @@ impl<'tx> Cursor<'tx> {
                 if index < len {
                     let pair = view.pair(index);
                     self.stack.push((view, index));
-                    self.place = Place::At;
+                    self.place = Position::At;
                     return Ok(Some(pair));
                 }
                 self.stack.push((view, len.saturating_sub(1)));
-                return self.step(Way::Forth);
+                return self.step(Direction::Forth);
             }
             let index = view.child_index(key);
             let child = view.child(index);
@@ -235,9 +235,9 @@ impl<'tx> Cursor<'tx> {
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Result<Option<Pair>> {
         match self.place {
-            Place::Unset | Place::Front => self.first(),
-            Place::Back => Ok(None),
-            Place::At => {
+            Position::Unset | Position::Front => self.first(),
+            Position::Back => Ok(None),
+            Position::At => {
                 // Fast path: stay on the same leaf.
                 if let Some((view, index)) = self.stack.last_mut()
                     && *index + 1 < view.len()
@@ -245,7 +245,7 @@ impl<'tx> Cursor<'tx> {
                     *index += 1;
                     return Ok(Some(view.pair(*index)));
                 }
-                self.step(Way::Forth)
+                self.step(Direction::Forth)
             }
         }
     }
@@ -253,16 +253,16 @@ impl<'tx> Cursor<'tx> {
     /// Moves to the previous element and returns it; `None` at the start.
     pub fn prev(&mut self) -> Result<Option<Pair>> {
         match self.place {
-            Place::Unset | Place::Back => self.last(),
-            Place::Front => Ok(None),
-            Place::At => {
+            Position::Unset | Position::Back => self.last(),
+            Position::Front => Ok(None),
+            Position::At => {
                 if let Some((view, index)) = self.stack.last_mut()
                     && *index > 0
                 {
                     *index -= 1;
                     return Ok(Some(view.pair(*index)));
                 }
-                self.step(Way::Back)
+                self.step(Direction::Back)
             }
         }
     }
@@ -276,7 +276,7 @@ impl<'tx> Cursor<'tx> {
     }
 
     /// Descends from `start` along its first or last children to a leaf.
-    fn descend(&mut self, start: &Start<'tx>, way: Way) -> Result<u64> {
+    fn descend(&mut self, start: &Start<'tx>, way: Direction) -> Result<u64> {
         let mut view = match (start, &mut self.read_ahead) {
             (Start::Page(id), Some(ahead)) => View::Page(Arc::new(ahead.read(
                 self.tree.pager,
@@ -288,8 +288,8 @@ impl<'tx> Cursor<'tx> {
         let mut pages = 1;
         loop {
             let index = match way {
-                Way::Forth => 0,
-                Way::Back => view.len().saturating_sub(1),
+                Direction::Forth => 0,
+                Direction::Back => view.len().saturating_sub(1),
             };
             if view.is_leaf() {
                 self.push(view, index)?;
@@ -302,15 +302,15 @@ impl<'tx> Cursor<'tx> {
         }
     }
 
-    fn edge(&mut self, way: Way) -> Result<Option<Pair>> {
+    fn first_or_last(&mut self, way: Direction) -> Result<Option<Pair>> {
         self.stack.clear();
-        self.place = Place::Unset;
+        self.place = Position::Unset;
         let start = self.tree.start.clone();
         self.descend(&start, way)?;
         match self.stack.last() {
             Some((view, index)) if view.len() > 0 => {
                 let pair = view.pair(*index);
-                self.place = Place::At;
+                self.place = Position::At;
                 Ok(Some(pair))
             }
             _ => self.step(way),
@@ -318,22 +318,22 @@ impl<'tx> Cursor<'tx> {
     }
 
     /// Leaves the current leaf for the next one that is not empty.
-    fn step(&mut self, way: Way) -> Result<Option<Pair>> {
+    fn step(&mut self, way: Direction) -> Result<Option<Pair>> {
         let mut bound = None;
         if let Some((leaf, _)) = self.stack.pop()
             && leaf.len() > 0
         {
             let (first, last) = (leaf.key(0), leaf.key(leaf.len() - 1));
             bound = Some(match way {
-                Way::Forth => first.max(last),
-                Way::Back => first.min(last),
+                Direction::Forth => first.max(last),
+                Direction::Back => first.min(last),
             });
         }
         let mut pages = 0;
         while let Some((view, index)) = self.stack.last_mut() {
             let moved = match way {
-                Way::Forth => (*index + 1 < view.len()).then(|| *index + 1),
-                Way::Back => index.checked_sub(1),
+                Direction::Forth => (*index + 1 < view.len()).then(|| *index + 1),
+                Direction::Back => index.checked_sub(1),
             };
             let Some(moved) = moved else {
                 self.stack.pop();
@@ -344,23 +344,23 @@ impl<'tx> Cursor<'tx> {
             pages += self.descend(&child, way)?;
             // Skip empty leaves, bounded by the page count in case of a cycle.
             if pages > self.tree.high + MAX_DEPTH as u64 {
-                self.place = Place::Unset;
+                self.place = Position::Unset;
                 return Err(too_deep(self.tree.pager, 0));
             }
-            if let Some(pair) = self.arrive(way, &bound)? {
+            if let Some(pair) = self.current_element(way, &bound)? {
                 return Ok(Some(pair));
             }
         }
         self.place = match way {
-            Way::Forth => Place::Back,
-            Way::Back => Place::Front,
+            Direction::Forth => Position::Back,
+            Direction::Back => Position::Front,
         };
         Ok(None)
     }
 
     /// The element at the top of the stack; `None`, and the leaf popped, if
     /// the leaf is empty.
-    fn arrive(&mut self, way: Way, bound: &Option<Bytes>) -> Result<Option<Pair>> {
+    fn current_element(&mut self, way: Direction, bound: &Option<Bytes>) -> Result<Option<Pair>> {
         let Some((leaf, index)) = self.stack.last() else {
             return Ok(None);
         };
@@ -370,19 +370,19 @@ impl<'tx> Cursor<'tx> {
         }
         let pair = leaf.pair(*index);
         let in_order = bound.as_ref().is_none_or(|bound| match way {
-            Way::Forth => pair.0 > *bound,
-            Way::Back => pair.0 < *bound,
+            Direction::Forth => pair.0 > *bound,
+            Direction::Back => pair.0 < *bound,
         });
         if !in_order {
             let id = leaf.id();
-            self.place = Place::Unset;
+            self.place = Position::Unset;
             return Err(self.tree.pager.corrupt(
                 id,
                 "keys to increase from leaf to leaf",
                 "a key that is out of order",
             ));
         }
-        self.place = Place::At;
+        self.place = Position::At;
         Ok(Some(pair))
     }
 }

@@ -56,7 +56,7 @@ fn sample(freelist_sync: bool) -> Vec<u8> {
 static SAMPLES: LazyLock<[Vec<u8>; 2]> = LazyLock::new(|| [sample(false), sample(true)]);
 
 #[derive(Clone, Debug)]
-enum Harm {
+enum Corruption {
     /// One byte anywhere.
     Byte(u32, u8),
     /// A field of a page's header or of its first records.
@@ -69,7 +69,7 @@ enum Harm {
     Cut(u32),
 }
 
-fn harm() -> impl Strategy<Value = Harm> {
+fn harm() -> impl Strategy<Value = Corruption> {
     let word = prop_oneof![
         3 => 0..300u32,
         1 => any::<u32>(),
@@ -77,31 +77,31 @@ fn harm() -> impl Strategy<Value = Harm> {
         1 => Just(0),
     ];
     prop_oneof![
-        3 => (any::<u32>(), any::<u8>()).prop_map(|(at, byte)| Harm::Byte(at, byte)),
-        6 => (any::<u16>(), 0..24u8, word).prop_map(|(page, at, word)| Harm::Word(page, at, word)),
-        3 => (any::<u16>(), any::<u16>()).prop_map(|(from, to)| Harm::Copy(from, to)),
-        1 => any::<u16>().prop_map(Harm::Zero),
+        3 => (any::<u32>(), any::<u8>()).prop_map(|(at, byte)| Corruption::Byte(at, byte)),
+        6 => (any::<u16>(), 0..24u8, word).prop_map(|(page, at, word)| Corruption::Word(page, at, word)),
+        3 => (any::<u16>(), any::<u16>()).prop_map(|(from, to)| Corruption::Copy(from, to)),
+        1 => any::<u16>().prop_map(Corruption::Zero),
         1 => (0..7u8, prop_oneof![0..300u64, any::<u64>(), Just(u64::MAX)])
-            .prop_map(|(field, value)| Harm::Meta(field, value)),
-        1 => any::<u32>().prop_map(Harm::Cut),
+            .prop_map(|(field, value)| Corruption::Meta(field, value)),
+        1 => any::<u32>().prop_map(Corruption::Cut),
     ]
 }
 
-fn inflict(bytes: &mut Vec<u8>, harm: &Harm) {
+fn inflict(bytes: &mut Vec<u8>, harm: &Corruption) {
     let pages = bytes.len() / PAGE;
     if pages < 4 {
         return;
     }
     match *harm {
-        Harm::Byte(at, byte) => {
+        Corruption::Byte(at, byte) => {
             let at = at as usize % bytes.len();
             bytes[at] = byte;
         }
-        Harm::Word(page, at, word) => {
+        Corruption::Word(page, at, word) => {
             let at = (usize::from(page) % pages) * PAGE + 4 * usize::from(at);
             bytes[at..at + 4].copy_from_slice(&word.to_le_bytes());
         }
-        Harm::Copy(from, to) => {
+        Corruption::Copy(from, to) => {
             let (from, to) = (usize::from(from) % pages, usize::from(to) % pages);
             bytes.copy_within(from * PAGE..(from + 1) * PAGE, to * PAGE);
             if let Some(header) = PageHeader::read(&bytes[to * PAGE..]) {
@@ -112,11 +112,11 @@ fn inflict(bytes: &mut Vec<u8>, harm: &Harm) {
                 .write(&mut bytes[to * PAGE..]);
             }
         }
-        Harm::Zero(page) => {
+        Corruption::Zero(page) => {
             let page = usize::from(page) % pages;
             bytes[page * PAGE..(page + 1) * PAGE].fill(0);
         }
-        Harm::Meta(field, value) => {
+        Corruption::Meta(field, value) => {
             for id in 0..2 {
                 let page = &mut bytes[id * PAGE..(id + 1) * PAGE];
                 if let Ok(mut meta) = Meta::read(page) {
@@ -133,7 +133,7 @@ fn inflict(bytes: &mut Vec<u8>, harm: &Harm) {
                 }
             }
         }
-        Harm::Cut(len) => bytes.truncate(len as usize % bytes.len()),
+        Corruption::Cut(len) => bytes.truncate(len as usize % bytes.len()),
     }
 }
 
@@ -218,7 +218,7 @@ proptest! {
     })]
 
     #[test]
-    fn no_damage_makes_it_panic_or_run_for_ever(
+    fn corruption_causes_no_panic_or_hang(
         list in any::<bool>(),
         harms in proptest::collection::vec(harm(), 1..8),
     ) {
@@ -232,7 +232,7 @@ proptest! {
 
 /// Points all of a branch's children back at the branch, forming a cycle.
 #[test]
-fn a_tree_that_runs_in_a_circle_is_named() {
+fn a_cycle_in_a_tree_is_reported() {
     let mut bytes = SAMPLES[0].clone();
     let db = Db::open_with(
         Arc::new(FaultDisk::with(bytes.clone())),
@@ -302,7 +302,7 @@ proptest! {
 
 /// Twenty branches whose ten children all point to the next branch, giving too many paths to walk.
 #[test]
-fn a_tree_with_countless_ways_is_left_at_the_second_one() {
+fn a_walk_stops_at_a_page_that_is_reachable_twice() {
     let mut bytes = SAMPLES[0].clone();
     let db = Db::open_with(
         Arc::new(FaultDisk::with(bytes.clone())),
@@ -360,7 +360,7 @@ fn a_tree_with_countless_ways_is_left_at_the_second_one() {
 }
 
 #[test]
-fn a_cut_file_says_so() {
+fn a_truncated_file_is_reported() {
     let mut bytes = SAMPLES[0].clone();
     bytes.truncate(20 * PAGE);
     let error = Db::open_with(Arc::new(FaultDisk::with(bytes)), options(true, false))
@@ -380,7 +380,7 @@ fn a_cut_file_says_so() {
 
 /// A meta page with a valid checksum but an invalid page size.
 #[test]
-fn a_page_size_that_cannot_be_is_refused() {
+fn an_invalid_page_size_is_refused() {
     for size in [0, 512, 4000, 1 << 25] {
         let mut bytes = SAMPLES[0].clone();
         for id in 0..2 {

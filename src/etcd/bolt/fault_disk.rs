@@ -37,9 +37,9 @@ struct State {
 pub(crate) struct FaultDisk(Arc<Mutex<State>>);
 
 /// A small seeded random number generator, for reproducible runs.
-pub(crate) struct Dice(pub(crate) u64);
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Dice {
+impl Rng {
     /// A number below `bound`.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 ^= self.0 << 13;
@@ -85,20 +85,20 @@ impl FaultDisk {
     }
 
     /// What the disk could hold after a crash right now.
-    pub(crate) fn after_crash(&self, dice: &mut Dice) -> Vec<u8> {
+    pub(crate) fn after_crash(&self, rng: &mut Rng) -> Vec<u8> {
         let state = self.0.lock();
         let mut bytes = state.durable.clone();
         let mut pending = state.pending.clone();
         while !pending.is_empty() {
-            let op = pending.swap_remove(dice.below(pending.len() as u64) as usize);
-            let fate = dice.below(3);
+            let op = pending.swap_remove(rng.below(pending.len() as u64) as usize);
+            let fate = rng.below(3);
             match op {
                 _ if fate == 0 => {}
                 Op::SetLen(len) => bytes.resize(len as usize, 0),
                 Op::Write(offset, data) if fate == 1 => apply(&mut bytes, offset as usize, &data),
                 Op::Write(offset, data) => {
                     for (index, sector) in data.chunks(SECTOR).enumerate() {
-                        if dice.below(2) == 0 {
+                        if rng.below(2) == 0 {
                             apply(&mut bytes, offset as usize + index * SECTOR, sector);
                         }
                     }

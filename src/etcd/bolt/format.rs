@@ -73,7 +73,7 @@ pub enum PageKind {
 
 impl PageKind {
     /// Decodes page flags, which must match a type exactly.
-    pub fn of(flags: u16) -> PageKind {
+    pub fn from_flags(flags: u16) -> PageKind {
         match flags {
             FLAG_BRANCH => PageKind::Branch,
             FLAG_LEAF => PageKind::Leaf,
@@ -134,7 +134,7 @@ impl PageHeader {
 
     /// The page's type.
     pub fn kind(&self) -> PageKind {
-        PageKind::of(self.flags)
+        PageKind::from_flags(self.flags)
     }
 }
 
@@ -189,7 +189,7 @@ pub struct Meta {
 
 /// Why a meta page cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MetaFault {
+pub enum MetaError {
     /// Too short for a meta record.
     Short,
     /// The magic number is wrong (bbolt: `invalid database`).
@@ -205,15 +205,15 @@ pub enum MetaFault {
     },
 }
 
-impl std::fmt::Display for MetaFault {
+impl std::fmt::Display for MetaError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            MetaFault::Short => f.write_str("ends before its meta record"),
-            MetaFault::Magic(found) => {
+            MetaError::Short => f.write_str("ends before its meta record"),
+            MetaError::Magic(found) => {
                 write!(f, "magic number {found:#010x} where {MAGIC:#010x} belongs")
             }
-            MetaFault::Version(found) => write!(f, "format version {found}"),
-            MetaFault::Checksum { stored, computed } => {
+            MetaError::Version(found) => write!(f, "format version {found}"),
+            MetaError::Checksum { stored, computed } => {
                 write!(f, "checksum {stored:#018x} where {computed:#018x} belongs")
             }
         }
@@ -222,21 +222,21 @@ impl std::fmt::Display for MetaFault {
 
 impl Meta {
     /// Reads the meta record of a meta page (header included in `page`).
-    pub fn read(page: &[u8]) -> Result<Meta, MetaFault> {
+    pub fn read(page: &[u8]) -> Result<Meta, MetaError> {
         if page.len() < HEADER_BYTES + META_BYTES {
-            return Err(MetaFault::Short);
+            return Err(MetaError::Short);
         }
         let data = &page[HEADER_BYTES..HEADER_BYTES + META_BYTES];
         if u32_at(data, 0) != MAGIC {
-            return Err(MetaFault::Magic(u32_at(data, 0)));
+            return Err(MetaError::Magic(u32_at(data, 0)));
         }
         if u32_at(data, 4) != VERSION {
-            return Err(MetaFault::Version(u32_at(data, 4)));
+            return Err(MetaError::Version(u32_at(data, 4)));
         }
         let stored = u64_at(data, 56);
         let computed = fnv1a(&data[..56]);
         if stored != computed {
-            return Err(MetaFault::Checksum { stored, computed });
+            return Err(MetaError::Checksum { stored, computed });
         }
         Ok(Meta {
             page_size: u32_at(data, 8),

@@ -44,14 +44,14 @@ impl Freelist {
             run = match run {
                 Some((start, len)) if start + len == id => Some((start, len + 1)),
                 Some((start, len)) => {
-                    list.give_back(start, len);
+                    list.free_now(start, len);
                     Some((id, 1))
                 }
                 None => Some((id, 1)),
             };
         }
         if let Some((start, len)) = run {
-            list.give_back(start, len);
+            list.free_now(start, len);
         }
         list
     }
@@ -86,7 +86,7 @@ impl Freelist {
     }
 
     /// Frees a run immediately. It must not already be free.
-    pub(crate) fn give_back(&mut self, start: u64, len: u64) {
+    pub(crate) fn free_now(&mut self, start: u64, len: u64) {
         let (mut start, mut len) = (start, len);
         self.free_pages += len;
         if let Some((&before, &before_len)) = self.runs.range(..start).next_back()
@@ -157,7 +157,7 @@ impl Freelist {
             for id in start..start + len {
                 self.pending_ids.remove(&id);
             }
-            self.give_back(start, len);
+            self.free_now(start, len);
         }
     }
 

@@ -59,14 +59,14 @@ mod thread_tests;
 
 pub use cursor::{Cursor, Pair};
 pub use db::Db;
-pub use db::check::{Finding, Passed, Problem, check, check_each};
+pub use db::check::{Finding, Problem, Visited, check, check_each};
 pub use db::read::{Bucket, ReadTx};
 pub use db::write::{BucketMut, WriteTx};
 pub use disk::Disk;
 pub use error::{Error, Result};
 pub use format::{
     BUCKET_FLAG, BUCKET_HEADER_BYTES, BucketHeader, ELEMENT_BYTES, HEADER_BYTES, MAGIC, META_BYTES,
-    Meta, MetaFault, NO_FREELIST, PageHeader, PageKind, VERSION,
+    Meta, MetaError, NO_FREELIST, PageHeader, PageKind, VERSION,
 };
 pub use options::Options;
 pub use page::{Damage, Page};

@@ -171,11 +171,11 @@ impl Node {
                 items.insert(index + 1, new);
             }
         }
-        Ok(self.relieve())
+        Ok(self.split_if_full())
     }
 
     /// Splits off the upper half if the node has too many items.
-    fn relieve(&mut self) -> Sibling {
+    fn split_if_full(&mut self) -> Sibling {
         if self.len() <= CROWDED {
             return None;
         }

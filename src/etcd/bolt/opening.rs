@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::format::{
-    FLAG_FREELIST, FLAG_LEAF, HEADER_BYTES, META_BYTES, Meta, MetaFault, NO_FREELIST, PageHeader,
+    FLAG_FREELIST, FLAG_LEAF, HEADER_BYTES, META_BYTES, Meta, MetaError, NO_FREELIST, PageHeader,
 };
 use crate::freelist::{self, Freelist};
 use crate::pager::Pager;
@@ -125,11 +125,11 @@ fn read_metas(
     disk: &dyn Disk,
     len: u64,
     wanted: usize,
-) -> std::io::Result<[Result<Meta, MetaFault>; 2]> {
-    let read = |offset: u64| -> std::io::Result<Result<Meta, MetaFault>> {
+) -> std::io::Result<[Result<Meta, MetaError>; 2]> {
+    let read = |offset: u64| -> std::io::Result<Result<Meta, MetaError>> {
         let mut page = [0; HEADER_BYTES + META_BYTES];
         if offset + page.len() as u64 > len {
-            return Ok(Err(MetaFault::Short));
+            return Ok(Err(MetaError::Short));
         }
         disk.read_at(&mut page, offset)?;
         Ok(Meta::read(&page))
@@ -148,7 +148,7 @@ fn read_metas(
 }
 
 /// The newer one of the usable meta pages.
-fn choose(file: &Arc<str>, metas: &[Result<Meta, MetaFault>; 2]) -> Result<Meta> {
+fn choose(file: &Arc<str>, metas: &[Result<Meta, MetaError>; 2]) -> Result<Meta> {
     match metas {
         [Ok(first), Ok(second)] if second.txid > first.txid => Ok(*second),
         [Ok(meta), _] | [_, Ok(meta)] => Ok(*meta),
@@ -157,12 +157,12 @@ fn choose(file: &Arc<str>, metas: &[Result<Meta, MetaFault>; 2]) -> Result<Meta>
             let detail = format!("page 0: {first}; page 1: {second}");
             // bbolt reports what is wrong with the first one.
             Err(match first {
-                MetaFault::Short | MetaFault::Magic(_) => Error::Invalid { file, detail },
-                MetaFault::Version(found) => Error::VersionMismatch {
+                MetaError::Short | MetaError::Magic(_) => Error::Invalid { file, detail },
+                MetaError::Version(found) => Error::VersionMismatch {
                     file,
                     found: *found,
                 },
-                MetaFault::Checksum { .. } => Error::Checksum { file, detail },
+                MetaError::Checksum { .. } => Error::Checksum { file, detail },
             })
         }
     }

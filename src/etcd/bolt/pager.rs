@@ -212,12 +212,12 @@ impl Pager {
     }
 
     /// Caches a newly written page, replacing any entry with the same number.
-    pub(crate) fn remember(&self, page: Page) {
+    pub(crate) fn cache(&self, page: Page) {
         self.cache.insert(page.id(), Arc::new(page));
     }
 
     /// Evicts a page that has been overwritten.
-    pub(crate) fn forget(&self, id: u64) {
+    pub(crate) fn evict(&self, id: u64) {
         self.cache.remove(&id);
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 
 use crate::fault_disk::FaultDisk;
-use crate::{BucketMut, Cursor, Db, Error, Options, Passed, ReadTx, Result};
+use crate::{BucketMut, Cursor, Db, Error, Options, ReadTx, Result, Visited};
 
 /// A bucket: keys with values, or buckets.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -295,8 +295,8 @@ fn check_shows_what_it_holds(tx: &ReadTx) -> Result<()> {
     type Bucket = (Vec<u8>, Vec<(Vec<u8>, Option<Vec<u8>>)>);
     let mut shown: Vec<Bucket> = Vec::new();
     let findings = crate::check_each(tx, &mut |passed| match passed {
-        Passed::Bucket(name) => shown.push((name.to_vec(), Vec::new())),
-        Passed::Pair(key, value) => {
+        Visited::Bucket(name) => shown.push((name.to_vec(), Vec::new())),
+        Visited::Pair(key, value) => {
             let (_, pairs) = shown.last_mut().expect("a bucket comes first");
             pairs.push((key.to_vec(), value.map(<[u8]>::to_vec)));
         }

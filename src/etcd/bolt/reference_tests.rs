@@ -363,7 +363,7 @@ fn the_reference_finds_the_same_faults() {
 
 #[test]
 #[ignore = "needs upstream programs to open our files"]
-fn what_a_killed_member_leaves_is_sound() {
+fn the_database_of_a_killed_member_is_consistent() {
     let directory = tempfile::tempdir().unwrap();
     let path = db_path(directory.path());
     let mut last = 0;

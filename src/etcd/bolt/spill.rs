@@ -15,7 +15,7 @@ const MIN_KEYS: usize = 2;
 const MAX_KEYS: usize = 0xFFFE;
 
 /// The pages that a commit allocates, frees and writes.
-pub(crate) struct Ledger<'a> {
+pub(crate) struct PageAllocator<'a> {
     pub(crate) pager: &'a Pager,
     pub(crate) freelist: &'a mut Freelist,
     /// The high water mark before, which bounds the pages that can be read.
@@ -32,7 +32,7 @@ pub(crate) struct Ledger<'a> {
     pub(crate) pages: Vec<(u64, Bytes)>,
 }
 
-impl Ledger<'_> {
+impl PageAllocator<'_> {
     /// Allocates contiguous pages and returns the first.
     pub(crate) fn take(&mut self, pages: usize) -> u64 {
         let pages = pages as u64;
@@ -56,7 +56,7 @@ impl Ledger<'_> {
 
 /// Merges underfull nodes with a sibling and drops empty ones. A root branch with a single child is
 /// replaced by that child.
-pub(crate) fn rebalance(root: &mut Node, ledger: &mut Ledger<'_>) -> Result<()> {
+pub(crate) fn rebalance(root: &mut Node, ledger: &mut PageAllocator<'_>) -> Result<()> {
     rebalance_children(root, ledger, 1)?;
     // Count the levels in case a damaged tree has a cycle.
     let mut levels = 0;
@@ -83,7 +83,7 @@ pub(crate) fn rebalance(root: &mut Node, ledger: &mut Ledger<'_>) -> Result<()> 
     Ok(())
 }
 
-fn rebalance_children(node: &mut Node, ledger: &mut Ledger<'_>, depth: usize) -> Result<()> {
+fn rebalance_children(node: &mut Node, ledger: &mut PageAllocator<'_>, depth: usize) -> Result<()> {
     let page = node.page_id();
     let Items::Branch(items) = &mut node.items else {
         return Ok(());
@@ -130,7 +130,7 @@ fn is_small(node: &Node, page_size: usize) -> bool {
     node.len() == 0 || node.shrunk && (node.size <= page_size / 4 || node.len() <= fewest)
 }
 
-fn free_node(item: BranchItem, ledger: &mut Ledger<'_>) {
+fn free_node(item: BranchItem, ledger: &mut PageAllocator<'_>) {
     if let Child::Node(node) = item.child {
         ledger.free(node.page);
     }
@@ -139,7 +139,7 @@ fn free_node(item: BranchItem, ledger: &mut Ledger<'_>) {
 fn merge(
     left: &mut BranchItem,
     mut right: BranchItem,
-    ledger: &mut Ledger<'_>,
+    ledger: &mut PageAllocator<'_>,
     depth: usize,
     parent: u64,
 ) -> Result<()> {
@@ -163,7 +163,7 @@ fn merge(
 }
 
 /// Writes a tree to new pages and returns the number of its root.
-pub(crate) fn spill_tree(root: Node, fill: f64, ledger: &mut Ledger<'_>) -> Result<u64> {
+pub(crate) fn spill_tree(root: Node, fill: f64, ledger: &mut PageAllocator<'_>) -> Result<u64> {
     let mut pages = spill(root, fill, ledger)?;
     while pages.len() > 1 {
         let items = pages
@@ -181,7 +181,7 @@ pub(crate) fn spill_tree(root: Node, fill: f64, ledger: &mut Ledger<'_>) -> Resu
 
 /// Writes a node and all nodes below it; returns the first key and the number of each resulting
 /// page.
-fn spill(node: Node, fill: f64, ledger: &mut Ledger<'_>) -> Result<Vec<(Bytes, u64)>> {
+fn spill(node: Node, fill: f64, ledger: &mut PageAllocator<'_>) -> Result<Vec<(Bytes, u64)>> {
     let page_size = ledger.pager.page_size;
     let items = match node.items {
         Items::Leaf(items) => Items::Leaf(items),
@@ -254,7 +254,7 @@ fn split<T>(items: &[T], size: impl Fn(&T) -> usize, page_size: usize, fill: f64
     chunks
 }
 
-fn write_leaf(items: &[LeafItem], ledger: &mut Ledger<'_>) -> u64 {
+fn write_leaf(items: &[LeafItem], ledger: &mut PageAllocator<'_>) -> u64 {
     let bytes = HEADER_BYTES + items.iter().map(LeafItem::size).sum::<usize>();
     let pages = bytes.div_ceil(ledger.pager.page_size);
     let id = ledger.take(pages);
@@ -266,7 +266,7 @@ fn write_leaf(items: &[LeafItem], ledger: &mut Ledger<'_>) -> u64 {
     id
 }
 
-fn write_branch(items: &[BranchItem], ledger: &mut Ledger<'_>) -> u64 {
+fn write_branch(items: &[BranchItem], ledger: &mut PageAllocator<'_>) -> u64 {
     let bytes = HEADER_BYTES + items.iter().map(BranchItem::size).sum::<usize>();
     let pages = bytes.div_ceil(ledger.pager.page_size);
     let id = ledger.take(pages);

@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::format::{HEADER_BYTES, META_BYTES, Meta, MetaFault, PageHeader};
+use crate::format::{HEADER_BYTES, META_BYTES, Meta, MetaError, PageHeader};
 use crate::{Db, Error, Result};
 
 /// A database file opened for raw page access.
@@ -80,10 +80,10 @@ impl RawFile {
         }
     }
 
-    fn meta_at(&self, offset: u64) -> Result<Result<Meta, MetaFault>> {
+    fn meta_at(&self, offset: u64) -> Result<Result<Meta, MetaError>> {
         let mut page = [0; HEADER_BYTES + META_BYTES];
         if offset + page.len() as u64 > self.len()? {
-            return Ok(Err(MetaFault::Short));
+            return Ok(Err(MetaError::Short));
         }
         self.file
             .read_exact_at(&mut page, offset)
@@ -110,7 +110,7 @@ impl RawFile {
     }
 
     /// Both meta pages, or what is wrong with them.
-    pub fn metas(&self) -> Result<[Result<Meta, MetaFault>; 2]> {
+    pub fn metas(&self) -> Result<[Result<Meta, MetaError>; 2]> {
         Ok([self.meta_at(0)?, self.meta_at(self.page_size as u64)?])
     }
 

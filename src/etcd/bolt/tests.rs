@@ -27,7 +27,7 @@ fn sound(db: &Db) {
 }
 
 #[test]
-fn a_new_file_is_what_bbolt_makes() {
+fn a_new_file_matches_bbolt() {
     let fixture = fixture();
     let db = open(&fixture);
     assert_eq!(db.size_bytes(), 4 * 4096);
@@ -86,7 +86,7 @@ fn writes_are_seen_after_the_commit_and_after_opening_again() {
 }
 
 #[test]
-fn cursors_turn_round_at_both_ends() {
+fn cursors_can_reverse_at_both_ends() {
     let fixture = fixture();
     let db = open(&fixture);
     let mut tx = db.begin_write().unwrap();
@@ -236,7 +236,7 @@ fn large_values_take_overflow_pages() {
 }
 
 #[test]
-fn arguments_that_cannot_be_are_refused() {
+fn invalid_arguments_are_refused() {
     let fixture = fixture();
     let db = open(&fixture);
     let mut tx = db.begin_write().unwrap();
@@ -267,7 +267,7 @@ fn arguments_that_cannot_be_are_refused() {
 }
 
 #[test]
-fn the_lock_is_held_and_given_back() {
+fn the_lock_is_held_and_released() {
     let fixture = fixture();
     let db = open(&fixture);
     let once = Options {
@@ -291,7 +291,7 @@ fn the_lock_is_held_and_given_back() {
 }
 
 #[test]
-fn the_free_list_is_written_when_asked_for_even_a_long_one() {
+fn a_long_freelist_is_written_on_request() {
     let fixture = fixture();
     let options = Options {
         freelist_sync: true,
@@ -336,7 +336,7 @@ fn the_free_list_is_written_when_asked_for_even_a_long_one() {
 }
 
 #[test]
-fn a_torn_meta_page_leaves_the_commit_before() {
+fn a_torn_meta_page_falls_back_to_the_previous_commit() {
     let fixture = fixture();
     let db = open(&fixture);
     for n in 0..4u8 {
@@ -436,7 +436,7 @@ fn deleting_most_keys_merges_their_pages() {
 }
 
 #[test]
-fn the_file_grows_as_far_ahead_as_the_reference_lets_it() {
+fn the_file_grows_in_bbolts_steps() {
     let fixture = fixture();
     let db = open(&fixture);
     let mut tx = db.begin_write().unwrap();

@@ -6,11 +6,11 @@ use nix::sys::termios::{self, LocalFlags, SetArg, Termios};
 
 /// Prompts for a password and trims it. Returns an empty string at end of input.
 pub fn ask(prompt: &str) -> io::Result<String> {
-    ask_with(prompt, read_line).map(|line| line.trim().to_owned())
+    prompt_with(prompt, read_line).map(|line| line.trim().to_owned())
 }
 
 /// Prompts and calls `read` with echo disabled.
-pub fn ask_with(
+pub fn prompt_with(
     prompt: &str,
     read: impl FnOnce(&mut io::Stdin) -> io::Result<String>,
 ) -> io::Result<String> {
@@ -18,7 +18,7 @@ pub fn ask_with(
     out.write_all(prompt.as_bytes())?;
     out.flush()?;
     let line = {
-        let _quiet = Quiet::begin();
+        let _quiet = EchoGuard::begin();
         read(&mut io::stdin())?
     };
     // The user's newline wasn't echoed.
@@ -50,12 +50,12 @@ pub fn read_word() -> io::Result<String> {
 }
 
 /// Disables terminal echo until it is dropped or a signal ends the program.
-struct Quiet {
+struct EchoGuard {
     before: Option<Termios>,
     watching: Option<signal_hook::iterator::Handle>,
 }
 
-impl Quiet {
+impl EchoGuard {
     fn begin() -> Self {
         let stdin = io::stdin();
         let before = match stdin.is_terminal() {
@@ -87,7 +87,7 @@ fn restore_at_signals(before: Termios) -> Option<signal_hook::iterator::Handle> 
     Some(handle)
 }
 
-impl Drop for Quiet {
+impl Drop for EchoGuard {
     fn drop(&mut self) {
         if let Some(watching) = &self.watching {
             watching.close();
@@ -103,7 +103,7 @@ mod tests {
     use super::read_line;
 
     #[test]
-    fn a_line_at_a_time() {
+    fn reads_one_line_at_a_time() {
         let mut input = &b"one\r\ntwo"[..];
         assert_eq!(read_line(&mut input).unwrap(), "one\r");
         assert_eq!(read_line(&mut input).unwrap(), "two");

@@ -75,7 +75,7 @@ fn centre(text: &str, width_wanted: usize) -> String {
     format!("{}{text}{}", " ".repeat(gap / 2), " ".repeat(gap - gap / 2))
 }
 
-fn to_the_right(text: &str, width_wanted: usize) -> String {
+fn align_right(text: &str, width_wanted: usize) -> String {
     format!(
         "{}{text}",
         " ".repeat(width_wanted.saturating_sub(width(text)))
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn long_cells_are_broken_between_words() {
+    fn long_cells_wrap_between_words() {
         let table = render(
             &["error"],
             &[vec![
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_cell_is_30_wide() {
+    fn a_wrapped_cell_is_30_wide() {
         let cell = "memberID:12007345308328160723 alarm:NOSPACE ".to_owned();
         let table = render(&["errors"], &[vec![cell]]);
         assert_eq!(

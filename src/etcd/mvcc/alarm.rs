@@ -41,7 +41,7 @@ impl Alarms {
         })?;
         self.raised.insert((alarm.alarm, alarm.member_id));
         // CORRUPT forbids more, so it wins.
-        let has = |kind| !self.of(kind).is_empty();
+        let has = |kind| !self.by_type(kind).is_empty();
         self.mode = match (has(pb::AlarmType::Corrupt), has(pb::AlarmType::Nospace)) {
             (true, _) => Mode::Corrupt,
             (_, true) => Mode::Capped,
@@ -51,7 +51,7 @@ impl Alarms {
     }
 
     /// The alarms of one type (`None` for all), sorted by type and member.
-    pub(crate) fn of(&self, kind: pb::AlarmType) -> Vec<pb::AlarmMember> {
+    pub(crate) fn by_type(&self, kind: pb::AlarmType) -> Vec<pb::AlarmMember> {
         self.raised
             .iter()
             .filter(|(k, _)| kind == pb::AlarmType::None || *k == kind as i32)
@@ -72,10 +72,10 @@ impl Alarms {
         };
         let entry = (kind as i32, request.member_id);
         let mut response = pb::AlarmResponse::default();
-        let before = self.of(kind).len();
+        let before = self.by_type(kind).len();
         let change = match request.action() {
             AlarmAction::Get => {
-                response.alarms = self.of(kind);
+                response.alarms = self.by_type(kind);
                 None
             }
             AlarmAction::Activate if kind == pb::AlarmType::None => None,
@@ -93,7 +93,7 @@ impl Alarms {
             AlarmAction::Deactivate => match self.raised.remove(&entry) {
                 false => None,
                 true => {
-                    if self.of(kind).is_empty() {
+                    if self.by_type(kind).is_empty() {
                         // etcd 3.5 lifts all limits here, whatever other alarms say.
                         self.mode = Mode::Open;
                     }

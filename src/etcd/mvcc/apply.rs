@@ -89,7 +89,11 @@ impl Store {
         applied.compaction_scheduled = compacted;
         applied.tokens = tokens;
         applied.raise_nospace = matches!(applied.response, Err(Error::NoSpace))
-            && self.alarms.lock().of(pb::AlarmType::Nospace).is_empty();
+            && self
+                .alarms
+                .lock()
+                .by_type(pb::AlarmType::Nospace)
+                .is_empty();
         applied
     }
 
@@ -129,7 +133,7 @@ impl Store {
                 let mut looked = Operations::default();
                 let exists = |id| w.lessor.exists(id);
                 let path = txn::prepare(w.state, &exists, request, &mut looked);
-                self.tally.end(looked);
+                self.counters.end(looked);
                 txn::run(w, request, &path?).map(Response::Txn)
             });
         }
@@ -196,7 +200,7 @@ impl Store {
         if !auth.enabled {
             return Ok(());
         }
-        let who = who(request);
+        let who = caller(request);
         if let Some(range) = &request.range {
             return auth.permit_range(&who, &range.key, &range.range_end);
         }
@@ -247,15 +251,15 @@ impl Store {
             let mut lessor = self.lessor.lock();
             let mut writer = Writer::new(state, &mut lessor);
             let done = f(&mut writer);
-            self.tally.end(writer.done);
+            self.counters.end(writer.done);
             let (revision, events) = writer.finish();
             (done, revision, events)
         };
-        self.tell(revision, &events);
+        self.notify_watches(revision, &events);
         done
     }
 
-    fn tell(&self, revision: i64, events: &[Event]) {
+    fn notify_watches(&self, revision: i64, events: &[Event]) {
         if !events.is_empty() {
             self.hub.lock().notify(revision, events);
         }
@@ -270,11 +274,11 @@ impl Store {
             for key in &keys {
                 writer.delete(Span::new(key, &[]));
             }
-            self.tally.end(writer.done);
+            self.counters.end(writer.done);
             let (revision, events) = writer.finish();
             lessor.remove(id);
             drop(lessor);
-            self.tell(revision, &events);
+            self.notify_watches(revision, &events);
             revision
         };
         state
@@ -302,7 +306,7 @@ impl Store {
             .put(bucket::META, bucket::SCHEDULED_COMPACT, &key);
         self.compactions.lock().schedule(revision, before);
         // etcd 3.5.16 reads a key to get the response's revision, which counts as a range.
-        self.tally.range();
+        self.counters.range();
         Ok(Response::Compaction(pb::CompactionResponse {
             header: header(state.revision),
         }))
@@ -440,7 +444,7 @@ impl Store {
 }
 
 /// The caller's identity from the entry's header; anonymous if there is no header.
-fn who(request: &pb::InternalRaftRequest) -> AuthInfo {
+fn caller(request: &pb::InternalRaftRequest) -> AuthInfo {
     let header = request.header.as_ref();
     header.map_or_else(AuthInfo::default, |header| AuthInfo {
         username: header.username.clone(),
@@ -454,7 +458,7 @@ fn apply_auth(
 ) -> Result<(Response, Option<TokenChange>)> {
     let entry = Entry {
         request,
-        who: &who(request),
+        who: &caller(request),
         before: state.position.0,
         revision: state.revision,
     };

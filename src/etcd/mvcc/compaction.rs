@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use crate::KvHash;
-use crate::keep::Keep;
 use crate::kv_hash::KvHasher;
 use crate::revision::Rev;
+use crate::revision_set::RevisionSet;
 
 /// How many hashes are remembered.
 const HASHES: usize = 10;
@@ -18,7 +18,7 @@ pub(crate) struct Job {
     /// Whether the previous compaction finished, so that the hash is complete.
     pub hash_counts: bool,
     /// Revisions up to `upto` to keep; filled by the first phase.
-    pub keep: Keep,
+    pub keep: RevisionSet,
     pub phase: Phase,
 }
 
@@ -69,7 +69,7 @@ impl Compactions {
             upto,
             hasher: KvHasher::new(before, upto),
             hash_counts,
-            keep: Keep::default(),
+            keep: RevisionSet::default(),
             phase: Phase::Index(Box::default()),
         });
     }
@@ -81,7 +81,7 @@ impl Compactions {
     }
 
     /// Takes the oldest job. Must be followed by [`Compactions::finish`] or
-    /// [`Compactions::give_back`].
+    /// [`Compactions::requeue`].
     pub(crate) fn take(&mut self) -> Option<Job> {
         let job = self.jobs.pop_front();
         self.at_work = job.as_ref().map(|job| job.upto);
@@ -89,7 +89,7 @@ impl Compactions {
     }
 
     /// Requeues an unfinished job.
-    pub(crate) fn give_back(&mut self, job: Job) {
+    pub(crate) fn requeue(&mut self, job: Job) {
         self.at_work = None;
         self.jobs.push_front(job);
     }

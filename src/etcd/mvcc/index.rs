@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use crate::keep::Keep;
-use crate::key_index::{KeyIndex, Seen};
+use crate::key_index::{KeyIndex, KeyRevision};
 use crate::revision::Rev;
+use crate::revision_set::RevisionSet;
 
 /// A key or range of keys in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub(crate) struct Index {
 
 impl Index {
     /// Records a put and returns the key's new state.
-    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) -> Seen {
+    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) -> KeyRevision {
         // Copying the key is cheaper than searching a large tree twice.
         let history = self.keys.entry(key.into()).or_default();
         self.live += usize::from(!history.is_live());
@@ -85,12 +85,17 @@ impl Index {
         }
     }
 
-    pub(crate) fn get(&self, key: &[u8], at: i64) -> Option<Seen> {
+    pub(crate) fn get(&self, key: &[u8], at: i64) -> Option<KeyRevision> {
         self.keys.get(key)?.get(at)
     }
 
     /// Calls `f` for each key of the span that exists at `at`, in order, until it returns false.
-    pub(crate) fn visit(&self, span: Span<'_>, at: i64, mut f: impl FnMut(&[u8], Seen) -> bool) {
+    pub(crate) fn visit(
+        &self,
+        span: Span<'_>,
+        at: i64,
+        mut f: impl FnMut(&[u8], KeyRevision) -> bool,
+    ) {
         let upper = match span.end {
             End::One => {
                 if let Some(seen) = self.get(span.key, at) {
@@ -145,7 +150,7 @@ impl Index {
         at: i64,
         from: &[u8],
         limit: usize,
-        keep: &mut Keep,
+        keep: &mut RevisionSet,
     ) -> Option<Box<[u8]>> {
         let mut gone: Vec<Box<[u8]>> = Vec::new();
         let mut next = None;
@@ -169,8 +174,8 @@ impl Index {
     }
 
     /// The revisions up to `at` that a reader at `at` or later can see.
-    pub(crate) fn keep(&self, at: i64) -> Keep {
-        let mut keep = Keep::default();
+    pub(crate) fn keep(&self, at: i64) -> RevisionSet {
+        let mut keep = RevisionSet::default();
         for history in self.keys.values() {
             history.keep(at, &mut keep);
         }

@@ -1,8 +1,8 @@
 //! The history of one key (`mvcc/key_index.go`). It consists of generations, each listing the
 //! revisions from the key's creation to its deletion.
 
-use crate::keep::Keep;
 use crate::revision::Rev;
+use crate::revision_set::RevisionSet;
 
 /// A key's revisions from its creation to its tombstone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub(crate) struct Generation {
 
 /// A change of a key as seen at some revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct KeyRevision {
     pub modified: Rev,
     pub created: Rev,
     pub version: i64,
@@ -49,7 +49,7 @@ impl Generation {
     }
 
     /// The index of the latest revision at or before `at`.
-    fn place(&self, at: i64) -> Option<usize> {
+    fn position(&self, at: i64) -> Option<usize> {
         self.revs
             .partition_point(|rev| rev.main <= at)
             .checked_sub(1)
@@ -76,9 +76,9 @@ impl KeyIndex {
         }
     }
 
-    pub(crate) fn put(&mut self, rev: Rev) -> Seen {
+    pub(crate) fn put(&mut self, rev: Rev) -> KeyRevision {
         self.last.push(rev);
-        Seen {
+        KeyRevision {
             modified: rev,
             created: self.last.created,
             version: self.last.version,
@@ -98,10 +98,10 @@ impl KeyIndex {
     }
 
     /// The key as it was at revision `at`.
-    pub(crate) fn get(&self, at: i64) -> Option<Seen> {
+    pub(crate) fn get(&self, at: i64) -> Option<KeyRevision> {
         let generation = self.find(at)?;
-        let place = generation.place(at)?;
-        Some(Seen {
+        let place = generation.position(at)?;
+        Some(KeyRevision {
             modified: generation.revs[place],
             created: generation.created,
             version: generation.version - (generation.revs.len() - place - 1) as i64,
@@ -130,13 +130,13 @@ impl KeyIndex {
 
     /// For a compaction at `at`, returns the oldest generation to keep and the index of its
     /// surviving revision.
-    fn cut(&self, at: i64) -> (usize, Option<usize>) {
+    fn compaction_point(&self, at: i64) -> (usize, Option<usize>) {
         let index = self
             .ended
             .iter()
             .position(|g| g.revs[g.revs.len() - 1].main >= at)
             .unwrap_or(self.ended.len());
-        (index, self.generation(index).place(at))
+        (index, self.generation(index).position(at))
     }
 
     fn generation(&self, index: usize) -> &Generation {
@@ -145,8 +145,8 @@ impl KeyIndex {
 
     /// Drops the revisions that no reader at or after `at` can see, and adds the surviving revision
     /// at or before `at` to `keep`.
-    pub(crate) fn compact(&mut self, at: i64, keep: &mut Keep) {
-        let (index, place) = self.cut(at);
+    pub(crate) fn compact(&mut self, at: i64, keep: &mut RevisionSet) {
+        let (index, place) = self.compaction_point(at);
         let generation = self.ended.get_mut(index).unwrap_or(&mut self.last);
         if let Some(place) = place {
             keep.push(generation.revs[place]);
@@ -161,8 +161,8 @@ impl KeyIndex {
 
     /// Adds to `keep` what [`KeyIndex::compact`] would, but no tombstone, so
     /// that hashes equal those of versions that drop tombstones.
-    pub(crate) fn keep(&self, at: i64, keep: &mut Keep) {
-        let (index, place) = self.cut(at);
+    pub(crate) fn keep(&self, at: i64, keep: &mut RevisionSet) {
+        let (index, place) = self.compaction_point(at);
         let generation = self.generation(index);
         let Some(place) = place else { return };
         let is_tombstone = index < self.ended.len() && place + 1 == generation.revs.len();

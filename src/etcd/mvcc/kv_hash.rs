@@ -1,7 +1,7 @@
 //! The CRC32C hashes used to compare databases (`mvcc/hash.go`, `mvcc/backend/backend.go`).
 
-use crate::keep::Keep;
 use crate::revision::Rev;
+use crate::revision_set::RevisionSet;
 use crate::{Result, bucket};
 
 /// The result of [`crate::Store::hash_kv`].
@@ -33,7 +33,7 @@ impl KvHasher {
 
     /// Hashes one record. `keep` lists the revisions that survive the compaction, since the others
     /// may not have been deleted yet.
-    pub(crate) fn add(&mut self, rev: Rev, tombstone: bool, value: &[u8], keep: &Keep) {
+    pub(crate) fn add(&mut self, rev: Rev, tombstone: bool, value: &[u8], keep: &RevisionSet) {
         if rev.main > self.upto {
             return;
         }

@@ -168,7 +168,7 @@ impl Lessor {
 
     /// The lease that a key is attached to.
     #[cfg(test)]
-    pub(crate) fn of_key(&self, key: &[u8]) -> Option<i64> {
+    pub(crate) fn lease_for_key(&self, key: &[u8]) -> Option<i64> {
         self.by_key.get(key).copied()
     }
 
@@ -253,7 +253,7 @@ impl Lessor {
             lease.refresh(now, extend);
         }
         if self.leases.len() >= REVOKE_RATE {
-            self.spread(now, extend);
+            self.spread_expiries(now, extend);
         }
         for (id, lease) in &mut self.leases {
             enqueue(&mut self.expiries, *id, lease);
@@ -268,7 +268,7 @@ impl Lessor {
     }
 
     /// Spreads out expiries that would exceed the revocation rate.
-    fn spread(&mut self, now: Millis, extend: Millis) {
+    fn spread_expiries(&mut self, now: Millis, extend: Millis) {
         let mut order: Vec<(Millis, i64)> = self
             .leases
             .iter()

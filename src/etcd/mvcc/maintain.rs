@@ -99,7 +99,7 @@ impl Store {
         let mut compactions = self.compactions.lock();
         match done {
             Ok(true) => compactions.finish(&job),
-            _ => compactions.give_back(job),
+            _ => compactions.requeue(job),
         }
         done?;
         Ok(compactions.pending().is_some())

@@ -8,13 +8,13 @@ use wire::raftpb::ConfState;
 
 use crate::alarm::Alarms;
 use crate::compaction::Compactions;
+use crate::counters::OperationCounters;
 use crate::kv_hash::KvHasher;
 use crate::lease::{Lessor, Renewed};
 use crate::lock::Lock;
 use crate::open::{self, Cluster, Loaded};
 use crate::response::header;
 use crate::state::State;
-use crate::tally::Tally;
 use crate::watch::Hub;
 use crate::{
     AuthInfo, Config, Error, KvHash, Membership, Millis, Operations, Result, hash_db, quota, txn,
@@ -55,7 +55,7 @@ pub struct Store {
     pub(crate) db: RwLock<bolt::Db>,
     /// The store of the v2 API, which is not in the database.
     pub(crate) v2: Mutex<crate::v2::Store>,
-    pub(crate) tally: Tally,
+    pub(crate) counters: OperationCounters,
 }
 
 impl Store {
@@ -79,7 +79,7 @@ impl Store {
             compactions: Mutex::new(loaded.compactions),
             db: RwLock::new(db),
             v2: Mutex::default(),
-            tally: Tally::default(),
+            counters: OperationCounters::default(),
             config,
         })
     }
@@ -127,7 +127,7 @@ impl Store {
             let state = self.state.read();
             let auth = &state.auth;
             auth.permit_range(who, &request.key, &request.range_end)?;
-            self.tally.range();
+            self.counters.range();
             state.plan_range(request, state.revision)?
         };
         plan.answer(request)
@@ -141,13 +141,13 @@ impl Store {
             state.auth.permit_txn(who, request, &self.lessor)?;
             txn::ReadOnly::plan(&state, request, &mut done)
         };
-        self.tally.end(done);
+        self.counters.end(done);
         plan?.run()
     }
 
     /// Operation counts since the store was opened.
     pub fn operations(&self) -> Operations {
-        self.tally.sums()
+        self.counters.sums()
     }
 
     /// The newest revision; 1 when nothing was written.
@@ -296,7 +296,7 @@ impl Store {
 
     /// The active alarms, sorted by type and member.
     pub fn alarms(&self) -> Vec<pb::AlarmMember> {
-        self.alarms.lock().of(pb::AlarmType::None)
+        self.alarms.lock().by_type(pb::AlarmType::None)
     }
 
     /// Whether a request of `cost` bytes ([`crate::request_cost`]) fits within the quota.
@@ -323,7 +323,7 @@ impl Store {
 
     /// Whether [`Store::watch_sync_step`] has anything to do. Does no IO.
     pub fn has_unsynced_watches(&self) -> bool {
-        !self.hub.lock().hungry(None, 1).is_empty()
+        !self.hub.lock().ready_to_sync(None, 1).is_empty()
     }
 
     /// Starts tracking lease expiry when this member becomes the leader. Each lease's TTL restarts,

@@ -7,10 +7,10 @@ use std::cmp::Ordering;
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
+use crate::counters::Operations;
 use crate::index::Span;
 use crate::response::header;
 use crate::state::{Plan, State};
-use crate::tally::Operations;
 use crate::writer::Writer;
 use crate::{Error, Result};
 

@@ -5,11 +5,11 @@ use bytes::Bytes;
 use prost::Message;
 use wire::mvccpb::{Event, KeyValue, event::EventType};
 
+use crate::counters::Operations;
 use crate::index::Span;
 use crate::lease::Lessor;
 use crate::revision::Rev;
 use crate::state::State;
-use crate::tally::Operations;
 use crate::{Error, Result};
 
 /// An open write transaction.

@@ -30,9 +30,9 @@ pub(crate) struct Kv {
 }
 
 /// Invalidates ranges when a write ends, even if it failed or its client gave up.
-struct Writing<'a>(&'a Kv, Vec<(Bytes, Bytes)>);
+struct WriteGuard<'a>(&'a Kv, Vec<(Bytes, Bytes)>);
 
-impl Drop for Writing<'_> {
+impl Drop for WriteGuard<'_> {
     fn drop(&mut self) {
         for (key, end) in &self.1 {
             self.0.cache.lock().invalidate(key, end);
@@ -99,7 +99,7 @@ impl Kv {
     ) -> Result<Bytes> {
         require_key(&request.key)?;
         self.namespace
-            .enter_range(&mut request.key, &mut request.range_end);
+            .prefix_range(&mut request.key, &mut request.range_end);
         if request.serializable {
             if let Some(response) = self.cache.lock().get(&request, metadata) {
                 self.hits.inc();
@@ -109,7 +109,7 @@ impl Kv {
         }
         let generation = self.cache.lock().generation;
         let mut response = self.read(metadata, &request).await?;
-        self.namespace.leave(&mut response.kvs);
+        self.namespace.strip_pairs(&mut response.kvs);
         let response = encode(&response);
         self.cache
             .lock()
@@ -123,11 +123,11 @@ impl Kv {
         mut request: pb::PutRequest,
     ) -> Result<Bytes> {
         require_key(&request.key)?;
-        self.namespace.enter(&mut request.key);
-        let _writing = Writing(self, vec![(request.key.clone(), Bytes::new())]);
+        self.namespace.add_prefix(&mut request.key);
+        let _writing = WriteGuard(self, vec![(request.key.clone(), Bytes::new())]);
         let mut response: pb::PutResponse =
             self.upstream.call("KV/Put", metadata, &request).await?;
-        self.namespace.leave(response.prev_kv.as_mut_slice());
+        self.namespace.strip_pairs(response.prev_kv.as_mut_slice());
         Ok(encode(&response))
     }
 
@@ -138,13 +138,13 @@ impl Kv {
     ) -> Result<Bytes> {
         require_key(&request.key)?;
         self.namespace
-            .enter_range(&mut request.key, &mut request.range_end);
-        let _writing = Writing(self, vec![(request.key.clone(), request.range_end.clone())]);
+            .prefix_range(&mut request.key, &mut request.range_end);
+        let _writing = WriteGuard(self, vec![(request.key.clone(), request.range_end.clone())]);
         let mut response: pb::DeleteRangeResponse = self
             .upstream
             .call("KV/DeleteRange", metadata, &request)
             .await?;
-        self.namespace.leave(&mut response.prev_kvs);
+        self.namespace.strip_pairs(&mut response.prev_kvs);
         Ok(encode(&response))
     }
 
@@ -153,10 +153,10 @@ impl Kv {
         metadata: &HeaderMap,
         mut request: pb::TxnRequest,
     ) -> Result<Bytes> {
-        let mut writing = Writing(self, Vec::new());
-        self.namespace.enter_txn(&mut request, &mut writing.1);
+        let mut writing = WriteGuard(self, Vec::new());
+        self.namespace.prefix_txn(&mut request, &mut writing.1);
         let mut response = self.upstream.call("KV/Txn", metadata, &request).await?;
-        self.namespace.leave_txn(&mut response);
+        self.namespace.strip_txn(&mut response);
         Ok(encode(&response))
     }
 
@@ -184,7 +184,7 @@ impl Kv {
             .await?;
         response
             .keys
-            .retain_mut(|key| self.namespace.leave_key(key));
+            .retain_mut(|key| self.namespace.strip_prefix(key));
         Ok(encode(&response))
     }
 }

@@ -11,47 +11,47 @@ use wire::{
 pub(crate) struct Namespace(pub Bytes);
 
 impl Namespace {
-    pub(crate) fn enter(&self, key: &mut Bytes) {
+    pub(crate) fn add_prefix(&self, key: &mut Bytes) {
         *key = [&self.0[..], key].concat().into();
     }
 
     /// An unbounded range ends with the namespace.
-    pub(crate) fn enter_range(&self, key: &mut Bytes, end: &mut Bytes) {
-        self.enter(key);
+    pub(crate) fn prefix_range(&self, key: &mut Bytes, end: &mut Bytes) {
+        self.add_prefix(key);
         match end[..] {
             [] => {}
             [0] => *end = prefix_end(&self.0).into(),
-            _ => self.enter(end),
+            _ => self.add_prefix(end),
         }
     }
 
     /// Also collects the ranges that the transaction compares or may write.
-    pub(crate) fn enter_txn(&self, txn: &mut TxnRequest, touched: &mut Vec<(Bytes, Bytes)>) {
+    pub(crate) fn prefix_txn(&self, txn: &mut TxnRequest, touched: &mut Vec<(Bytes, Bytes)>) {
         for compare in &mut txn.compare {
-            self.enter_range(&mut compare.key, &mut compare.range_end);
+            self.prefix_range(&mut compare.key, &mut compare.range_end);
             touched.push((compare.key.clone(), compare.range_end.clone()));
         }
         for operation in txn.success.iter_mut().chain(&mut txn.failure) {
             match &mut operation.request {
                 Some(Request::RequestRange(range)) => {
-                    self.enter_range(&mut range.key, &mut range.range_end)
+                    self.prefix_range(&mut range.key, &mut range.range_end)
                 }
                 Some(Request::RequestPut(put)) => {
-                    self.enter(&mut put.key);
+                    self.add_prefix(&mut put.key);
                     touched.push((put.key.clone(), Bytes::new()));
                 }
                 Some(Request::RequestDeleteRange(delete)) => {
-                    self.enter_range(&mut delete.key, &mut delete.range_end);
+                    self.prefix_range(&mut delete.key, &mut delete.range_end);
                     touched.push((delete.key.clone(), delete.range_end.clone()));
                 }
-                Some(Request::RequestTxn(txn)) => self.enter_txn(txn, touched),
+                Some(Request::RequestTxn(txn)) => self.prefix_txn(txn, touched),
                 None => {}
             }
         }
     }
 
     /// Removes the prefix; false if the key is outside the namespace.
-    pub(crate) fn leave_key(&self, key: &mut Bytes) -> bool {
+    pub(crate) fn strip_prefix(&self, key: &mut Bytes) -> bool {
         let inside = key.starts_with(&self.0);
         if inside {
             *key = key.slice(self.0.len()..);
@@ -59,19 +59,21 @@ impl Namespace {
         inside
     }
 
-    pub(crate) fn leave(&self, pairs: &mut [KeyValue]) {
+    pub(crate) fn strip_pairs(&self, pairs: &mut [KeyValue]) {
         for pair in pairs {
-            self.leave_key(&mut pair.key);
+            self.strip_prefix(&mut pair.key);
         }
     }
 
-    pub(crate) fn leave_txn(&self, txn: &mut TxnResponse) {
+    pub(crate) fn strip_txn(&self, txn: &mut TxnResponse) {
         for operation in &mut txn.responses {
             match &mut operation.response {
-                Some(Response::ResponseRange(range)) => self.leave(&mut range.kvs),
-                Some(Response::ResponsePut(put)) => self.leave(put.prev_kv.as_mut_slice()),
-                Some(Response::ResponseDeleteRange(delete)) => self.leave(&mut delete.prev_kvs),
-                Some(Response::ResponseTxn(txn)) => self.leave_txn(txn),
+                Some(Response::ResponseRange(range)) => self.strip_pairs(&mut range.kvs),
+                Some(Response::ResponsePut(put)) => self.strip_pairs(put.prev_kv.as_mut_slice()),
+                Some(Response::ResponseDeleteRange(delete)) => {
+                    self.strip_pairs(&mut delete.prev_kvs)
+                }
+                Some(Response::ResponseTxn(txn)) => self.strip_txn(txn),
                 None => {}
             }
         }

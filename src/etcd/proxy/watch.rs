@@ -244,8 +244,8 @@ impl Watches {
         while let Some(response) = responses.next().await? {
             let mut response: WatchResponse = decode(response)?;
             for event in &mut response.events {
-                self.kv.namespace.leave(event.kv.as_mut_slice());
-                self.kv.namespace.leave(event.prev_kv.as_mut_slice());
+                self.kv.namespace.strip_pairs(event.kv.as_mut_slice());
+                self.kv.namespace.strip_pairs(event.prev_kv.as_mut_slice());
             }
             self.edit(topic, |feeds| self.broadcast(feeds, id, &response));
             if response.canceled {
@@ -313,7 +313,7 @@ impl Session {
     async fn create(&mut self, request: WatchCreateRequest) -> Result<()> {
         let kv = &self.watches.kv;
         let (mut key, mut end) = (request.key.clone(), request.range_end.clone());
-        kv.namespace.enter_range(&mut key, &mut end);
+        kv.namespace.prefix_range(&mut key, &mut end);
         if key.is_empty() {
             key = Bytes::from_static(&[0]);
         }

@@ -88,7 +88,7 @@ pub enum EtcdError {
     Storage(String),
     /// A fatal error on which etcd panics: it logs the reason at that level and exits with status
     /// 2.
-    #[error("{message}{}", behind(.error))]
+    #[error("{message}{}", cause_suffix(.error))]
     Panic {
         /// The source location of the same message in etcd 3.5.16.
         caller: &'static str,
@@ -100,7 +100,7 @@ pub enum EtcdError {
     },
 }
 
-fn behind(error: &Option<String>) -> String {
+fn cause_suffix(error: &Option<String>) -> String {
     error
         .as_ref()
         .map_or_else(String::new, |error| format!(": {error}"))
@@ -121,7 +121,7 @@ impl EtcdError {
     }
 
     /// The error for a task that panicked or was cancelled by shutdown.
-    pub(crate) fn of_task(error: tokio::task::JoinError) -> Self {
+    pub(crate) fn from_join_error(error: tokio::task::JoinError) -> Self {
         let Ok(panic) = error.try_into_panic() else {
             return Self::Stopped;
         };
@@ -196,15 +196,18 @@ mod tests {
     use super::EtcdError;
 
     #[tokio::test]
-    async fn a_panic_of_a_task_is_told() {
+    async fn a_task_panic_is_reported() {
         let panicked = tokio::spawn(async { panic!("page {} is gone", 7) }).await;
         assert_eq!(
-            EtcdError::of_task(panicked.unwrap_err()).to_string(),
+            EtcdError::from_join_error(panicked.unwrap_err()).to_string(),
             "a server task panicked: page 7 is gone"
         );
         let task = tokio::spawn(std::future::pending::<()>());
         task.abort();
         let gone = task.await.unwrap_err();
-        assert!(matches!(EtcdError::of_task(gone), EtcdError::Stopped));
+        assert!(matches!(
+            EtcdError::from_join_error(gone),
+            EtcdError::Stopped
+        ));
     }
 }

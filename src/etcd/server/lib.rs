@@ -10,7 +10,7 @@ pub mod flags;
 pub mod fuzz;
 pub mod http;
 pub mod log;
-mod measures;
+mod member_metrics;
 mod network;
 mod progress;
 mod raft;

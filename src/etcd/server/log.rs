@@ -289,7 +289,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_has_zaps_shape() {
+    fn lines_have_zaps_format() {
         let fields = [
             ("args", field(["etcd", "--name"])),
             ("n", field(3_u64)),

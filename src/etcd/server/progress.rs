@@ -109,7 +109,7 @@ impl Waiters {
     }
 
     /// Notifies the request's waiter, if any.
-    pub(crate) fn tell(&self, id: u64, outcome: Outcome) {
+    pub(crate) fn notify(&self, id: u64, outcome: Outcome) {
         let waiting = self.lock().remove(&id);
         if let Some(sender) = waiting {
             // The caller may be gone.

@@ -120,7 +120,7 @@ struct LeaderInfo<'a> {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Own<'a> {
+struct SelfStats<'a> {
     name: &'a str,
     id: &'a str,
     state: &'a str,
@@ -175,7 +175,7 @@ impl FollowerStats {
         self.fail += 1;
     }
 
-    fn shown(&self) -> Follower {
+    fn to_json_struct(&self) -> Follower {
         let variance = self.average_square - self.average * self.average;
         Follower {
             latency: Latency {
@@ -223,7 +223,7 @@ impl Stats {
         let mut known = self.known.lock();
         let (recv_pkg_rate, recv_bandwidth_rate) = known.received.1.per_second();
         let (send_pkg_rate, send_bandwidth_rate) = known.sent.1.per_second();
-        go::json::marshal(&Own {
+        go::json::marshal(&SelfStats {
             name,
             id: &self.id,
             state: match known.leads {
@@ -248,15 +248,15 @@ impl Stats {
     /// The body of `/v2/stats/leader`, given the followers by member ID.
     pub(crate) fn leader_json(&self, followers: Vec<(u64, FollowerStats)>) -> String {
         #[derive(Serialize)]
-        struct Led<'a> {
+        struct LeaderStats<'a> {
             leader: &'a str,
             followers: BTreeMap<String, Follower>,
         }
-        go::json::marshal(&Led {
+        go::json::marshal(&LeaderStats {
             leader: &self.id,
             followers: followers
                 .into_iter()
-                .map(|(id, stats)| (format!("{id:x}"), stats.shown()))
+                .map(|(id, stats)| (format!("{id:x}"), stats.to_json_struct()))
                 .collect(),
         })
     }

@@ -40,7 +40,7 @@ fn tail(dir: &Path) -> std::path::PathBuf {
 }
 
 #[test]
-fn what_is_saved_is_read_back_across_segments() {
+fn entries_are_read_back_across_segments() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("wal");
     let mut wal = Wal::create_with(&dir, Bytes::from_static(b"meta"), SMALL).unwrap();
@@ -162,7 +162,7 @@ fn reading_starts_at_a_snapshot_that_was_recorded() {
 }
 
 #[test]
-fn a_tail_torn_anywhere_keeps_what_was_synced() {
+fn a_torn_tail_keeps_synced_entries() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("wal");
     let mut wal = Wal::create_with(&dir, Bytes::from_static(b"m"), SMALL).unwrap();
@@ -298,7 +298,7 @@ proptest! {
     /// Whatever a disk gives back, reading ends without a panic, and never with
     /// entries that were not written.
     #[test]
-    fn no_bytes_panic(flips in prop::collection::vec((0usize..6000, any::<u8>()), 1..8), cut in 0usize..6000) {
+    fn arbitrary_bytes_cause_no_panic(flips in prop::collection::vec((0usize..6000, any::<u8>()), 1..8), cut in 0usize..6000) {
         let home = tempfile::tempdir().unwrap();
         let dir = home.path().join("wal");
         let options = Options { segment_bytes: 3000, sync: false };

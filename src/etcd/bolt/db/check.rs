@@ -93,7 +93,7 @@ impl fmt::Display for Stack<'_> {
 
 /// An item visited by [`check_each`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Passed<'a> {
+pub enum Visited<'a> {
     /// The name of a top-level bucket. Its pairs follow.
     Bucket(&'a [u8]),
     /// A key and its value. The value is `None` for a nested bucket, whose pairs are skipped.
@@ -108,7 +108,7 @@ pub fn check(tx: &ReadTx) -> Vec<Finding> {
 
 /// Like [`check`], but also passes the buckets' contents to `each` in order, so that the file is
 /// only read once. The contents are unreliable if there are any findings.
-pub fn check_each(tx: &ReadTx, each: &mut dyn FnMut(Passed<'_>)) -> Vec<Finding> {
+pub fn check_each(tx: &ReadTx, each: &mut dyn FnMut(Visited<'_>)) -> Vec<Finding> {
     check_with(tx, None, each)
 }
 
@@ -116,7 +116,7 @@ pub fn check_each(tx: &ReadTx, each: &mut dyn FnMut(Passed<'_>)) -> Vec<Finding>
 pub(crate) fn check_with(
     tx: &ReadTx,
     free: Option<Vec<u64>>,
-    each: &mut dyn FnMut(Passed<'_>),
+    each: &mut dyn FnMut(Visited<'_>),
 ) -> Vec<Finding> {
     let high = tx.meta().high_water;
     let mut check = Check {
@@ -154,7 +154,7 @@ struct Check<'a> {
     reached: PageSet,
     stack: Vec<u64>,
     findings: Vec<Finding>,
-    each: &'a mut dyn FnMut(Passed<'_>),
+    each: &'a mut dyn FnMut(Visited<'_>),
     /// Whether this tree's pairs are passed to the callback.
     shown: bool,
     /// The expected number of overflow pages of the next page.
@@ -230,7 +230,7 @@ impl Check<'_> {
         let mut buckets = Vec::new();
         self.tree(root, Range::default(), &mut buckets);
         for bucket in buckets {
-            (self.each)(Passed::Bucket(&bucket.name));
+            (self.each)(Visited::Bucket(&bucket.name));
             self.bucket(bucket.tree, true);
         }
     }
@@ -259,7 +259,7 @@ impl Check<'_> {
 
     fn show(&mut self, page: &Page, index: usize) {
         let value = (!page.is_bucket(index)).then(|| page.value_bytes(index));
-        (self.each)(Passed::Pair(page.key(index), value.as_deref()));
+        (self.each)(Visited::Pair(page.key(index), value.as_deref()));
     }
 
     /// Checks the subtree at page `id`; returns the last key in it.

@@ -6,7 +6,7 @@ use crate::db::open_bucket::{OpenBucket, Run};
 use crate::db::{Inner, Writer};
 use crate::format::{FLAG_BRANCH, Meta, NO_FREELIST, PageHeader};
 use crate::freelist;
-use crate::spill::{Ledger, cached};
+use crate::spill::{PageAllocator, cached};
 use crate::{Error, Result};
 
 /// Adjacent pages are coalesced into writes of up to this size.
@@ -28,7 +28,7 @@ pub(crate) fn commit(
         growth,
         poisoned,
     } = writer;
-    let mut ledger = Ledger {
+    let mut ledger = PageAllocator {
         pager: &inner.pager,
         freelist,
         old_high: base.high_water,
@@ -47,7 +47,7 @@ pub(crate) fn commit(
         growth,
         poisoned,
     );
-    let Ledger {
+    let PageAllocator {
         freed,
         reused,
         grown,
@@ -58,7 +58,7 @@ pub(crate) fn commit(
         Err(error) => {
             // Nothing refers to the allocated pages, so they can be returned.
             for (start, len) in reused {
-                writer.freelist.give_back(start, len);
+                writer.freelist.free_now(start, len);
             }
             return Err(error);
         }
@@ -78,7 +78,7 @@ pub(crate) fn commit(
 /// Writes everything except the meta page.
 fn write_data(
     inner: &Inner,
-    ledger: &mut Ledger<'_>,
+    ledger: &mut PageAllocator<'_>,
     base: &Meta,
     root: &mut OpenBucket,
     freelist_page: Option<(u64, u32)>,
@@ -112,7 +112,7 @@ fn write_data(
 
 /// Rejects a double free. It means that two trees share a page, and committing would corrupt one of
 /// them.
-fn check_freed(ledger: &mut Ledger<'_>) -> Result<()> {
+fn check_freed(ledger: &mut PageAllocator<'_>) -> Result<()> {
     ledger.freed.sort_unstable();
     let mut end = 2;
     for &(start, len) in &ledger.freed {
@@ -130,7 +130,7 @@ fn check_freed(ledger: &mut Ledger<'_>) -> Result<()> {
     Ok(())
 }
 
-fn write_freelist(ledger: &mut Ledger<'_>) -> (u64, u32) {
+fn write_freelist(ledger: &mut PageAllocator<'_>) -> (u64, u32) {
     // Allocating these pages can only shorten the list, so it will fit.
     let page_size = ledger.pager.page_size;
     let count = ledger.freelist.all_ids(&ledger.freed).len();
@@ -170,8 +170,8 @@ fn write_pages(inner: &Inner, pages: &mut [(u64, Bytes)]) -> Result<()> {
     for (id, data) in pages.iter() {
         let branch = PageHeader::read(data).filter(|header| header.flags == FLAG_BRANCH);
         match branch.and_then(|_| cached(*id, data)) {
-            Some(page) => inner.pager.remember(page),
-            None => inner.pager.forget(*id),
+            Some(page) => inner.pager.cache(page),
+            None => inner.pager.evict(*id),
         }
     }
     Ok(())

@@ -10,7 +10,7 @@ use crate::db::read::{Bucket, not_found};
 use crate::format::{BUCKET_FLAG, BUCKET_HEADER_BYTES, BucketHeader, ELEMENT_BYTES, HEADER_BYTES};
 use crate::node::{BranchItem, Child, Items, LeafItem, Node};
 use crate::pager::Pager;
-use crate::spill::{Ledger, inline_page, rebalance, spill_tree};
+use crate::spill::{PageAllocator, inline_page, rebalance, spill_tree};
 use crate::{Error, Page, Result, error};
 
 /// The default fill factor for page splits.
@@ -191,7 +191,7 @@ impl OpenBucket {
             Some((_, true)) => {}
         }
         // Read the whole bucket first, so that a corruption error leaves the transaction unchanged.
-        let mut sweep = Sweep {
+        let mut sweep = PageCollector {
             base,
             freed: Vec::new(),
             seen: HashSet::new(),
@@ -209,7 +209,7 @@ impl OpenBucket {
 
     /// Writes the changes in this bucket and its children to new pages, and points `header` at the
     /// new root.
-    pub(crate) fn spill(&mut self, ledger: &mut Ledger<'_>) -> Result<()> {
+    pub(crate) fn spill(&mut self, ledger: &mut PageAllocator<'_>) -> Result<()> {
         self.spill_children(ledger)?;
         if let Root::Node(node) = &mut self.root {
             rebalance(node, ledger)?;
@@ -220,7 +220,7 @@ impl OpenBucket {
         Ok(())
     }
 
-    fn spill_children(&mut self, ledger: &mut Ledger<'_>) -> Result<()> {
+    fn spill_children(&mut self, ledger: &mut PageAllocator<'_>) -> Result<()> {
         for (name, mut child) in std::mem::take(&mut self.children) {
             child.spill_children(ledger)?;
             let Root::Node(root) = &mut child.root else {
@@ -274,13 +274,13 @@ fn inlined(root: &Node, sequence: u64, limit: usize) -> Option<Bytes> {
 }
 
 /// Collects all pages of a bucket and of the buckets in it.
-struct Sweep<'a> {
+struct PageCollector<'a> {
     base: Base<'a>,
     freed: Vec<Run>,
     seen: HashSet<u64>,
 }
 
-impl Sweep<'_> {
+impl PageCollector<'_> {
     fn bucket(&mut self, bucket: &OpenBucket) -> Result<()> {
         match &bucket.root {
             Root::Inline(_) => Ok(()),

@@ -236,7 +236,7 @@ fn elements_are_cleared() {
 }
 
 #[test]
-fn pages_that_are_not_there_are_refused() {
+fn missing_pages_are_refused() {
     let (_dir, path) = sample(false);
     let raw = RawFile::open(&path).unwrap();
     let pages = raw.page_count().unwrap();

@@ -98,7 +98,7 @@ async fn unary_bytes(
         if attempt >= MAX_ATTEMPTS {
             return Err(error);
         }
-        if !error.is_context() && login::may_help(&error, balancer.login()) {
+        if !error.is_context() && login::should_retry_login(&error, balancer.login()) {
             if let Err(error) = login::log_in_again(balancer, options).await {
                 Json::new(options.logger).write(
                     Level::Warn,

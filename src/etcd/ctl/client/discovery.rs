@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn names_that_nobody_has_are_told() {
+    async fn unknown_names_are_reported() {
         let resolver = server("_x._tcp.lab.example", &[]).await;
         let on = resolver.servers[0];
         assert_eq!(
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_silent_server_is_given_up() {
+    async fn a_silent_server_times_out() {
         let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         let resolver = Resolver {
             servers: vec![socket.local_addr().unwrap()],

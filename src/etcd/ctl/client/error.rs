@@ -50,7 +50,7 @@ impl RpcError {
     }
 
     /// Whether the error is transient, so a retry on another connection may succeed.
-    pub fn is_passing(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         !self.expired && matches!(self.code, Code::Unavailable | Code::Internal)
     }
 

@@ -40,7 +40,7 @@ pub async fn once(client: &Client, id: i64) -> Result<pb::LeaseKeepAliveResponse
                 });
             }
             Ok(answer) => return Ok(answer),
-            Err(error) if !error.is_passing() => return Err(error),
+            Err(error) if !error.is_transient() => return Err(error),
             Err(_) => {}
         }
     }
@@ -48,7 +48,7 @@ pub async fn once(client: &Client, id: i64) -> Result<pb::LeaseKeepAliveResponse
 
 /// Renews the lease every third of its TTL, until it is gone or a whole TTL passes without a
 /// response. Calls `heard` with each response.
-pub async fn for_ever(
+pub async fn forever(
     client: &Client,
     id: i64,
     mut heard: impl FnMut(&pb::LeaseKeepAliveResponse) -> Outcome,

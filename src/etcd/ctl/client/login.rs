@@ -127,7 +127,7 @@ pub async fn log_in_again(balancer: &Balancer, options: &CallOptions) -> Result<
 
 /// Whether retrying with a new token may help. A client without a user retries unchanged if the
 /// auth revision has changed.
-pub fn may_help(error: &RpcError, login: Option<&Login>) -> bool {
+pub fn should_retry_login(error: &RpcError, login: Option<&Login>) -> bool {
     match error.message.as_str() {
         _ if login.is_some_and(|login| login.name.is_empty()) => false,
         "etcdserver: user name is empty" => login.is_some(),

@@ -35,7 +35,7 @@ mod tests {
     use super::value;
 
     #[test]
-    fn a_metric_of_a_page() {
+    fn finds_a_metric_by_name() {
         let page =
             "# TYPE process_resident_memory_bytes gauge\nprocess_resident_memory_bytes 5.3e+07\n";
         assert_eq!(value(page, "process_resident_memory_bytes"), Some(5.3e7));

@@ -28,7 +28,7 @@ pub use discovery::{client_records, find_endpoints};
 pub use error::RpcError;
 use login::Login;
 use tls::Credentials;
-pub use tls::{Wanted, from_files as tls_from_files};
+pub use tls::{TlsFlags, from_files as tls_from_files};
 pub use watch::{WatchEvent, Watcher};
 
 /// Name of the logger of most commands.
@@ -115,13 +115,13 @@ impl Client {
     }
 
     /// Sends a request to one specific endpoint.
-    pub async fn ask_only<Q, R>(
+    pub async fn call_endpoint<Q, R>(
         &self,
         endpoint: &str,
         path: &'static str,
         request: Q,
         options: &CallOptions,
-    ) -> Result<R, AskError>
+    ) -> Result<R, CallError>
     where
         Q: prost::Message + Clone + 'static,
         R: prost::Message + Default + 'static,
@@ -129,7 +129,7 @@ impl Client {
         if !etcd_version::since_3_6() {
             login::log_in(&self.balancer, &self.login_options())
                 .await
-                .map_err(|source| AskError::LogIn {
+                .map_err(|source| CallError::LogIn {
                     endpoint: endpoint.to_owned(),
                     source,
                 })?;
@@ -168,7 +168,7 @@ impl Client {
 
 /// Why a request to a specific endpoint failed.
 #[derive(Debug, thiserror::Error)]
-pub enum AskError {
+pub enum CallError {
     /// Authentication failed.
     #[error("failed to getToken from endpoint {endpoint} with maintenance client: {source}")]
     LogIn {
@@ -205,7 +205,7 @@ pub fn config(
     endpoints: Vec<String>,
     login: Option<Arc<Login>>,
 ) -> Result<Config, Exit> {
-    let tls = Wanted::from_flags(&invocation.parsed);
+    let tls = TlsFlags::from_flags(&invocation.parsed);
     config_with(invocation, endpoints, login, tls)
 }
 
@@ -214,7 +214,7 @@ pub fn config_with(
     invocation: &Invocation,
     endpoints: Vec<String>,
     login: Option<Arc<Login>>,
-    tls: Wanted,
+    tls: TlsFlags,
 ) -> Result<Config, Exit> {
     let parsed = &invocation.parsed;
     let limit = |flag, default| match parsed.int(flag) {

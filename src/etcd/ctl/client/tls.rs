@@ -16,7 +16,7 @@ pub struct Credentials {
 
 /// The TLS flags.
 #[derive(Debug, Clone, Default)]
-pub struct Wanted {
+pub struct TlsFlags {
     /// File of the client's certificate; empty for none.
     pub cert: String,
     /// File of its key; empty for none.
@@ -31,7 +31,7 @@ pub struct Wanted {
     pub skip_verify: bool,
 }
 
-impl Wanted {
+impl TlsFlags {
     /// `--cacert`, `--cert`, `--key`, `--discovery-srv` and the `--insecure-…`.
     pub fn from_flags(flags: &FlagSet) -> Self {
         let text = |name: &str| flags.text(name).to_owned();

@@ -131,7 +131,7 @@ impl<'a> Watcher<'a> {
 
     async fn broken(&mut self, error: RpcError) -> Result<(), RpcError> {
         self.stream = None;
-        if !error.is_passing() || error.message == "etcdserver: no leader" {
+        if !error.is_transient() || error.message == "etcdserver: no leader" {
             return Err(error);
         }
         self.pause = (self.pause + self.pause / 4).min(MAX_PAUSE);

@@ -18,7 +18,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
     }
     let session = Session::open(invocation)?;
     block_on(async {
-        let alarms = raised(&session).await.map_err(failed)?;
+        let alarms = active_alarms(&session).await.map_err(failed)?;
         session.show(&Alarms(alarms))
     })
 }
@@ -31,14 +31,14 @@ pub fn disarm(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let mut done = pb::AlarmResponse::default();
-        for alarm in raised(&session).await.map_err(failed)?.alarms {
+        for alarm in active_alarms(&session).await.map_err(failed)?.alarms {
             let request = pb::AlarmRequest {
                 action: AlarmAction::Deactivate.into(),
                 member_id: alarm.member_id,
                 alarm: alarm.alarm,
             };
             let answer: pb::AlarmResponse = session
-                .ask(PATH, request, Retry::Repeatable)
+                .call(PATH, request, Retry::Repeatable)
                 .await
                 .map_err(failed)?;
             done.alarms.extend(answer.alarms);
@@ -47,10 +47,10 @@ pub fn disarm(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-async fn raised(session: &Session) -> Result<pb::AlarmResponse, RpcError> {
+async fn active_alarms(session: &Session) -> Result<pb::AlarmResponse, RpcError> {
     let request = pb::AlarmRequest {
         action: AlarmAction::Get.into(),
         ..Default::default()
     };
-    session.ask(PATH, request, Retry::Repeatable).await
+    session.call(PATH, request, Retry::Repeatable).await
 }

@@ -8,7 +8,7 @@ use crate::client::{Retry, RpcError};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::json::Object;
-use crate::print::{self, Sentence, json};
+use crate::print::{self, Confirmation, json};
 
 /// The server's error when the root user lacks the root role.
 const NO_ROOT_ROLE: &str = "etcdserver: root user does not have root role";
@@ -40,14 +40,14 @@ pub fn enable(invocation: &mut Invocation) -> Outcome {
 async fn try_enable(session: &Session) -> Result<pb::AuthEnableResponse, RpcError> {
     let path = "/etcdserverpb.Auth/AuthEnable";
     session
-        .ask(path, pb::AuthEnableRequest {}, Retry::Once)
+        .call(path, pb::AuthEnableRequest {}, Retry::Once)
         .await
 }
 
 async fn make_root(session: &Session) -> Result<(), RpcError> {
     let root = || "root".to_owned();
     let _: pb::AuthRoleAddResponse = session
-        .ask(
+        .call(
             "/etcdserverpb.Auth/RoleAdd",
             pb::AuthRoleAddRequest { name: root() },
             Retry::Once,
@@ -58,7 +58,7 @@ async fn make_root(session: &Session) -> Result<(), RpcError> {
         role: root(),
     };
     let _: pb::AuthUserGrantRoleResponse = session
-        .ask("/etcdserverpb.Auth/UserGrantRole", request, Retry::Once)
+        .call("/etcdserverpb.Auth/UserGrantRole", request, Retry::Once)
         .await?;
     Ok(())
 }
@@ -70,7 +70,7 @@ pub fn disable(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let path = "/etcdserverpb.Auth/AuthDisable";
         let _: pb::AuthDisableResponse = session
-            .ask(path, pb::AuthDisableRequest {}, Retry::Once)
+            .call(path, pb::AuthDisableRequest {}, Retry::Once)
             .await
             .map_err(failed)?;
         print::stdout(b"Authentication Disabled\n")
@@ -84,10 +84,10 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let path = "/etcdserverpb.Auth/AuthStatus";
         let response: pb::AuthStatusResponse = session
-            .ask(path, pb::AuthStatusRequest {}, Retry::Once)
+            .call(path, pb::AuthStatusRequest {}, Retry::Once)
             .await
             .map_err(failed)?;
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: format!(
                 "Authentication Status: {}\nAuthRevision: {}",
                 response.enabled, response.auth_revision

@@ -23,7 +23,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let _: pb::CompactionResponse = session
-            .ask("/etcdserverpb.KV/Compact", request, Retry::Once)
+            .call("/etcdserverpb.KV/Compact", request, Retry::Once)
             .await
             .map_err(failed)?;
         print::stdout(format!("compacted revision {revision}\n").as_bytes())

@@ -30,7 +30,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             let path = "/etcdserverpb.Maintenance/Defragment";
             let started = std::time::Instant::now();
             let answer: Result<pb::DefragmentResponse, _> = client
-                .ask_only(&endpoint, path, pb::DefragmentRequest {}, &options)
+                .call_endpoint(&endpoint, path, pb::DefragmentRequest {}, &options)
                 .await;
             let (took, stop) = match etcd_version::since_3_6() {
                 true => (format!(". took {}", go::duration(started.elapsed())), "."),

@@ -13,7 +13,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::DeleteRangeResponse = session
-            .ask("/etcdserverpb.KV/DeleteRange", request, Retry::Once)
+            .call("/etcdserverpb.KV/DeleteRange", request, Retry::Once)
             .await
             .map_err(failed)?;
         session.show(&response)

@@ -9,7 +9,7 @@ use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::json::Object;
-use crate::print::{Sentence, json};
+use crate::print::{Confirmation, json};
 
 /// `downgrade validate`.
 pub fn validate(invocation: &mut Invocation) -> Outcome {
@@ -43,11 +43,11 @@ fn ask(action: DowngradeAction, version: String, invocation: &mut Invocation) ->
     };
     block_on(async {
         let response: pb::DowngradeResponse = session
-            .ask("/etcdserverpb.Maintenance/Downgrade", request, Retry::Once)
+            .call("/etcdserverpb.Maintenance/Downgrade", request, Retry::Once)
             .await
             .map_err(failed)?;
         let (verb, version) = (action.as_str_name().to_lowercase(), &response.version);
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: format!("Downgrade {verb} success, cluster version {version}"),
             json: Object::default()
                 .option("header", response.header.as_ref(), json::header)

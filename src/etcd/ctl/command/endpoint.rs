@@ -120,7 +120,7 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
             let options = client.options(Retry::Repeatable, Some(client::deadline(invocation)));
             let path = "/etcdserverpb.Maintenance/Status";
             match client
-                .ask_only(&endpoint, path, pb::StatusRequest {}, &options)
+                .call_endpoint(&endpoint, path, pb::StatusRequest {}, &options)
                 .await
             {
                 Ok(response) => lines.push(EndpointStatus { endpoint, response }),
@@ -151,7 +151,7 @@ pub fn hashkv(invocation: &mut Invocation) -> Outcome {
             let options = client.options(Retry::Repeatable, Some(client::deadline(invocation)));
             let path = "/etcdserverpb.Maintenance/HashKV";
             match client
-                .ask_only(&endpoint, path, pb::HashKvRequest { revision }, &options)
+                .call_endpoint(&endpoint, path, pb::HashKvRequest { revision }, &options)
                 .await
             {
                 Ok(response) => lines.push(EndpointHash { endpoint, response }),

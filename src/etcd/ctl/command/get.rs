@@ -19,7 +19,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             streamed(&session, request).await
         } else {
             session
-                .ask("/etcdserverpb.KV/Range", request, Retry::Repeatable)
+                .call("/etcdserverpb.KV/Range", request, Retry::Repeatable)
                 .await
         };
         let response = response.map_err(failed)?;

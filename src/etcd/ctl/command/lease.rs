@@ -6,7 +6,7 @@ use super::{Session, block_on, lease_id};
 use crate::client::{Retry, RpcError, keep_alive};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
-use crate::print::{self, Format, Sentence, TimeToLive, fields, json};
+use crate::print::{self, Confirmation, Format, TimeToLive, fields, json};
 use go::strconv;
 
 fn unreachable(error: RpcError) -> Exit {
@@ -24,7 +24,7 @@ pub fn grant(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let request = pb::LeaseGrantRequest { ttl, id: 0 };
         let response: pb::LeaseGrantResponse = session
-            .ask("/etcdserverpb.Lease/LeaseGrant", request, Retry::Repeatable)
+            .call("/etcdserverpb.Lease/LeaseGrant", request, Retry::Repeatable)
             .await
             .map_err(|error| Exit::error(format!("failed to grant lease ({error})")))?;
         session.show(&response)
@@ -40,14 +40,14 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::LeaseRevokeResponse = session
-            .ask(
+            .call(
                 "/etcdserverpb.Lease/LeaseRevoke",
                 pb::LeaseRevokeRequest { id },
                 Retry::Repeatable,
             )
             .await
             .map_err(|error| Exit::error(format!("failed to revoke lease ({error})")))?;
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: format!("lease {id:016x} revoked"),
             json: json::only_header(response.header.as_ref()),
             protobuf: None,
@@ -70,7 +70,7 @@ pub fn time_to_live(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let request = pb::LeaseTimeToLiveRequest { id, keys };
         let response: pb::LeaseTimeToLiveResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Lease/LeaseTimeToLive",
                 request,
                 Retry::Repeatable,
@@ -89,7 +89,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::LeaseLeasesResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Lease/LeaseLeases",
                 pb::LeaseLeasesRequest {},
                 Retry::Repeatable,
@@ -116,7 +116,7 @@ pub fn keep_alive(invocation: &mut Invocation) -> Outcome {
             let response = renewed.map_err(unreachable)?;
             return session.show(&response);
         }
-        keep_alive::for_ever(&session.client, id, |answer| session.show(answer)).await?;
+        keep_alive::forever(&session.client, id, |answer| session.show(answer)).await?;
         if session.printer.format == Format::Simple {
             print::stdout(format!("lease {id:016x} expired or revoked.\n").as_bytes())?;
         }

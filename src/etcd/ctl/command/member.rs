@@ -7,7 +7,7 @@ use super::{Session, block_on, failed};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::print::{self, Format, Sentence, json};
+use crate::print::{self, Confirmation, Format, json};
 use go::{quote, strconv};
 
 /// `member list`.
@@ -18,7 +18,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let request = pb::MemberListRequest { linearizable };
         let response: pb::MemberListResponse = session
-            .ask(
+            .call(
                 "/etcdserverpb.Cluster/MemberList",
                 request,
                 Retry::Repeatable,
@@ -54,7 +54,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
             is_learner,
         };
         let response: pb::MemberAddResponse = session
-            .ask("/etcdserverpb.Cluster/MemberAdd", request, Retry::Once)
+            .call("/etcdserverpb.Cluster/MemberAdd", request, Retry::Once)
             .await
             .map_err(failed)?;
         let header = response.header.unwrap_or_default();
@@ -64,7 +64,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
         } else {
             ""
         };
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: format!(
                 "Member {:16x} added{role} to cluster {:16x}",
                 added.id, header.cluster_id
@@ -81,12 +81,12 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
         if session.printer.format != Format::Simple {
             return Ok(());
         }
-        print::stdout(settings(&name, &typed, added.id, &response.members).as_bytes())
+        print::stdout(new_member_environment(&name, &typed, added.id, &response.members).as_bytes())
     })
 }
 
 /// The environment that the new member is to be started with.
-fn settings(name: &str, urls: &str, id: u64, members: &[pb::Member]) -> String {
+fn new_member_environment(name: &str, urls: &str, id: u64, members: &[pb::Member]) -> String {
     let cluster: Vec<String> = members
         .iter()
         .flat_map(|member| {
@@ -111,7 +111,7 @@ pub fn remove(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::MemberRemoveResponse = session
-            .ask(
+            .call(
                 "/etcdserverpb.Cluster/MemberRemove",
                 pb::MemberRemoveRequest { id },
                 Retry::Once,
@@ -139,7 +139,7 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
     block_on(async {
         let request = pb::MemberUpdateRequest { id, peer_ur_ls };
         let response: pb::MemberUpdateResponse = session
-            .ask("/etcdserverpb.Cluster/MemberUpdate", request, Retry::Once)
+            .call("/etcdserverpb.Cluster/MemberUpdate", request, Retry::Once)
             .await
             .map_err(failed)?;
         let (header, members) = (response.header, &response.members);
@@ -160,7 +160,7 @@ pub fn promote(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::MemberPromoteResponse = session
-            .ask(
+            .call(
                 "/etcdserverpb.Cluster/MemberPromote",
                 pb::MemberPromoteRequest { id },
                 Retry::Once,
@@ -190,7 +190,7 @@ fn confirm(
     protobuf: Vec<u8>,
 ) -> Outcome {
     let cluster = header.unwrap_or_default().cluster_id;
-    session.show(&Sentence {
+    session.show(&Confirmation {
         text: format!("Member {id:16x} {change} cluster {cluster:16x}"),
         json: json::members(session.printer.style.hex, header.as_ref(), None, members),
         protobuf: Some(protobuf),

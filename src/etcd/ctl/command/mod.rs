@@ -66,11 +66,14 @@ impl Session {
     /// Reads the environment and the flags, and makes a client. The time limit
     /// of the command begins now.
     pub fn open(invocation: &mut Invocation) -> Result<Self, Exit> {
-        Self::open_knowing(invocation, &[])
+        Self::open_with_variables(invocation, &[])
     }
 
     /// The same for a command that has environment variables of its own.
-    pub fn open_knowing(invocation: &mut Invocation, variables: &[&str]) -> Result<Self, Exit> {
+    pub fn open_with_variables(
+        invocation: &mut Invocation,
+        variables: &[&str],
+    ) -> Result<Self, Exit> {
         let (config, printer) = configure(invocation, variables)?;
         let deadline = client::deadline(invocation);
         Ok(Self {
@@ -81,7 +84,7 @@ impl Session {
     }
 
     /// Sends a request to any endpoint, with the command's timeout.
-    pub async fn ask<Q, R>(
+    pub async fn call<Q, R>(
         &self,
         path: &'static str,
         request: Q,
@@ -91,7 +94,7 @@ impl Session {
         Q: prost::Message + Clone + 'static,
         R: prost::Message + Default + 'static,
     {
-        self.ask_with(
+        self.call_with(
             path,
             request,
             self.client.options(retry, Some(self.deadline)),
@@ -100,7 +103,7 @@ impl Session {
     }
 
     /// Sends a request to any endpoint, without a timeout.
-    pub async fn ask_patiently<Q, R>(
+    pub async fn call_without_timeout<Q, R>(
         &self,
         path: &'static str,
         request: Q,
@@ -110,11 +113,11 @@ impl Session {
         Q: prost::Message + Clone + 'static,
         R: prost::Message + Default + 'static,
     {
-        self.ask_with(path, request, self.client.options(retry, None))
+        self.call_with(path, request, self.client.options(retry, None))
             .await
     }
 
-    async fn ask_with<Q, R>(
+    async fn call_with<Q, R>(
         &self,
         path: &'static str,
         request: Q,

@@ -16,7 +16,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::PutResponse = session
-            .ask("/etcdserverpb.KV/Put", request, Retry::Once)
+            .call("/etcdserverpb.KV/Put", request, Retry::Once)
             .await
             .map_err(failed)?;
         session.show(&response)

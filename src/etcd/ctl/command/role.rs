@@ -10,12 +10,12 @@ use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::{FlagSet, Invocation};
 use crate::json::Object;
-use crate::print::{Sentence, fields, json};
+use crate::print::{Confirmation, fields, json};
 
 /// The range end that means "unbounded".
 const OPEN: &[u8] = &[0];
 
-fn only_name(invocation: &Invocation, command: &str) -> Result<String, Exit> {
+fn name_argument(invocation: &Invocation, command: &str) -> Result<String, Exit> {
     match invocation.args() {
         [name] => Ok(String::from_utf8_lossy(name).into_owned()),
         _ => Err(Exit::bad_args(format!(
@@ -26,12 +26,12 @@ fn only_name(invocation: &Invocation, command: &str) -> Result<String, Exit> {
 
 /// `role add`.
 pub fn add(invocation: &mut Invocation) -> Outcome {
-    let name = only_name(invocation, "add")?;
+    let name = name_argument(invocation, "add")?;
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::AuthRoleAddRequest { name: name.clone() };
         let response: pb::AuthRoleAddResponse = session
-            .ask_patiently("/etcdserverpb.Auth/RoleAdd", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/RoleAdd", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -45,12 +45,12 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
 
 /// `role delete`.
 pub fn delete(invocation: &mut Invocation) -> Outcome {
-    let role = only_name(invocation, "delete")?;
+    let role = name_argument(invocation, "delete")?;
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::AuthRoleDeleteRequest { role: role.clone() };
         let response: pb::AuthRoleDeleteResponse = session
-            .ask_patiently("/etcdserverpb.Auth/RoleDelete", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/RoleDelete", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -64,7 +64,7 @@ pub fn delete(invocation: &mut Invocation) -> Outcome {
 
 /// `role get`.
 pub fn get(invocation: &mut Invocation) -> Outcome {
-    let role = only_name(invocation, "get")?;
+    let role = name_argument(invocation, "get")?;
     let session = Session::open(invocation)?;
     block_on(show(&session, &role))
 }
@@ -73,7 +73,7 @@ pub fn get(invocation: &mut Invocation) -> Outcome {
 pub async fn show(session: &Session, role: &str) -> Outcome {
     let request = pb::AuthRoleGetRequest { role: role.into() };
     let response: pb::AuthRoleGetResponse = session
-        .ask_patiently("/etcdserverpb.Auth/RoleGet", request, Retry::Repeatable)
+        .call_without_timeout("/etcdserverpb.Auth/RoleGet", request, Retry::Repeatable)
         .await
         .map_err(failed)?;
     let encoded = response.encode_to_vec();
@@ -87,7 +87,7 @@ pub async fn show(session: &Session, role: &str) -> Outcome {
                 .end()
         })
         .end();
-    session.show(&Sentence {
+    session.show(&Confirmation {
         text: permissions(role, &response.perm),
         json,
         protobuf: Some(encoded),
@@ -140,7 +140,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::AuthRoleListResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Auth/RoleList",
                 pb::AuthRoleListRequest {},
                 Retry::Repeatable,
@@ -149,7 +149,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "roles", &response.roles);
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: response.roles.join("\n"),
             json,
             protobuf: Some(bytes),
@@ -180,7 +180,7 @@ pub fn grant(invocation: &mut Invocation) -> Outcome {
             }),
         };
         let response: pb::AuthRoleGrantPermissionResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Auth/RoleGrantPermission",
                 request,
                 Retry::Once,
@@ -227,7 +227,7 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
             range_end: range_end.clone().into(),
         };
         let response: pb::AuthRoleRevokePermissionResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Auth/RoleRevokePermission",
                 request,
                 Retry::Once,
@@ -280,7 +280,7 @@ mod tests {
     use super::{Permission, Type, permissions};
 
     #[test]
-    fn a_role_as_text() {
+    fn formats_a_role() {
         let permission = |kind: Type, key: &str, end: &[u8]| Permission {
             perm_type: kind.into(),
             key: key.as_bytes().to_vec().into(),

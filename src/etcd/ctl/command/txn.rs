@@ -42,7 +42,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             failure,
         };
         let response: pb::TxnResponse = session
-            .ask_patiently("/etcdserverpb.KV/Txn", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.KV/Txn", request, Retry::Once)
             .await
             .map_err(failed)?;
         session.show(&response)

@@ -10,7 +10,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::{FlagSet, Invocation};
 use crate::json::{Object, list, string};
 use crate::password;
-use crate::print::{self, Sentence, fields, json};
+use crate::print::{self, Confirmation, fields, json};
 
 /// `user add`.
 pub fn add(invocation: &mut Invocation) -> Outcome {
@@ -34,7 +34,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
             ..Default::default()
         };
         let response: pb::AuthUserAddResponse = session
-            .ask_patiently("/etcdserverpb.Auth/UserAdd", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/UserAdd", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -81,12 +81,12 @@ fn new_password(name: &str, flags: &FlagSet) -> Result<String, Exit> {
 
 /// `user delete`.
 pub fn delete(invocation: &mut Invocation) -> Outcome {
-    let name = only_name(invocation, "delete")?;
+    let name = name_argument(invocation, "delete")?;
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::AuthUserDeleteRequest { name: name.clone() };
         let response: pb::AuthUserDeleteResponse = session
-            .ask_patiently("/etcdserverpb.Auth/UserDelete", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/UserDelete", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -98,7 +98,7 @@ pub fn delete(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-fn only_name(invocation: &Invocation, command: &str) -> Result<String, Exit> {
+fn name_argument(invocation: &Invocation, command: &str) -> Result<String, Exit> {
     match invocation.args() {
         [name] => Ok(String::from_utf8_lossy(name).into_owned()),
         _ => Err(Exit::bad_args(format!(
@@ -109,13 +109,13 @@ fn only_name(invocation: &Invocation, command: &str) -> Result<String, Exit> {
 
 /// `user get`.
 pub fn get(invocation: &mut Invocation) -> Outcome {
-    let name = only_name(invocation, "get")?;
+    let name = name_argument(invocation, "get")?;
     let detail = invocation.flag("detail");
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::AuthUserGetRequest { name: name.clone() };
         let response: pb::AuthUserGetResponse = session
-            .ask_patiently("/etcdserverpb.Auth/UserGet", request, Retry::Repeatable)
+            .call_without_timeout("/etcdserverpb.Auth/UserGet", request, Retry::Repeatable)
             .await
             .map_err(failed)?;
         if detail {
@@ -127,7 +127,7 @@ pub fn get(invocation: &mut Invocation) -> Outcome {
         }
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "roles", &response.roles);
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text,
             json,
             protobuf: Some(bytes),
@@ -153,7 +153,7 @@ pub fn list_all(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::AuthUserListResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Auth/UserList",
                 pb::AuthUserListRequest {},
                 Retry::Repeatable,
@@ -162,7 +162,7 @@ pub fn list_all(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "users", &response.users);
-        session.show(&Sentence {
+        session.show(&Confirmation {
             text: response.users.join("\n"),
             json,
             protobuf: Some(bytes),
@@ -173,7 +173,7 @@ pub fn list_all(invocation: &mut Invocation) -> Outcome {
 
 /// `user passwd`.
 pub fn passwd(invocation: &mut Invocation) -> Outcome {
-    let name = only_name(invocation, "passwd")?;
+    let name = name_argument(invocation, "passwd")?;
     let password = new_password(&name, &invocation.parsed)?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -183,7 +183,7 @@ pub fn passwd(invocation: &mut Invocation) -> Outcome {
             ..Default::default()
         };
         let response: pb::AuthUserChangePasswordResponse = session
-            .ask_patiently(
+            .call_without_timeout(
                 "/etcdserverpb.Auth/UserChangePassword",
                 request,
                 Retry::Once,
@@ -217,7 +217,7 @@ pub fn grant_role(invocation: &mut Invocation) -> Outcome {
             role: role.clone(),
         };
         let response: pb::AuthUserGrantRoleResponse = session
-            .ask_patiently("/etcdserverpb.Auth/UserGrantRole", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/UserGrantRole", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -237,7 +237,7 @@ pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
             role: role.clone(),
         };
         let response: pb::AuthUserRevokeRoleResponse = session
-            .ask_patiently("/etcdserverpb.Auth/UserRevokeRole", request, Retry::Once)
+            .call_without_timeout("/etcdserverpb.Auth/UserRevokeRole", request, Retry::Once)
             .await
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
@@ -247,8 +247,8 @@ pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
 }
 
 /// A response that only confirms success.
-pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Sentence {
-    Sentence {
+pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Confirmation {
+    Confirmation {
         text,
         json: json::only_header(header.as_ref()),
         protobuf: Some(bytes),

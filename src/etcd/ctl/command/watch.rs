@@ -23,7 +23,7 @@ const BAD_COUNT_SEPARATOR: &str = "bad number of arguments (found separator --, 
 pub fn run(invocation: &mut Invocation) -> Outcome {
     let environment = Environment::read()?;
     if invocation.flag("interactive") {
-        let session = Session::open_knowing(invocation, VARIABLES)?;
+        let session = Session::open_with_variables(invocation, VARIABLES)?;
         return block_on(interactive(&session, &environment));
     }
     let spoken = &invocation.words;
@@ -33,7 +33,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         .map_or(spoken.len(), |at| at + 1);
     let plan = Plan::from_arguments(&spoken[at..], invocation.args(), &environment)
         .map_err(Exit::bad_args)?;
-    let session = Session::open_knowing(invocation, VARIABLES)?;
+    let session = Session::open_with_variables(invocation, VARIABLES)?;
     let request = plan.request(&invocation.parsed).map_err(Exit::bad_args)?;
     block_on(async {
         let mut watcher = Watcher::new(&session.client);

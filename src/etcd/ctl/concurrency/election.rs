@@ -4,7 +4,7 @@ use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 use wire::request::{self, created_at, delete_op, first_kv, oldest, prefix_end, put_op, range_op};
 
-use super::{CLEAN_UP, Error, Lease, get, is_delete, own_key, txn, wait_for_older};
+use super::{CLEANUP_TIMEOUT, Error, Lease, get, is_delete, own_key, txn, wait_for_older};
 use crate::client::{Client, RpcError, WatchEvent, Watcher};
 use crate::exit::Outcome;
 
@@ -36,19 +36,19 @@ impl<'a> Election<'a> {
         proposal: &[u8],
         interrupted: impl Future<Output = ()>,
     ) -> Result<Candidate, Error> {
-        let candidate = self.stand(lease, proposal).await?;
+        let candidate = self.register_candidate(lease, proposal).await?;
         let won = tokio::select! {
             won = wait_for_older(self.client, &self.prefix, candidate.revision - 1) => won,
             () = interrupted => Err(Error::Interrupted),
         };
         if won == Err(Error::Interrupted) {
             // Resign now rather than wait for the lease to expire.
-            let _ = tokio::time::timeout(CLEAN_UP, self.resign(&candidate)).await;
+            let _ = tokio::time::timeout(CLEANUP_TIMEOUT, self.resign(&candidate)).await;
         }
         won.map(|()| candidate)
     }
 
-    async fn stand(&self, lease: &Lease, proposal: &[u8]) -> Result<Candidate, Error> {
+    async fn register_candidate(&self, lease: &Lease, proposal: &[u8]) -> Result<Candidate, Error> {
         let key = own_key(&self.prefix, lease.id);
         let own = request::get(&key);
         let request = pb::TxnRequest {

@@ -22,7 +22,7 @@ pub use mutex::Mutex;
 pub const DEFAULT_TTL_SECONDS: i64 = 60;
 
 /// Timeout for cleaning up. After that, the key expires with its lease.
-const CLEAN_UP: Duration = Duration::from_secs(2);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why acquiring a lock or leadership failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -69,7 +69,7 @@ pub async fn with_lease<T>(
     work: impl AsyncFnOnce(Lease) -> T,
 ) -> Result<T, RpcError> {
     let ttl = if ttl > 0 { ttl } else { DEFAULT_TTL_SECONDS };
-    let granted: pb::LeaseGrantResponse = ask(
+    let granted: pb::LeaseGrantResponse = call(
         client,
         "/etcdserverpb.Lease/LeaseGrant",
         pb::LeaseGrantRequest { ttl, id: 0 },
@@ -81,7 +81,7 @@ pub async fn with_lease<T>(
         id: granted.id,
         gone,
     }));
-    let mut renewing = pin!(keep_alive::for_ever(client, granted.id, |_| Ok(())));
+    let mut renewing = pin!(keep_alive::forever(client, granted.id, |_| Ok(())));
     loop {
         tokio::select! {
             result = &mut work => return Ok(result),
@@ -93,7 +93,7 @@ pub async fn with_lease<T>(
     }
 }
 
-async fn ask<Q, R>(
+async fn call<Q, R>(
     client: &Client,
     path: &'static str,
     request: Q,
@@ -107,7 +107,7 @@ where
 }
 
 async fn get(client: &Client, request: pb::RangeRequest) -> Result<pb::RangeResponse, RpcError> {
-    ask(client, "/etcdserverpb.KV/Range", request, Retry::Repeatable).await
+    call(client, "/etcdserverpb.KV/Range", request, Retry::Repeatable).await
 }
 
 /// Reads one key.
@@ -116,7 +116,7 @@ pub async fn get_key(client: &Client, key: &[u8]) -> Result<pb::RangeResponse, R
 }
 
 async fn txn(client: &Client, request: pb::TxnRequest) -> Result<pb::TxnResponse, RpcError> {
-    ask(client, "/etcdserverpb.KV/Txn", request, Retry::Once).await
+    call(client, "/etcdserverpb.KV/Txn", request, Retry::Once).await
 }
 
 /// `PREFIX` and the lease's ID in hexadecimal.

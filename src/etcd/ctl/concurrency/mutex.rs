@@ -3,7 +3,7 @@
 use wire::etcdserverpb as pb;
 use wire::request::{self, created_at, first_kv, oldest, put_op, range_op};
 
-use super::{CLEAN_UP, Error, Lease, ask, get_key, own_key, txn, wait_for_older};
+use super::{CLEANUP_TIMEOUT, Error, Lease, call, get_key, own_key, txn, wait_for_older};
 use crate::client::{Client, Retry, RpcError};
 
 /// One contender's handle on a lock.
@@ -15,11 +15,11 @@ pub struct Mutex<'a> {
 }
 
 /// The result of trying to acquire a lock.
-enum Asked {
+enum Attempt {
     /// Acquired at this revision.
-    Had(i64),
+    Acquired(i64),
     /// Queued behind others. Holds the create revision of our key.
-    Behind(i64),
+    Queued(i64),
 }
 
 impl<'a> Mutex<'a> {
@@ -44,29 +44,29 @@ impl<'a> Mutex<'a> {
     pub async fn lock(&self, interrupted: impl Future<Output = ()>) -> Result<i64, Error> {
         let mut interrupted = std::pin::pin!(interrupted);
         let asked = tokio::select! {
-            asked = self.ask_for_it() => asked.map_err(Error::from)?,
-            () = &mut interrupted => return self.give_up(Error::Interrupted).await,
+            asked = self.try_acquire() => asked.map_err(Error::from)?,
+            () = &mut interrupted => return self.abandon(Error::Interrupted).await,
         };
         let waited = match asked {
-            Asked::Had(revision) => return Ok(revision),
-            Asked::Behind(mine) => tokio::select! {
+            Attempt::Acquired(revision) => return Ok(revision),
+            Attempt::Queued(mine) => tokio::select! {
                 waited = self.wait(mine) => waited,
                 () = &mut interrupted => Err(Error::Interrupted),
             },
         };
         match waited {
-            Err(error) if error != Error::Expired => self.give_up(error).await,
+            Err(error) if error != Error::Expired => self.abandon(error).await,
             other => other,
         }
     }
 
     /// Deletes our key, so that it doesn't block others, and returns the original error.
-    async fn give_up(&self, error: Error) -> Result<i64, Error> {
-        let _ = tokio::time::timeout(CLEAN_UP, self.unlock()).await;
+    async fn abandon(&self, error: Error) -> Result<i64, Error> {
+        let _ = tokio::time::timeout(CLEANUP_TIMEOUT, self.unlock()).await;
         Err(error)
     }
 
-    async fn ask_for_it(&self) -> Result<Asked, RpcError> {
+    async fn try_acquire(&self) -> Result<Attempt, RpcError> {
         let own = request::get(&self.key);
         let owner = || range_op(oldest(&self.prefix));
         let request = pb::TxnRequest {
@@ -82,8 +82,8 @@ impl<'a> Mutex<'a> {
         };
         let owner = first_kv(&response.responses, 1);
         Ok(match owner.is_none_or(|kv| kv.create_revision == mine) {
-            true => Asked::Had(now),
-            false => Asked::Behind(mine),
+            true => Attempt::Acquired(now),
+            false => Attempt::Queued(mine),
         })
     }
 
@@ -104,7 +104,7 @@ impl<'a> Mutex<'a> {
             ..Default::default()
         };
         let path = "/etcdserverpb.KV/DeleteRange";
-        let _: pb::DeleteRangeResponse = ask(self.client, path, request, Retry::Once).await?;
+        let _: pb::DeleteRangeResponse = call(self.client, path, request, Retry::Once).await?;
         Ok(())
     }
 }

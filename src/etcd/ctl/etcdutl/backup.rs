@@ -50,9 +50,9 @@ pub fn backup(plan: &Backup) -> Result<(), OfflineError> {
         .unwrap_or_else(|| wal_dir(&plan.backup_dir));
     let target_snap = snap_dir(&plan.backup_dir);
     for dir in [&target_snap, &target_wal] {
-        demand_empty(dir)?;
+        require_empty(dir)?;
     }
-    let member = lonely_member()?;
+    let member = unique_member()?;
     let mut work = Staging::create(&plan.backup_dir, plan.backup_wal_dir.as_deref(), "copying")?;
     let from = copy_snapshot(&plan.data_dir, &work.member.join("snap"), &member)?;
     let log = read_log(&source_wal, &from, plan.with_v3)?;
@@ -65,7 +65,7 @@ pub fn backup(plan: &Backup) -> Result<(), OfflineError> {
     Ok(work.finish()?)
 }
 
-fn demand_empty(dir: &Path) -> Result<(), OfflineError> {
+fn require_empty(dir: &Path) -> Result<(), OfflineError> {
     let occupied = fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some());
     match occupied {
         true => Err(OfflineError::Other(format!(
@@ -77,7 +77,7 @@ fn demand_empty(dir: &Path) -> Result<(), OfflineError> {
 }
 
 /// A member with an ID that no other backup has.
-fn lonely_member() -> Result<Member, OfflineError> {
+fn unique_member() -> Result<Member, OfflineError> {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
@@ -195,7 +195,7 @@ fn read_log(
         other => other?,
     };
     for entry in &mut contents.entries {
-        if let Some(why) = foreign(entry, with_v3) {
+        if let Some(why) = exclusion_reason(entry, with_v3) {
             console(Level::Info, "etcdutl/backup_command.go:212", why, &[]);
             // Replace it with a no-op entry, to preserve the indices.
             entry.r#type = EntryType::EntryNormal.into();
@@ -206,7 +206,7 @@ fn read_log(
 }
 
 /// Why an entry is excluded from a backup; `None` if it is kept.
-fn foreign(entry: &Entry, with_v3: bool) -> Option<&'static str> {
+fn exclusion_reason(entry: &Entry, with_v3: bool) -> Option<&'static str> {
     if entry.r#type() != EntryType::EntryNormal {
         return Some("ignoring EntryConfChange raft entry");
     }
@@ -306,7 +306,7 @@ mod tests {
     use super::is_member_attributes;
 
     #[test]
-    fn paths_of_members() {
+    fn recognises_member_attribute_paths() {
         assert!(is_member_attributes(
             "/0/members/8e9e05c52164694d/attributes"
         ));

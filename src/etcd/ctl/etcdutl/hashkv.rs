@@ -95,14 +95,14 @@ pub fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
         .map_or(1, |((main, _), _)| main)
         .max(compacted);
     if revision > 0 && revision < compacted {
-        return Err(refused("required revision has been compacted"));
+        return Err(mvcc_error("required revision has been compacted"));
     }
     if revision > latest {
-        return Err(refused("required revision is a future revision"));
+        return Err(mvcc_error("required revision is a future revision"));
     }
     let revision = if revision > 0 { revision } else { latest };
     let keep = match compacted > 0 {
-        true => kept(&bucket, revision).map_err(&failed)?,
+        true => live_revisions(&bucket, revision).map_err(&failed)?,
         false => HashSet::new(),
     };
     let mut crc = crc32c::crc32c(b"key");
@@ -134,7 +134,7 @@ pub fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
     })
 }
 
-fn refused(why: &str) -> OfflineError {
+fn mvcc_error(why: &str) -> OfflineError {
     OfflineError::Other(format!("mvcc: {why}"))
 }
 
@@ -154,7 +154,7 @@ pub fn compacted(tx: &bolt::ReadTx) -> bolt::Result<i64> {
 }
 
 /// Each key's last revision up to `revision`, unless it is a tombstone.
-fn kept(bucket: &bolt::Bucket<'_>, revision: i64) -> bolt::Result<HashSet<Revision>> {
+fn live_revisions(bucket: &bolt::Bucket<'_>, revision: i64) -> bolt::Result<HashSet<Revision>> {
     let mut last: HashMap<bytes::Bytes, (Revision, bool)> = HashMap::new();
     bucket.for_each(|key, value| {
         if let Some((at, tombstone)) = parse(&key)

@@ -89,17 +89,17 @@ pub fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), Offl
     };
     if current == target {
         let fields = [Field::text("storage-version", &current.to_string())];
-        tell("storage version up-to-date", &fields);
+        log_info("storage version up-to-date", &fields);
         return Ok(());
     }
-    let checked = possible(data_dir, current, target);
+    let checked = check_supported(data_dir, current, target);
     let forced = checked.is_err();
     if let Err(error) = checked {
         if !force {
             return Err(error);
         }
         let fields = [Field::text("error", &error.to_string())];
-        tell("normal migrate failed, trying with force", &fields);
+        log_info("normal migrate failed, trying with force", &fields);
     }
     // One transaction: the file has the old version or the new one.
     let mut tx = db.begin_write().map_err(&failed)?;
@@ -142,11 +142,11 @@ fn log_change(mut at: Version, target: Version, forced: bool) {
             at.minor - 1
         };
         let fields = [Field::text("new-storage-version", &format!("{at}.0"))];
-        tell("updated storage version", &fields);
+        log_info("updated storage version", &fields);
     }
 }
 
-fn tell(message: &str, fields: &[Field]) {
+fn log_info(message: &str, fields: &[Field]) {
     console(Level::Info, "schema/migration.go:65", message, fields);
 }
 
@@ -167,7 +167,7 @@ fn detect(tx: &bolt::ReadTx) -> bolt::Result<Option<Version>> {
 }
 
 /// Checks that the migration is supported and that the target version understands the log.
-fn possible(data_dir: &Path, current: Version, target: Version) -> Result<(), OfflineError> {
+fn check_supported(data_dir: &Path, current: Version, target: Version) -> Result<(), OfflineError> {
     if current.major != target.major {
         return Err(OfflineError::Other(
             "cannot create migration plan: changing major storage version is not supported".into(),

@@ -13,7 +13,7 @@ use bolt::{Db, Options};
 use crate::staging::FileError;
 
 /// How long to wait for the database lock before reporting it as in use.
-const PATIENCE: Duration = Duration::from_secs(1);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why an offline operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +79,7 @@ fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
     std::fs::metadata(path).map_err(OfflineError::file("open", path))?;
     let options = Options {
         read_only,
-        lock_timeout: Some(PATIENCE),
+        lock_timeout: Some(LOCK_TIMEOUT),
         ..Options::default()
     };
     Db::open(path, options).map_err(OfflineError::database(path))

@@ -15,7 +15,7 @@ fn read(line: &str) -> Result<(String, FlagSet), String> {
 }
 
 #[test]
-fn flags_stand_anywhere() {
+fn flags_may_appear_anywhere() {
     for line in [
         "--endpoints a:1,b:2 -w json get key --prefix",
         "get --prefix key --endpoints=a:1 --endpoints=b:2 -wjson",
@@ -37,13 +37,13 @@ fn a_word_may_be_cut() {
 }
 
 #[test]
-fn what_follows_two_dashes_is_no_flag() {
+fn two_dashes_end_the_flags() {
     let (_, parsed) = read("put -- -k --v").unwrap();
     assert_eq!(parsed.args, words("-k --v"));
 }
 
 #[test]
-fn mistakes_in_the_reference_words() {
+fn errors_match_upstream() {
     let said = |line: &str| read(line).unwrap_err();
     assert_eq!(said("get --nope"), "unknown flag: --nope");
     assert_eq!(said("get -x"), "unknown shorthand flag: 'x' in -x");
@@ -61,7 +61,7 @@ fn mistakes_in_the_reference_words() {
 }
 
 #[test]
-fn names_are_unique_and_defaults_make_sense() {
+fn names_are_unique_and_defaults_are_valid() {
     fn walk(path: &mut Vec<&'static Command>) {
         let flags = [local_flags(path), global_flags(path)].concat();
         for flag in &flags {

@@ -87,8 +87,11 @@ pub fn status(lines: &[EndpointStatus]) -> Table {
     };
     let rows = lines
         .iter()
-        .map(|line| shown(cells(&line.endpoint, &line.response)).1);
-    (shown(cells("", &Default::default())).0, rows.collect())
+        .map(|line| cells_for_minor(cells(&line.endpoint, &line.response)).1);
+    (
+        cells_for_minor(cells("", &Default::default())).0,
+        rows.collect(),
+    )
 }
 
 /// `endpoint hashkv`.
@@ -102,12 +105,15 @@ pub fn hashes(lines: &[EndpointHash]) -> Table {
     };
     let rows = lines
         .iter()
-        .map(|line| shown(cells(&line.endpoint, &line.response)).1);
-    (shown(cells("", &Default::default())).0, rows.collect())
+        .map(|line| cells_for_minor(cells(&line.endpoint, &line.response)).1);
+    (
+        cells_for_minor(cells("", &Default::default())).0,
+        rows.collect(),
+    )
 }
 
 /// The names and values of the cells that this minor release has.
-fn shown(cells: Vec<(Minor, &'static str, String)>) -> (Vec<&'static str>, Vec<String>) {
+fn cells_for_minor(cells: Vec<(Minor, &'static str, String)>) -> (Vec<&'static str>, Vec<String>) {
     let cells = cells
         .into_iter()
         .filter(|(since, ..)| *since <= Minor::current());

@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_the_reference_ones() {
+    fn ids_match_upstream() {
         let new = cluster(
             "default",
             "default=http://localhost:2380",
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_in_the_reference_words() {
+    fn errors_match_upstream() {
         let said = |name: &str, all: &str, urls: &str| cluster(name, all, urls).unwrap_err();
         assert_eq!(
             said(

@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_copied_is_the_same_at_every_length() {
+    fn copies_are_identical_at_every_length() {
         // Whole blocks, half ones, less than a chunk, more than one.
         for length in [
             0,
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_changed_is_read_from_the_copy() {
+    fn changes_are_read_from_the_copy() {
         let dir = tempfile::tempdir().expect("a directory");
         let (path, mut content) = snapshot(dir.path(), 4 * 4096);
         let source = Source::open(&path).expect("a file");

@@ -18,7 +18,7 @@ const BATCH: usize = 10_000;
 const FILL: f64 = 0.9;
 
 /// How long to wait for the lock before printing a notice.
-const PATIENCE: Duration = Duration::from_secs(1);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Rewrites `data_dir/member/snap/db`.
 pub fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
@@ -83,7 +83,7 @@ pub fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
 }
 
 fn open(path: &Path) -> Result<Db, SnapshotError> {
-    match Db::open(path, Options { lock_timeout: Some(PATIENCE), ..Options::default() }) {
+    match Db::open(path, Options { lock_timeout: Some(LOCK_TIMEOUT), ..Options::default() }) {
         Err(bolt::Error::LockTimeout { .. }) => {
             tell!(
                 "waiting for etcd to close and release its lock on {}. To defrag a running etcd instance, omit --data-dir.",

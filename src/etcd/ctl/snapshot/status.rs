@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
-use bolt::{Db, Options, Passed};
+use bolt::{Db, Options, Visited};
 use prost::Message as _;
 use wire::mvccpb::KeyValue;
 
@@ -104,12 +104,12 @@ pub fn status(file: &Path) -> Result<Status, SnapshotError> {
     let (mut is_keyspace, mut is_meta) = (false, false);
     let mut live = etcd_version::since_3_6().then(HashSet::new);
     let findings = bolt::check_each(&tx, &mut |passed| match passed {
-        Passed::Bucket(name) => {
+        Visited::Bucket(name) => {
             status.hash = crc32c::crc32c_append(status.hash, name);
             is_keyspace = name == b"key";
             is_meta = name == b"meta";
         }
-        Passed::Pair(key, value) => {
+        Visited::Pair(key, value) => {
             status.hash = crc32c::crc32c_append(status.hash, key);
             status.hash = crc32c::crc32c_append(status.hash, value.unwrap_or_default());
             if is_keyspace && let Some(main) = main_revision(key) {

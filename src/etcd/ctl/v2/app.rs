@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::VERSION;
 use super::{
-    End, code,
+    ExitError, code,
     command::Action,
     flags::{self, Flag, HELP, Values},
     help, say,
@@ -123,7 +123,7 @@ fn with_help(flags: &[Flag]) -> Vec<Flag> {
 }
 
 /// Runs a command line without the program's name.
-pub fn run(words: &[String]) -> Result<(), End> {
+pub fn run(words: &[String]) -> Result<(), ExitError> {
     let (global, rest) = flags::parse(&with_help(GLOBAL), words).map_err(|why| {
         if !why.starts_with("Cannot use") {
             say!("Incorrect Usage. {why}\n");
@@ -131,7 +131,7 @@ pub fn run(words: &[String]) -> Result<(), End> {
             say!("{why}");
         }
         help::app();
-        End::line(code::ERROR, why)
+        ExitError::line(code::ERROR, why)
     })?;
     if global.is_set(&HELP) {
         help::app();
@@ -160,14 +160,18 @@ fn is_help(name: &str) -> bool {
     name == "help" || name == "h"
 }
 
-fn find(commands: &'static [Command], name: &str) -> Result<&'static Command, End> {
+fn find(commands: &'static [Command], name: &str) -> Result<&'static Command, ExitError> {
     commands
         .iter()
         .find(|command| command.name == name)
-        .ok_or_else(|| End::line(code::NO_SUCH_HELP, format!("No help topic for '{name}'")))
+        .ok_or_else(|| ExitError::line(code::NO_SUCH_HELP, format!("No help topic for '{name}'")))
 }
 
-fn help_about(commands: &'static [Command], above: &str, name: Option<&String>) -> Result<(), End> {
+fn help_about(
+    commands: &'static [Command],
+    above: &str,
+    name: Option<&String>,
+) -> Result<(), ExitError> {
     match name {
         Some(name) if is_help(name) => help::help(above),
         Some(name) => help::command(find(commands, name)?, above),
@@ -181,11 +185,11 @@ fn help_about(commands: &'static [Command], above: &str, name: Option<&String>) 
 }
 
 /// A group is a program of its own: it has `help` and `--help`.
-fn run_group(group: &'static Command, global: Values, words: &[String]) -> Result<(), End> {
+fn run_group(group: &'static Command, global: Values, words: &[String]) -> Result<(), ExitError> {
     let (values, rest) = flags::parse(&[HELP], words).map_err(|why| {
         say!("Incorrect Usage. {why}\n");
         help::group(group);
-        End::line(code::ERROR, why)
+        ExitError::line(code::ERROR, why)
     })?;
     let above = format!("etcdctl {}", group.name);
     match rest.first() {
@@ -206,13 +210,13 @@ fn run_command(
     above: &str,
     global: Values,
     words: &[String],
-) -> Result<(), End> {
+) -> Result<(), ExitError> {
     let known = with_help(command.flags);
     let words = flags::reorder(&known, words);
     let (local, args) = flags::parse(&known, &words).map_err(|why| {
         say!("Incorrect Usage: {why}\n");
         help::command(command, above);
-        End::line(code::ERROR, why)
+        ExitError::line(code::ERROR, why)
     })?;
     let Some(action) = command.action.filter(|_| !local.is_set(&HELP)) else {
         help::command(command, above);

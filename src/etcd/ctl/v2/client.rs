@@ -13,8 +13,8 @@ use serde::Deserialize;
 use tokio::runtime::Runtime;
 
 use super::{
-    Context, End, code,
-    http::{Answer, Request, Transport},
+    Context, ExitError, code,
+    http::{HttpResponse, Request, Transport},
     password,
 };
 use crate::client;
@@ -127,7 +127,7 @@ pub struct Client {
 impl Client {
     /// Creates a client from the flags, and syncs its endpoints from the cluster unless `--no-sync`
     /// is given (`mustNewClient`).
-    pub fn new(context: &Context) -> Result<Self, End> {
+    pub fn new(context: &Context) -> Result<Self, ExitError> {
         let mut client = Self::build(context)?;
         let debug = client.debug;
         if !context.global_is_set("no-sync") {
@@ -144,10 +144,10 @@ impl Client {
                         "Try '--no-sync' if you want to access non-published client endpoints({}).",
                         client.shown(",")
                     );
-                    return Err(End::error(code::SERVER_ERROR, &Failure::NoEndpoints));
+                    return Err(ExitError::error(code::SERVER_ERROR, &Failure::NoEndpoints));
                 }
                 Err(failure) if failure.is_connection() => {
-                    return Err(End::error(code::BAD_CONNECTION, &failure));
+                    return Err(ExitError::error(code::BAD_CONNECTION, &failure));
                 }
                 // The command's own request will report the error.
                 Err(_) | Ok(()) => {}
@@ -163,7 +163,7 @@ impl Client {
     }
 
     /// Creates a client without syncing its endpoints (`mustNewClientNoSync`).
-    pub fn without_sync(context: &Context) -> Result<Self, End> {
+    pub fn without_sync(context: &Context) -> Result<Self, ExitError> {
         let client = Self::build(context)?;
         if client.debug {
             tell!("Cluster-Endpoints: {}", client.shown(", "));
@@ -172,14 +172,14 @@ impl Client {
     }
 
     /// Prints the endpoints once more if `--debug` is given, as some commands do.
-    pub fn tell_endpoints(&self) {
+    pub fn print_endpoints(&self) {
         if self.debug {
             tell!("Cluster-Endpoints: {}", self.shown(", "));
         }
     }
 
-    fn build(context: &Context) -> Result<Self, End> {
-        let fail = |text: String| End::line(code::ERROR, text);
+    fn build(context: &Context) -> Result<Self, ExitError> {
+        let fail = |text: String| ExitError::line(code::ERROR, text);
         let endpoints = endpoints(context).map_err(fail)?;
         let file = |flag: &str, variable: &str| context.global_or(flag, variable);
         let tls = client::tls_from_files(
@@ -194,7 +194,7 @@ impl Client {
             dial_timeout: total.map_or(DIAL_TIMEOUT, |total| total.min(DIAL_TIMEOUT)),
             header_timeout: context.global_duration("timeout"),
             authorization: authorization(context)?,
-            server_name: Discovery::of(context).server_name(),
+            server_name: Discovery::from_context(context).server_name(),
         };
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
@@ -233,19 +233,19 @@ impl Client {
 
     /// Sends a request with the command's timeout. With `once` there is no failover, since the
     /// first endpoint may have executed it.
-    pub fn ask(&mut self, request: &Request, once: bool) -> Result<Answer, Failure> {
+    pub fn ask(&mut self, request: &Request, once: bool) -> Result<HttpResponse, Failure> {
         let (runtime, mut exchange, total) = self.parts();
         runtime.block_on(within(total, exchange.ask(request, once)))
     }
 
     /// Sends a request without an overall timeout.
-    pub fn ask_for_ever(&mut self, request: &Request) -> Result<Answer, Failure> {
+    pub fn request_forever(&mut self, request: &Request) -> Result<HttpResponse, Failure> {
         let (runtime, mut exchange, _) = self.parts();
         runtime.block_on(exchange.ask(request, false))
     }
 
     /// A request to a URL that is none of the endpoints'; only the path is added.
-    pub fn get(&mut self, url: &str) -> Result<Answer, Failure> {
+    pub fn get(&mut self, url: &str) -> Result<HttpResponse, Failure> {
         let parsed = Url::parse(url).map_err(Failure::Other)?;
         let request = Request {
             method: "GET",
@@ -264,7 +264,7 @@ impl Client {
         let request = members_request();
         let answer = match limited {
             true => self.ask(&request, false)?,
-            false => self.ask_for_ever(&request)?,
+            false => self.request_forever(&request)?,
         };
         read_members(&answer)
     }
@@ -291,7 +291,7 @@ fn members_request() -> Request {
     }
 }
 
-fn read_members(answer: &Answer) -> Result<Vec<Member>, Failure> {
+fn read_members(answer: &HttpResponse) -> Result<Vec<Member>, Failure> {
     #[derive(Deserialize)]
     struct List {
         #[serde(default)]
@@ -303,7 +303,7 @@ fn read_members(answer: &Answer) -> Result<Vec<Member>, Failure> {
 }
 
 /// `assertStatusCode`.
-pub fn assert_status(answer: &Answer, wanted: &[u16]) -> Result<(), Failure> {
+pub fn assert_status(answer: &HttpResponse, wanted: &[u16]) -> Result<(), Failure> {
     match wanted.contains(&answer.status) {
         true => Ok(()),
         false => Err(Failure::Other(format!(
@@ -349,7 +349,7 @@ impl Exchange<'_> {
         Ok(())
     }
 
-    async fn ask(&mut self, request: &Request, once: bool) -> Result<Answer, Failure> {
+    async fn ask(&mut self, request: &Request, once: bool) -> Result<HttpResponse, Failure> {
         let count = self.endpoints.len();
         let mut failures = Vec::new();
         for nth in 0..count {
@@ -387,7 +387,7 @@ impl Exchange<'_> {
     }
 
     /// Sends a request to one endpoint, following redirects.
-    async fn follow(&self, endpoint: &Url, request: &Request) -> Result<Answer, Failure> {
+    async fn follow(&self, endpoint: &Url, request: &Request) -> Result<HttpResponse, Failure> {
         let path = canonical_path(&format!("{}{}", endpoint.path, request.path));
         let mut url = endpoint.with(&path, &request.query);
         for _ in 0..=REDIRECTS {
@@ -433,7 +433,7 @@ struct Discovery {
 }
 
 impl Discovery {
-    fn of(context: &Context) -> Self {
+    fn from_context(context: &Context) -> Self {
         let variable = std::env::var("ETCDCTL_INSECURE_DISCOVERY").unwrap_or_default();
         Self {
             domain: context.global_or("discovery-srv", "ETCDCTL_DISCOVERY_SRV"),
@@ -456,7 +456,7 @@ impl Discovery {
 
 /// The endpoints from DNS, the flags, the environment or the defaults, in that order.
 fn endpoints(context: &Context) -> Result<Vec<Url>, String> {
-    let found = Discovery::of(context).endpoints()?;
+    let found = Discovery::from_context(context).endpoints()?;
     if !found.is_empty() {
         return found.iter().map(|url| Url::parse(url)).collect();
     }
@@ -482,13 +482,13 @@ fn endpoints(context: &Context) -> Result<Vec<Url>, String> {
         .collect()
 }
 
-fn authorization(context: &Context) -> Result<Option<String>, End> {
+fn authorization(context: &Context) -> Result<Option<String>, ExitError> {
     let user = context.global_or("username", "ETCDCTL_USERNAME");
     if user.is_empty() {
         return Ok(None);
     }
-    let (name, password) =
-        password::of(&user, "Password: ").map_err(|error| End::line(code::ERROR, error))?;
+    let (name, password) = password::split_or_prompt(&user, "Password: ")
+        .map_err(|error| ExitError::line(code::ERROR, error))?;
     if name.is_empty() {
         return Ok(None);
     }

@@ -26,7 +26,7 @@ pub struct Request {
 
 /// An HTTP response.
 #[derive(Debug)]
-pub struct Answer {
+pub struct HttpResponse {
     pub status: u16,
     /// `X-Etcd-Index`; empty if absent.
     pub index: String,
@@ -50,7 +50,7 @@ pub struct Transport {
 
 impl Transport {
     /// Sends the request to `url`, which already includes its path and query.
-    pub async fn ask(&self, url: &Url, request: &Request) -> Result<Answer, Failure> {
+    pub async fn ask(&self, url: &Url, request: &Request) -> Result<HttpResponse, Failure> {
         let head = self.send(url, request);
         let limit = self.header_timeout.filter(|_| !request.waits);
         let response = match limit {
@@ -67,7 +67,7 @@ impl Transport {
             let text = value.and_then(|value| value.to_str().ok());
             text.unwrap_or_default().to_owned()
         };
-        Ok(Answer {
+        Ok(HttpResponse {
             status: response.status().as_u16(),
             index: header("x-etcd-index"),
             location: header("location"),

@@ -18,7 +18,7 @@ fn path(key: &str) -> String {
 
 /// A write's `prevExist` precondition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Before {
+pub enum PrevExist {
     #[default]
     Anything,
     /// The key must exist.
@@ -33,7 +33,7 @@ pub struct Set {
     /// The value; ignored for a directory.
     pub value: String,
     pub dir: bool,
-    pub before: Before,
+    pub before: PrevExist,
     /// Empty for any.
     pub prev_value: String,
     /// 0 for any.
@@ -63,9 +63,9 @@ pub fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failur
         query.push(("prevIndex", set.prev_index.to_string()));
     }
     match set.before {
-        Before::Anything => {}
-        Before::Something => query.push(("prevExist", "true".to_owned())),
-        Before::Nothing => query.push(("prevExist", "false".to_owned())),
+        PrevExist::Anything => {}
+        PrevExist::Something => query.push(("prevExist", "true".to_owned())),
+        PrevExist::Nothing => query.push(("prevExist", "false".to_owned())),
     }
     body.extend(ttl_field(set.ttl));
     let request = Request {
@@ -76,7 +76,7 @@ pub fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failur
         body: Some(encode_form(&body)),
         waits: false,
     };
-    let once = set.before == Before::Nothing;
+    let once = set.before == PrevExist::Nothing;
     response::read(&client.ask(&request, once)?)
 }
 
@@ -190,7 +190,7 @@ impl Watch {
                 waits: true,
                 ..Request::default()
             };
-            match response::read(&client.ask_for_ever(&request)?) {
+            match response::read(&client.request_forever(&request)?) {
                 Err(Failure::EmptyBody) => {}
                 Err(failure) => return Err(failure),
                 Ok(response) => {

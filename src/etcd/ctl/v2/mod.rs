@@ -31,12 +31,12 @@ pub(crate) use say;
 
 /// A command failure: the exact text for standard error, and the exit status.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct End {
+pub struct ExitError {
     code: u8,
     text: String,
 }
 
-impl End {
+impl ExitError {
     /// Prints one line.
     pub fn line(code: u8, text: impl std::fmt::Display) -> Self {
         Self {

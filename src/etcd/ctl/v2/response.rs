@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{client::Failure, http::Answer, say};
+use super::{client::Failure, http::HttpResponse, say};
 
 /// A key or directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,10 +39,10 @@ pub struct Response {
 }
 
 /// Reads a response (`unmarshalHTTPResponse`).
-pub fn read(answer: &Answer) -> Result<Response, Failure> {
+pub fn read(answer: &HttpResponse) -> Result<Response, Failure> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
-    struct Refusal {
+    struct ErrorBody {
         #[serde(rename = "errorCode")]
         code: i64,
         message: String,
@@ -50,7 +50,7 @@ pub fn read(answer: &Answer) -> Result<Response, Failure> {
         index: u64,
     }
     if !matches!(answer.status, 200 | 201) {
-        let refusal: Refusal =
+        let refusal: ErrorBody =
             serde_json::from_slice(&answer.body).map_err(|_| Failure::invalid_json())?;
         return Err(Failure::Keys {
             code: refusal.code,

@@ -19,7 +19,7 @@ const fn flag(names: &'static str, kind: Kind, default: &'static str, help: &'st
     }
 }
 
-const fn yes(names: &'static str, help: &'static str) -> Flag {
+const fn switch(names: &'static str, help: &'static str) -> Flag {
     flag(names, Kind::Bool, "", help)
 }
 
@@ -33,8 +33,8 @@ const fn int(names: &'static str, help: &'static str) -> Flag {
 
 /// Flags before the command.
 pub const GLOBAL: &[Flag] = &[
-    yes("debug", "show each request as a cURL command"),
-    yes(
+    switch("debug", "show each request as a cURL command"),
+    switch(
         "no-sync",
         "use the given endpoints instead of syncing them from the cluster",
     ),
@@ -51,7 +51,7 @@ pub const GLOBAL: &[Flag] = &[
         "discovery-srv, D",
         "domain whose SRV records list the endpoints",
     ),
-    yes(
+    switch(
         "insecure-discovery",
         "also accept SRV records for plain HTTP",
     ),
@@ -80,20 +80,20 @@ pub const GLOBAL: &[Flag] = &[
         "5000000000",
         "timeout for the whole command, except watches",
     ),
-    yes("version, v", "print the version"),
+    switch("version, v", "print the version"),
 ];
 
 const TTL: Flag = int("ttl", "TTL in seconds; 0 never expires");
-const SORT: Flag = yes("sort", "sort by name");
-const QUORUM: Flag = yes("quorum, q", "perform a quorum read");
+const SORT: Flag = switch("sort", "sort by name");
+const QUORUM: Flag = switch("quorum, q", "perform a quorum read");
 const AFTER: Flag = int("after-index", "start after this index");
 const ROLES: Flag = flag("roles", Kind::Array, "", "role name; can be repeated");
 
 const PERMISSIONS: &[Flag] = &[
     text("path", "a path, or a prefix followed by *"),
-    yes("read", "read access only"),
-    yes("write", "write access only"),
-    yes("readwrite, rw", "both"),
+    switch("read", "read access only"),
+    switch("write", "write access only"),
+    switch("readwrite, rw", "both"),
 ];
 
 /// All commands.
@@ -106,19 +106,19 @@ pub const COMMANDS: &[Command] = &[
             text("wal-dir", "WAL directory to back up, if separate"),
             text("backup-dir", "backup directory to create"),
             text("backup-wal-dir", "WAL directory of the backup, if separate"),
-            yes("with-v3", "include the v3 data"),
+            switch("with-v3", "include the v3 data"),
         ],
         action: Some(backup::run),
         ..Command::new("backup", "", "--data-dir=... --backup-dir={output}")
     },
     Command {
-        flags: &[yes("forever, f", "repeat the check every 10 seconds")],
+        flags: &[switch("forever, f", "repeat the check every 10 seconds")],
         action: Some(cluster_health::run),
         ..Command::new("cluster-health", " ", "check the health of every member")
     },
     Command {
         flags: &[
-            yes(
+            switch(
                 "in-order",
                 "create a sequentially named key in the directory <key>",
             ),
@@ -134,8 +134,8 @@ pub const COMMANDS: &[Command] = &[
     },
     Command {
         flags: &[
-            yes("dir", "remove it if it is a key or an empty directory"),
-            yes("recursive, r", "remove a directory and its contents"),
+            switch("dir", "remove it if it is a key or an empty directory"),
+            switch("recursive, r", "remove a directory and its contents"),
             text("with-value", "require this current value"),
             int("with-index", "require this current index"),
         ],
@@ -154,8 +154,8 @@ pub const COMMANDS: &[Command] = &[
     Command {
         flags: &[
             SORT,
-            yes("recursive, r", "list subdirectories recursively"),
-            yes("p", "append a slash to directory names"),
+            switch("recursive, r", "list subdirectories recursively"),
+            switch("p", "append a slash to directory names"),
             QUORUM,
         ],
         action: Some(ls::run),
@@ -188,15 +188,15 @@ pub const COMMANDS: &[Command] = &[
     },
     Command {
         flags: &[
-            yes("forever, f", "keep watching until CTRL+C"),
+            switch("forever, f", "keep watching until CTRL+C"),
             AFTER,
-            yes("recursive, r", "also watch all child keys"),
+            switch("recursive, r", "also watch all child keys"),
         ],
         action: Some(watch::run),
         ..Command::new("watch", "<key>", "watch a key for changes")
     },
     Command {
-        flags: &[AFTER, yes("recursive, r", "also watch all child keys")],
+        flags: &[AFTER, switch("recursive, r", "also watch all child keys")],
         action: Some(exec_watch::run),
         ..Command::new(
             "exec-watch",

@@ -117,7 +117,7 @@ impl Auth {
     fn refresh(&mut self, name: &[u8]) {
         match self.users.get(name) {
             Some(user) => {
-                let ranges = Ranges::of(user, &self.roles);
+                let ranges = Ranges::for_user(user, &self.roles);
                 self.ranges.insert(name.to_vec(), ranges);
             }
             None => {

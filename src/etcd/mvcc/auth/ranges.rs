@@ -41,7 +41,7 @@ impl Interval {
 
     /// Whether two intervals overlap. An inverted interval counts as its start point, as in etcd's
     /// interval tree.
-    fn meets(&self, other: &Interval) -> bool {
+    fn overlaps(&self, other: &Interval) -> bool {
         let before = self.begin < other.begin && !self.end.is_empty() && self.end <= other.begin;
         let behind = !other.end.is_empty() && self.begin >= other.end;
         !before && !behind
@@ -57,7 +57,7 @@ pub(super) struct Ranges {
 
 impl Ranges {
     /// Merges the permissions of a user's roles. A missing role grants nothing.
-    pub(super) fn of(user: &User, roles: &BTreeMap<Vec<u8>, Role>) -> Ranges {
+    pub(super) fn for_user(user: &User, roles: &BTreeMap<Vec<u8>, Role>) -> Ranges {
         let mut ranges = Ranges::default();
         let held = user
             .roles
@@ -95,7 +95,10 @@ impl Ranges {
 /// Whether the union of the intervals covers `wanted`.
 fn covers(intervals: &[Interval], wanted: &Interval) -> bool {
     let mut reached: Option<&[u8]> = None;
-    for interval in intervals.iter().filter(|interval| wanted.meets(interval)) {
+    for interval in intervals
+        .iter()
+        .filter(|interval| wanted.overlaps(interval))
+    {
         match reached {
             None if interval.begin > wanted.begin => return false,
             None => reached = Some(&interval.end),
@@ -150,7 +153,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_range_is_permitted_if_no_key_of_it_is_left_out() {
+    fn a_range_is_permitted_only_if_fully_covered() {
         for (held, (key, end), expected) in ROWS {
             let mut intervals: Vec<_> = held
                 .iter()

@@ -4,7 +4,7 @@ use wire::authpb::{Permission, UserAddOptions, permission::Type};
 use wire::etcdserverpb as pb;
 
 use super::{AuthInfo, TokenChange};
-use crate::store_tests::{Bench, delete, op, put, range};
+use crate::store_tests::{Fixture, delete, op, put, range};
 use crate::{Error, Response, Result};
 
 type Request = pb::InternalRaftRequest;
@@ -102,7 +102,7 @@ fn authenticate(name: &str) -> Request {
 }
 
 /// The request with a name in its header, at the newest auth revision.
-fn by(bench: &Bench, user: &str, request: Request) -> Request {
+fn by(bench: &Fixture, user: &str, request: Request) -> Request {
     let auth_revision = bench.store.auth_revision();
     Request {
         header: Some(pb::RequestHeader {
@@ -114,7 +114,7 @@ fn by(bench: &Bench, user: &str, request: Request) -> Request {
     }
 }
 
-fn info(bench: &Bench, user: &str) -> AuthInfo {
+fn info(bench: &Fixture, user: &str) -> AuthInfo {
     AuthInfo {
         username: user.into(),
         revision: bench.store.auth_revision(),
@@ -122,8 +122,8 @@ fn info(bench: &Bench, user: &str) -> AuthInfo {
 }
 
 /// root, and `ann` who reads and writes from `a` up to `c` and reads `m`; enabled.
-fn secured() -> Bench {
-    let bench = Bench::new();
+fn secured() -> Fixture {
+    let bench = Fixture::new();
     let entries = [
         user_add("root", "cm9vdA=="),
         grant_role("root", "root"),
@@ -150,8 +150,8 @@ fn code_of<T: std::fmt::Debug>(result: Result<T>) -> String {
 }
 
 #[test]
-fn every_change_raises_the_revision_and_mistakes_do_not() {
-    let bench = Bench::new();
+fn only_successful_changes_raise_the_revision() {
+    let bench = Fixture::new();
     let rows: Vec<(Request, &str, u64)> = vec![
         (enable(), "RootUserNotExist", 1),
         (user_add("", ""), "UserEmpty", 1),
@@ -203,7 +203,7 @@ fn every_change_raises_the_revision_and_mistakes_do_not() {
 }
 
 #[test]
-fn what_a_user_may_do_with_keys() {
+fn key_permissions_are_enforced() {
     let bench = secured();
     bench
         .apply(by(
@@ -313,7 +313,7 @@ fn a_transaction_needs_what_both_branches_need() {
 }
 
 #[test]
-fn a_lease_belongs_to_those_who_may_write_its_keys() {
+fn a_lease_requires_write_access_to_its_keys() {
     let bench = secured();
     bench.grant(7, 100, 0).unwrap();
     let put_with = |key: &str| Request {
@@ -350,7 +350,7 @@ fn a_lease_belongs_to_those_who_may_write_its_keys() {
 }
 
 #[test]
-fn a_revision_that_is_old_is_refused() {
+fn a_stale_auth_revision_is_refused() {
     let bench = secured();
     let old = by(
         &bench,
@@ -370,7 +370,7 @@ fn a_revision_that_is_old_is_refused() {
 }
 
 #[test]
-fn people_may_ask_about_themselves() {
+fn users_may_read_their_own_records() {
     let bench = secured();
     let user_get = |name: &str| Request {
         auth_user_get: Some(pb::AuthUserGetRequest { name: name.into() }),
@@ -454,7 +454,7 @@ fn tokens_follow_the_log() {
 }
 
 #[test]
-fn all_of_it_is_on_disk() {
+fn auth_data_survives_a_restart() {
     let bench = secured().reopen();
     assert!(bench.store.auth_enabled());
     assert_eq!(bench.store.auth_revision(), 10);
@@ -473,7 +473,7 @@ fn all_of_it_is_on_disk() {
 }
 
 #[test]
-fn a_database_with_something_else_for_a_user_is_called_damaged() {
+fn a_malformed_user_record_is_reported() {
     let bench = secured();
     bench.store.commit().unwrap();
     let db = bench.store.db.read().clone();

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_ids_of_a_default_member_are_those_everyone_knows() {
+fn default_ids_match_upstream() {
     // What `etcd` with no flags calls itself: 8e9e05c52164694d in cluster cdf818194e3a8c32.
     let id = member_id(&["http://localhost:2380".into()], "etcd-cluster", None);
     assert_eq!(id, 0x8e9e_05c5_2164_694d);

@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_in_the_reference_words() {
+    fn errors_match_upstream() {
         let said = |url: &str| check(&[url]).unwrap_err();
         assert_eq!(
             said("foo"),

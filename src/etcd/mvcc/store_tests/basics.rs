@@ -3,7 +3,7 @@ use crate::Error;
 
 #[test]
 fn a_new_store_is_at_revision_one() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     assert_eq!(bench.store.revision(), 1);
     assert_eq!(bench.store.compact_revision(), -1);
     assert_eq!(bench.put("a", "1"), 2);
@@ -12,7 +12,7 @@ fn a_new_store_is_at_revision_one() {
 
 #[test]
 fn old_revisions_are_seen_until_compacted() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     bench.put("a", "2");
     assert_eq!(bench.delete("a", ""), 1);
@@ -31,7 +31,7 @@ fn old_revisions_are_seen_until_compacted() {
 
 #[test]
 fn a_range_is_limited_filtered_and_sorted() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     for (key, value) in [("c", "1"), ("a", "3"), ("b", "2")] {
         bench.put(key, value);
     }
@@ -74,7 +74,7 @@ fn a_range_is_limited_filtered_and_sorted() {
 
 #[test]
 fn put_can_leave_value_or_lease_as_they_are() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.grant(7, 100, 0).unwrap();
     let missing = pb::PutRequest {
         ignore_value: true,
@@ -124,7 +124,7 @@ fn version_is(key: &str, version: i64) -> pb::Compare {
 
 #[test]
 fn a_transaction_decides_first_and_has_one_revision() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     let inner = pb::TxnRequest {
         compare: vec![version_is("b", 0)],
@@ -157,8 +157,8 @@ fn a_transaction_decides_first_and_has_one_revision() {
 }
 
 #[test]
-fn a_transaction_that_cannot_be_done_does_nothing() {
-    let bench = Bench::new();
+fn a_failed_transaction_changes_nothing() {
+    let bench = Fixture::new();
     let future = pb::RangeRequest {
         revision: 99,
         ..range("a", "")
@@ -187,8 +187,8 @@ fn a_transaction_that_cannot_be_done_does_nothing() {
 }
 
 #[test]
-fn an_alarm_forbids_what_makes_the_database_grow() {
-    let bench = Bench::with(Config {
+fn nospace_rejects_requests_that_grow_the_database() {
+    let bench = Fixture::with(Config {
         quota_bytes: 1,
         ..Config::default()
     });
@@ -260,7 +260,7 @@ fn duplicate_keys_and_too_many_operations_are_refused() {
 
 #[test]
 fn an_entry_is_applied_once() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let request = request_put(put("a", "1"));
     assert!(bench.store.apply(1, 1, &request, 0).response.is_ok());
     let again = bench.store.apply(1, 1, &request, 0).response;

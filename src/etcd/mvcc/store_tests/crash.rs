@@ -71,12 +71,12 @@ fn facts(store: &Store) -> (i64, i64, u32, Vec<i64>, usize) {
 }
 
 /// Closes the file without writing the batch, and opens it again.
-fn crash(bench: Bench) -> Bench {
+fn crash(bench: Fixture) -> Fixture {
     let db = bench.store.db.read().clone();
     db.close().unwrap();
     drop(bench.store);
     let db = open_db(&bench.dir.path().join("db"));
-    Bench {
+    Fixture {
         store: Arc::new(Store::open(db, Config::default()).unwrap()),
         ..bench
     }
@@ -90,14 +90,14 @@ proptest! {
     })]
 
     #[test]
-    fn the_log_makes_a_crash_undone(
+    fn replaying_the_log_recovers_from_a_crash(
         kinds in prop::collection::vec((0..10u8, 0..9u8, any::<u8>()), 1..150),
         cuts in prop::collection::vec((0..150usize, 0..3u8), 0..5),
     ) {
         let log: Vec<_> = kinds.into_iter().map(|(a, b, c)| request(a, b, c)).collect();
-        let whole = Bench::new();
+        let whole = Fixture::new();
         replay(&whole.store, &log);
-        let mut crashed = Bench::new();
+        let mut crashed = Fixture::new();
         for (cut, work) in cuts {
             let cut = cut.min(log.len());
             replay(&crashed.store, &log[..cut / 2]);
@@ -152,7 +152,7 @@ impl bolt::Disk for Memory {
 }
 
 #[test]
-fn a_broken_disk_is_told_and_takes_nothing_from_readers() {
+fn a_disk_failure_is_reported_and_reads_continue() {
     let disk = Arc::new(Memory::default());
     let options = bolt::Options {
         initial_map_bytes: 1 << 20,
@@ -186,7 +186,7 @@ fn a_broken_disk_is_told_and_takes_nothing_from_readers() {
 
 #[test]
 fn defragmenting_does_not_overwrite_a_snapshot_being_installed() {
-    let (source, bench) = (Bench::new(), Bench::new());
+    let (source, bench) = (Fixture::new(), Fixture::new());
     source.put("a", "1");
     let [incoming, path] = ["incoming", "db"].map(|name| bench.dir.path().join(name));
     let mut file = std::fs::File::create(&incoming).unwrap();

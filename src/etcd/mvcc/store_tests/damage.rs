@@ -7,7 +7,7 @@ use crate::{Error, bucket};
 
 /// A file whose bucket holds a pair that does not belong there.
 fn open_with(bucket: &[u8], key: &[u8], value: &[u8]) -> Result<Store> {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     bench.grant(1, 60, 0).unwrap();
     bench.store.commit().unwrap();
@@ -21,7 +21,7 @@ fn open_with(bucket: &[u8], key: &[u8], value: &[u8]) -> Result<Store> {
 }
 
 #[test]
-fn what_does_not_belong_there_is_named() {
+fn malformed_records_are_reported() {
     let far = crate::revision::Rev::new(i64::MAX, 0).put_key();
     let cases = [
         (

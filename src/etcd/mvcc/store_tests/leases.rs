@@ -9,8 +9,8 @@ fn leased(key: &str, lease: i64) -> pb::InternalRaftRequest {
 }
 
 #[test]
-fn a_revoked_lease_takes_its_keys_along() {
-    let bench = Bench::new();
+fn revoking_a_lease_deletes_its_keys() {
+    let bench = Fixture::new();
     bench.grant(1, 60, 0).unwrap();
     bench.grant(2, 60, 0).unwrap();
     assert!(matches!(bench.grant(1, 60, 0), Err(Error::LeaseExists)));
@@ -27,12 +27,12 @@ fn a_revoked_lease_takes_its_keys_along() {
     assert_eq!(bench.range("b", "d", 0).unwrap().len(), 2);
     assert!(matches!(bench.revoke(1), Err(Error::LeaseNotFound)));
     assert_eq!(bench.store.leases(), [2]);
-    assert_eq!(bench.store.lessor.lock().of_key(b"c"), Some(2));
+    assert_eq!(bench.store.lessor.lock().lease_for_key(b"c"), Some(2));
 }
 
 #[test]
-fn only_the_leader_knows_the_time() {
-    let bench = Bench::new();
+fn only_the_leader_expires_leases() {
+    let bench = Fixture::new();
     bench.grant(1, 10, 1000).unwrap();
     let store = &bench.store;
     assert!(matches!(store.lease_renew(1, 0), Err(Error::NotPrimary)));
@@ -62,7 +62,7 @@ fn only_the_leader_knows_the_time() {
 
 #[test]
 fn short_leases_are_lengthened() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let Ok(Response::LeaseGrant(granted)) = bench.grant(4, 0, 0) else {
         panic!("the grant failed");
     };
@@ -72,7 +72,7 @@ fn short_leases_are_lengthened() {
 
 #[test]
 fn leases_and_their_keys_outlive_a_restart() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.grant(1, 60, 0).unwrap();
     bench.grant(-5, 70, 0).unwrap();
     bench.apply(leased("a", 1)).unwrap();
@@ -87,8 +87,8 @@ fn leases_and_their_keys_outlive_a_restart() {
 }
 
 #[test]
-fn checkpoints_shorten_what_a_new_leader_gives() {
-    let bench = Bench::with(Config {
+fn checkpoints_shorten_the_ttl_under_a_new_leader() {
+    let bench = Fixture::with(Config {
         lease_checkpoint_interval: Some(5_000),
         lease_checkpoint_persist: true,
         ..Config::default()
@@ -110,8 +110,8 @@ fn checkpoints_shorten_what_a_new_leader_gives() {
 }
 
 #[test]
-fn a_pile_of_leases_is_spread() {
-    let bench = Bench::new();
+fn simultaneous_expiries_are_spread_out() {
+    let bench = Fixture::new();
     for id in 1..=3000 {
         bench.grant(id, 10, 0).unwrap();
     }

@@ -1,13 +1,13 @@
 //! Tests of the store as a whole.
 
 mod basics;
+mod counters;
 mod crash;
 mod damage;
 mod leases;
 mod model;
 mod reference;
 mod reopen;
-mod tally;
 mod threads;
 mod watches;
 
@@ -20,7 +20,7 @@ use wire::etcdserverpb as pb;
 use crate::{Applied, Config, Millis, Response, Result, Store};
 
 /// A store on a file of its own, and the log that it applies.
-pub struct Bench {
+pub struct Fixture {
     pub dir: tempfile::TempDir,
     pub store: Arc<Store>,
     index: AtomicU64,
@@ -35,16 +35,16 @@ pub fn open_db(path: &std::path::Path) -> bolt::Db {
     bolt::Db::open(path, options).unwrap()
 }
 
-impl Bench {
-    pub fn new() -> Bench {
-        Bench::with(Config::default())
+impl Fixture {
+    pub fn new() -> Fixture {
+        Fixture::with(Config::default())
     }
 
-    pub fn with(config: Config) -> Bench {
+    pub fn with(config: Config) -> Fixture {
         let dir = tempfile::tempdir().unwrap();
         let db = open_db(&dir.path().join("db"));
         let store = Arc::new(Store::open(db, config).unwrap());
-        Bench {
+        Fixture {
             dir,
             store,
             index: AtomicU64::new(1),
@@ -139,14 +139,14 @@ impl Bench {
     }
 
     /// Closes the store and opens its file again.
-    pub fn reopen(self) -> Bench {
+    pub fn reopen(self) -> Fixture {
         self.store.commit().unwrap();
         let db = self.store.db.read().clone();
         db.close().unwrap();
         let config = self.store.config.clone();
         drop(self.store);
         let db = open_db(&self.dir.path().join("db"));
-        Bench {
+        Fixture {
             store: Arc::new(Store::open(db, config).unwrap()),
             ..self
         }

@@ -73,7 +73,7 @@ fn name(key: u8) -> String {
 }
 
 fn run(steps: Vec<Step>) {
-    let mut bench = Bench::with(Config {
+    let mut bench = Fixture::with(Config {
         compaction_batch: 3,
         ..Config::default()
     });
@@ -128,7 +128,7 @@ fn run(steps: Vec<Step>) {
     check(&bench, &model);
 }
 
-fn txn(bench: &Bench, model: &mut Model, ops: &[(u8, bool)]) {
+fn txn(bench: &Fixture, model: &mut Model, ops: &[(u8, bool)]) {
     let mut changes = Vec::new();
     let mut requests = Vec::new();
     for (key, sets) in ops {
@@ -153,7 +153,7 @@ fn txn(bench: &Bench, model: &mut Model, ops: &[(u8, bool)]) {
     }
 }
 
-fn check(bench: &Bench, model: &Model) {
+fn check(bench: &Fixture, model: &Model) {
     assert_eq!(bench.store.revision(), model.revision());
     for revision in 1..=model.revision() {
         let answer = bench.store.range(
@@ -194,7 +194,7 @@ proptest! {
     })]
 
     #[test]
-    fn the_store_remembers_what_the_model_remembers(
+    fn the_store_matches_the_model(
         steps in prop::collection::vec(step(), 1..120)
     ) {
         run(steps);

@@ -3,8 +3,8 @@ use crate::Member;
 use wire::raftpb::{ConfChange, ConfChangeType, ConfState};
 
 #[test]
-fn everything_is_there_after_a_restart() {
-    let bench = Bench::new();
+fn state_survives_a_restart() {
+    let bench = Fixture::new();
     for n in 0..50 {
         bench.put(&format!("k{}", n % 7), &n.to_string());
         if n % 11 == 0 {
@@ -23,8 +23,8 @@ fn everything_is_there_after_a_restart() {
 }
 
 #[test]
-fn a_compaction_that_was_interrupted_is_taken_up() {
-    let bench = Bench::with(Config {
+fn an_interrupted_compaction_resumes() {
+    let bench = Fixture::with(Config {
         compaction_batch: 10,
         ..Config::default()
     });
@@ -47,7 +47,7 @@ fn a_compaction_that_was_interrupted_is_taken_up() {
     assert_eq!(bench.store.revision(), 101);
 }
 
-fn stored_revisions(bench: &Bench) -> Vec<i64> {
+fn stored_revisions(bench: &Fixture) -> Vec<i64> {
     let mut revisions = Vec::new();
     let snapshot = bench.store.snapshot().unwrap();
     crate::view::each_on_disk(&snapshot, 0, |rev, _, _| {
@@ -60,7 +60,7 @@ fn stored_revisions(bench: &Bench) -> Vec<i64> {
 
 #[test]
 fn compaction_keeps_the_tombstone_at_its_revision_only() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1"); // 2
     bench.delete("a", ""); // 3
     bench.put("b", "1"); // 4
@@ -78,8 +78,8 @@ fn compaction_keeps_the_tombstone_at_its_revision_only() {
 }
 
 #[test]
-fn a_defragmented_file_is_smaller_and_holds_the_same() {
-    let bench = Bench::new();
+fn defragmenting_shrinks_the_file_and_keeps_its_contents() {
+    let bench = Fixture::new();
     let value = "x".repeat(1000);
     for _ in 0..3000 {
         bench.put("a", &value);
@@ -117,8 +117,8 @@ fn add(id: u64, url: &str, learner: bool) -> ConfChange {
 }
 
 #[test]
-fn members_come_go_and_never_come_back() {
-    let bench = Bench::new();
+fn removed_members_cannot_rejoin() {
+    let bench = Fixture::new();
     let store = &bench.store;
     let state = ConfState {
         voters: vec![1],

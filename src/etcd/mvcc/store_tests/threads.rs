@@ -8,7 +8,7 @@ use super::*;
 /// Each transaction sets all of these to one number.
 const KEYS: [&str; 3] = ["a", "b", "c"];
 
-fn set_all(bench: &Bench, n: i64) {
+fn set_all(bench: &Fixture, n: i64) {
     let success = KEYS.map(|key| op(Op::RequestPut(put(key, &n.to_string()))));
     bench
         .txn(pb::TxnRequest {
@@ -81,7 +81,7 @@ fn follow(store: &Arc<Store>, last: i64, max: usize, pause: std::time::Duration)
 
 #[test]
 fn every_watch_sees_every_event_once() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let millis = std::time::Duration::from_millis;
     let last = 6000;
     thread::scope(|scope| {
@@ -104,8 +104,8 @@ fn every_watch_sees_every_event_once() {
 
 /// The background sync and the stream's consumer can both catch a watch up.
 #[test]
-fn a_watch_that_two_feed_at_once_is_fed_once() {
-    let bench = Bench::new();
+fn concurrent_syncs_deliver_each_event_once() {
+    let bench = Fixture::new();
     let last = 200;
     for n in 1..last {
         bench.put("a", &n.to_string());
@@ -128,8 +128,8 @@ fn a_watch_that_two_feed_at_once_is_fed_once() {
 }
 
 #[test]
-fn readers_see_whole_transactions_whatever_goes_on() {
-    let bench = Bench::with(Config {
+fn readers_always_see_whole_transactions() {
+    let bench = Fixture::with(Config {
         compaction_batch: 50,
         ..Config::default()
     });

@@ -21,7 +21,7 @@ fn watch(key: &str, end: &str, start_revision: i64) -> pb::WatchCreateRequest {
     }
 }
 
-fn stream(bench: &Bench) -> (WatchStream, Arc<Notifier>) {
+fn stream(bench: &Fixture) -> (WatchStream, Arc<Notifier>) {
     let notifier = Arc::new(Notifier::default());
     (bench.store.watch_stream(notifier.clone()), notifier)
 }
@@ -62,8 +62,8 @@ fn drain(stream: &WatchStream) -> Vec<String> {
 }
 
 #[test]
-fn a_watch_sees_what_happens_after_it() {
-    let bench = Bench::new();
+fn a_watch_sees_later_changes() {
+    let bench = Fixture::new();
     bench.put("a", "0");
     let (stream, notifier) = stream(&bench);
     assert_eq!(stream.create(&watch("a", "", 0)).unwrap(), (0, 2));
@@ -91,7 +91,7 @@ fn a_watch_sees_what_happens_after_it() {
 
 #[test]
 fn a_watch_from_the_past_catches_up_once() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     for n in 0..5 {
         bench.put("a", &n.to_string());
     }
@@ -107,7 +107,7 @@ fn a_watch_from_the_past_catches_up_once() {
 
 #[test]
 fn a_watch_in_the_future_waits() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let (stream, _) = stream(&bench);
     stream.create(&watch("a", "", 4)).unwrap();
     for n in 2..6 {
@@ -118,7 +118,7 @@ fn a_watch_in_the_future_waits() {
 
 #[test]
 fn a_long_history_comes_in_parts_and_whole_transactions() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     for n in 0..1500 {
         let pair = |key: &str| op(Op::RequestPut(put(key, &n.to_string())));
         let txn = pb::TxnRequest {
@@ -151,8 +151,8 @@ fn a_long_history_comes_in_parts_and_whole_transactions() {
 }
 
 #[test]
-fn a_slow_client_loses_nothing_and_holds_nobody_up() {
-    let bench = Bench::new();
+fn a_slow_client_loses_no_events_and_blocks_no_one() {
+    let bench = Fixture::new();
     let (slow, _) = stream(&bench);
     let (quick, _) = stream(&bench);
     slow.create(&watch("a", "", 0)).unwrap();
@@ -181,8 +181,8 @@ fn a_slow_client_loses_nothing_and_holds_nobody_up() {
 }
 
 #[test]
-fn a_watch_of_compacted_history_is_told_so() {
-    let bench = Bench::new();
+fn a_watch_of_compacted_history_is_cancelled() {
+    let bench = Fixture::new();
     for n in 0..5 {
         bench.put("a", &n.to_string());
     }
@@ -195,8 +195,8 @@ fn a_watch_of_compacted_history_is_told_so() {
 }
 
 #[test]
-fn filters_and_values_before() {
-    let bench = Bench::new();
+fn filters_and_prev_kv() {
+    let bench = Fixture::new();
     let (stream, _) = stream(&bench);
     let with_filter = |filter: pb::watch_create_request::FilterType| pb::WatchCreateRequest {
         filters: vec![filter.into()],
@@ -216,8 +216,8 @@ fn filters_and_values_before() {
 }
 
 #[test]
-fn progress_is_told_to_those_who_have_seen_everything() {
-    let bench = Bench::new();
+fn only_synced_watches_get_progress() {
+    let bench = Fixture::new();
     bench.put("a", "1");
     let (stream, _) = stream(&bench);
     assert!(stream.progress_all());
@@ -233,7 +233,7 @@ fn progress_is_told_to_those_who_have_seen_everything() {
 
 #[test]
 fn ids_and_ranges_are_checked() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let (stream, _) = stream(&bench);
     let own = pb::WatchCreateRequest {
         watch_id: 1,
@@ -253,12 +253,12 @@ fn ids_and_ranges_are_checked() {
 
 #[test]
 fn a_swapped_state_does_not_disturb_watches() {
-    let source = Bench::new();
+    let source = Fixture::new();
     for n in 0..10 {
         source.put("a", &n.to_string());
     }
     source.store.commit().unwrap();
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "0");
     let (stream, _) = stream(&bench);
     stream.create(&watch("a", "", 0)).unwrap();
@@ -275,7 +275,7 @@ fn a_swapped_state_does_not_disturb_watches() {
 
 #[test]
 fn watches_of_the_same_keys_share_one_encoding() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     bench.put("b", "1");
     let (stream, _) = stream(&bench);
@@ -302,7 +302,7 @@ fn watches_of_the_same_keys_share_one_encoding() {
 
 #[test]
 fn a_resumed_compaction_keeps_the_deletions_of_its_revision() {
-    let bench = Bench::with(Config {
+    let bench = Fixture::with(Config {
         compaction_batch: 1,
         ..Config::default()
     });
@@ -320,7 +320,7 @@ fn a_resumed_compaction_keeps_the_deletions_of_its_revision() {
 
 #[test]
 fn a_snapshot_does_not_cancel_an_idle_watch() {
-    let (source, bench) = (Bench::new(), Bench::new());
+    let (source, bench) = (Fixture::new(), Fixture::new());
     let (stream, _) = stream(&bench);
     stream.create(&watch("idle", "", 0)).unwrap();
     for member in [&source, &bench] {

@@ -155,16 +155,16 @@ impl Hub {
     pub(super) fn notify(&mut self, event: &Arc<Event>) {
         self.history.add(event.clone());
         let mut at = "/".to_owned();
-        self.tell(event, &at, false);
+        self.notify_path(event, &at, false);
         for part in path::parts(&event.node.key) {
             at = path::join(&at, part);
-            self.tell(event, &at, false);
+            self.notify_path(event, &at, false);
         }
     }
 
     /// Notifies the watches on exactly this path. `deleted` means it was removed with a parent
     /// directory.
-    pub(super) fn tell(&mut self, event: &Arc<Event>, at: &str, deleted: bool) {
+    pub(super) fn notify_path(&mut self, event: &Arc<Event>, at: &str, deleted: bool) {
         let Some(list) = self.watches.get_mut(at) else {
             return;
         };

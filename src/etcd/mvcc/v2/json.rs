@@ -119,7 +119,7 @@ impl Store {
             ..read.stats
         };
         self.hub.lock().history = history;
-        self.complete();
+        self.initialize();
         Ok(())
     }
 }

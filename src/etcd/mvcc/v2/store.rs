@@ -39,14 +39,14 @@ impl Default for Store {
             expiring: BTreeSet::new(),
             hub: Arc::default(),
         };
-        store.complete();
+        store.initialize();
         store
     }
 }
 
 impl Store {
     /// Creates the two permanent directories and indexes the nodes that have a TTL.
-    pub(super) fn complete(&mut self) {
+    pub(super) fn initialize(&mut self) {
         for prefix in [CLUSTER_PREFIX, KEYS_PREFIX] {
             let name = path::split(prefix).1.to_owned();
             let children = self.root.children.get_or_insert_default();

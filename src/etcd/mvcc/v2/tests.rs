@@ -160,7 +160,7 @@ fn keys_in_order_hidden_keys_and_directories() {
 }
 
 #[test]
-fn what_expires_goes_when_the_log_says_how_late_it_is() {
+fn keys_expire_by_the_time_in_the_log() {
     let mut store = Store::default();
     store.set("/1/k", (false, "v"), until(10), NOW).unwrap();
     store.set("/1/d", (true, ""), until(20), NOW).unwrap();
@@ -211,7 +211,7 @@ fn a_refresh_keeps_the_value_and_wakes_nobody() {
 }
 
 #[test]
-fn watches_hear_of_what_they_watch() {
+fn watches_receive_matching_events() {
     // Path, recursive, changes (path; `-` first for a removal), paths that are told of.
     type Row<'a> = (&'a str, bool, &'a [&'a str], &'a [&'a str]);
     let table: &[Row<'_>] = &[
@@ -294,7 +294,7 @@ fn the_history_holds_a_thousand_events() {
 /// A document that 3.5.16 could have written, with what ours never has in it: another
 /// time zone, a null directory.
 #[test]
-fn documents_of_others_are_read_and_nonsense_is_refused() {
+fn upstream_documents_load_and_invalid_ones_are_refused() {
     let text = String::from_utf8(Store::default().save()).unwrap();
     let node = r#""k":{"Path":"/1/k","CreatedIndex":3,"ModifiedIndex":4,"ExpireTime":"2030-01-01T02:00:00.5+02:00","Value":"v","Children":null}"#;
     let with = text.replace(
@@ -376,7 +376,7 @@ proptest! {
     /// A member that recovers from a snapshot in the middle of the log ends where one
     /// that has seen all of it does.
     #[test]
-    fn a_snapshot_anywhere_makes_no_difference(
+    fn restoring_a_snapshot_at_any_point_gives_the_same_state(
         ops in proptest::collection::vec(op(), 1..60),
         cut in 0_usize..60,
     ) {
@@ -399,7 +399,7 @@ proptest! {
 
     /// The expiry index is exact, and every change increments the index once and is in the history.
     #[test]
-    fn the_books_are_kept(ops in proptest::collection::vec(op(), 1..60)) {
+    fn store_invariants_hold(ops in proptest::collection::vec(op(), 1..60)) {
         let mut store = Store::default();
         for op in &ops {
             let before = store.index();

@@ -25,13 +25,13 @@ macro_rules! count {
 }
 
 /// A result and whether it is counted as a success.
-fn honest<T, E>(done: Result<T, E>) -> (Result<T, E>, bool) {
+fn counted_by_result<T, E>(done: Result<T, E>) -> (Result<T, E>, bool) {
     let success = done.is_ok();
     (done, success)
 }
 
 /// A failure that etcd counts as a success.
-fn lucky<T>(error: Error) -> (Result<T, Error>, bool) {
+fn counted_as_success<T>(error: Error) -> (Result<T, Error>, bool) {
     (Err(error), true)
 }
 
@@ -65,7 +65,7 @@ impl Store {
         expiry: Expiry,
         now: Nanos,
     ) -> Written {
-        let made = self.make(
+        let made = self.create_node(
             at,
             (dir, value),
             (unique, false),
@@ -73,8 +73,8 @@ impl Store {
             Action::Create,
             now,
         );
-        let event = count!(self, create_success, create_fail, honest(made))?;
-        Ok(self.announce(event, false))
+        let event = count!(self, create_success, create_fail, counted_by_result(made))?;
+        Ok(self.publish(event, false))
     }
 
     /// Creates a key or directory, or replaces a key.
@@ -86,7 +86,7 @@ impl Store {
         now: Nanos,
     ) -> Written {
         let done = self.set_inner(at, (dir, value), expiry, now);
-        count!(self, sets_success, sets_fail, honest(done))
+        count!(self, sets_success, sets_fail, counted_by_result(done))
     }
 
     fn set_inner(
@@ -105,11 +105,12 @@ impl Store {
             Some((_, old)) if expiry.refresh => old,
             _ => value,
         };
-        let mut event = self.make(at, (dir, value), (false, true), expiry.at, Action::Set, now)?;
+        let mut event =
+            self.create_node(at, (dir, value), (false, true), expiry.at, Action::Set, now)?;
         if let Some((view, _)) = before {
             event.prev_node = Some(view);
         }
-        Ok(self.announce(event, expiry.refresh))
+        Ok(self.publish(event, expiry.refresh))
     }
 
     /// Changes the value of a key, or when a key or directory expires.
@@ -127,15 +128,15 @@ impl Store {
     ) -> (Written, bool) {
         let at = path::clean(at);
         if is_read_only(&at) {
-            return lucky(self.error(Code::RootReadOnly, "/"));
+            return counted_as_success(self.error(Code::RootReadOnly, "/"));
         }
         let node = match self.find(&at) {
             Ok(node) => node,
-            Err(error) => return honest(Err(error)),
+            Err(error) => return counted_by_result(Err(error)),
         };
         // A refresh brings the old value, which is empty for a directory.
         if node.is_dir() && !value.is_empty() {
-            return lucky(self.error(Code::NotFile, at));
+            return counted_as_success(self.error(Code::NotFile, at));
         }
         let value = match expiry.refresh {
             true => node.value.clone(),
@@ -144,7 +145,7 @@ impl Store {
         if node.is_dir() {
             // `node.Write` refuses directories, and `Update` wraps the refusal, so that
             // it reaches the client as an internal error.
-            return lucky(Error::new(
+            return counted_as_success(Error::new(
                 Code::RaftInternal,
                 format!("nodePath {at} : {} ()", Code::NotFile.message()),
                 0,
@@ -167,10 +168,10 @@ impl Store {
     ) -> Written {
         let at = path::clean(at);
         let done = if is_read_only(&at) {
-            lucky(self.error(Code::RootReadOnly, "/"))
+            counted_as_success(self.error(Code::RootReadOnly, "/"))
         } else {
             let old = self.compared(&at, prev_value, prev_index);
-            honest(old.map(|old| {
+            counted_by_result(old.map(|old| {
                 let value = match expiry.refresh {
                     true => old,
                     false => value.to_owned(),
@@ -197,9 +198,9 @@ impl Store {
     pub fn delete(&mut self, at: &str, dir: bool, recursive: bool, now: Nanos) -> Written {
         let at = path::clean(at);
         let done = if is_read_only(&at) {
-            lucky(self.error(Code::RootReadOnly, "/"))
+            counted_as_success(self.error(Code::RootReadOnly, "/"))
         } else {
-            honest(self.delete_inner(&at, dir || recursive, recursive, now))
+            counted_by_result(self.delete_inner(&at, dir || recursive, recursive, now))
         };
         count!(self, delete_success, delete_fail, done)
     }
@@ -214,7 +215,7 @@ impl Store {
                 return Err(self.error(Code::DirNotEmpty, at));
             }
         }
-        Ok(self.take_out(at, Action::Delete, now))
+        Ok(self.remove_subtree(at, Action::Delete, now))
     }
 
     /// Removes a key if its value and index match the expected ones.
@@ -226,9 +227,11 @@ impl Store {
     ) -> Written {
         let at = path::clean(at);
         let done = match self.compared(&at, prev_value, prev_index) {
-            Ok(_) => honest(Ok(self.take_out(&at, Action::CompareAndDelete, now))),
-            Err(error) if matches!(error.code, Code::NotFile | Code::TestFailed) => lucky(error),
-            Err(error) => honest(Err(error)),
+            Ok(_) => counted_by_result(Ok(self.remove_subtree(&at, Action::CompareAndDelete, now))),
+            Err(error) if matches!(error.code, Code::NotFile | Code::TestFailed) => {
+                counted_as_success(error)
+            }
+            Err(error) => counted_by_result(Err(error)),
         };
         count!(
             self,
@@ -246,14 +249,14 @@ impl Store {
             }
             self.expiring.remove(&(at, key.clone()));
             if self.find(&key).is_ok() {
-                self.take_out(&key, Action::Expire, now);
+                self.remove_subtree(&key, Action::Expire, now);
                 self.stats.expire_count += 1;
             }
         }
     }
 
     /// Creates a node and any missing parents, without notifying watches.
-    fn make(
+    fn create_node(
         &mut self,
         at: &str,
         (dir, value): (bool, &str),
@@ -337,11 +340,11 @@ impl Store {
         if let Some(time) = expiry.at {
             self.expiring.insert((time, at.to_owned()));
         }
-        self.announce(event, expiry.refresh)
+        self.publish(event, expiry.refresh)
     }
 
     /// Removes an existing node and its descendants, and notifies their watches.
-    fn take_out(&mut self, at: &str, action: Action, now: Nanos) -> Arc<Event> {
+    fn remove_subtree(&mut self, at: &str, action: Action, now: Nanos) -> Arc<Event> {
         self.index += 1;
         let (above, name) = path::split(at);
         // Invariant: the callers have found it, and it is not the root.
@@ -356,7 +359,7 @@ impl Store {
         let event = Arc::new(event);
         let mut hub = self.hub.lock();
         node.walk(&mut |gone| {
-            hub.tell(&event, &gone.path, true);
+            hub.notify_path(&event, &gone.path, true);
             if let Some(time) = gone.expires {
                 self.expiring.remove(&(time, gone.path.clone()));
             }
@@ -366,7 +369,7 @@ impl Store {
         event
     }
 
-    fn announce(&mut self, mut event: Event, refresh: bool) -> Arc<Event> {
+    fn publish(&mut self, mut event: Event, refresh: bool) -> Arc<Event> {
         event.refresh = refresh;
         let event = Arc::new(event);
         let mut hub = self.hub.lock();

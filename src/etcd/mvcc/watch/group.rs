@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Keys {
     pub key: Box<[u8]>,
-    pub end: Until,
+    pub end: RangeEnd,
 }
 
 /// Where it ends.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Until {
+pub(crate) enum RangeEnd {
     One,
     Before(Box<[u8]>),
     Open,
@@ -20,35 +20,35 @@ pub(crate) enum Until {
 impl Keys {
     pub(crate) fn contains(&self, key: &[u8]) -> bool {
         match &self.end {
-            Until::One => key == &self.key[..],
-            Until::Before(end) => key >= &self.key[..] && key < &end[..],
-            Until::Open => key >= &self.key[..],
+            RangeEnd::One => key == &self.key[..],
+            RangeEnd::Before(end) => key >= &self.key[..] && key < &end[..],
+            RangeEnd::Open => key >= &self.key[..],
         }
     }
 }
 
 /// A watch's ID within the hub.
-pub(crate) type Number = u64;
+pub(crate) type WatchId = u64;
 
 /// Watches indexed by key or range. Many clients watch the same range, so each is stored once.
 #[derive(Debug, Default)]
 pub(crate) struct Group {
-    keys: HashMap<Box<[u8]>, BTreeSet<Number>>,
-    ranges: BTreeMap<Keys, BTreeSet<Number>>,
+    keys: HashMap<Box<[u8]>, BTreeSet<WatchId>>,
+    ranges: BTreeMap<Keys, BTreeSet<WatchId>>,
 }
 
 impl Group {
-    pub(crate) fn add(&mut self, keys: &Keys, number: Number) {
+    pub(crate) fn add(&mut self, keys: &Keys, number: WatchId) {
         let set = match keys.end {
-            Until::One => self.keys.entry(keys.key.clone()).or_default(),
+            RangeEnd::One => self.keys.entry(keys.key.clone()).or_default(),
             _ => self.ranges.entry(keys.clone()).or_default(),
         };
         set.insert(number);
     }
 
-    pub(crate) fn remove(&mut self, keys: &Keys, number: Number) {
+    pub(crate) fn remove(&mut self, keys: &Keys, number: WatchId) {
         match keys.end {
-            Until::One => {
+            RangeEnd::One => {
                 if let Some(set) = self.keys.get_mut(&keys.key) {
                     set.remove(&number);
                     if set.is_empty() {
@@ -68,7 +68,7 @@ impl Group {
     }
 
     /// Calls `f` for each watch that wants `key`.
-    pub(crate) fn each(&self, key: &[u8], mut f: impl FnMut(Number)) {
+    pub(crate) fn each(&self, key: &[u8], mut f: impl FnMut(WatchId)) {
         if let Some(set) = self.keys.get(key) {
             set.iter().copied().for_each(&mut f);
         }

@@ -7,7 +7,7 @@ use wire::etcdserverpb as pb;
 use wire::mvccpb::{Event, event::EventType};
 
 use super::WatchEvents;
-use super::group::{Group, Keys, Number, Until};
+use super::group::{Group, Keys, RangeEnd, WatchId};
 use super::shared::{SharedEvents, Subsets};
 use crate::{Error, Result, Wake};
 
@@ -25,7 +25,7 @@ struct Stream {
     wake: Arc<dyn Wake>,
     queue: VecDeque<Item>,
     /// Watches by the ids that the client knows.
-    watches: BTreeMap<i64, Number>,
+    watches: BTreeMap<i64, WatchId>,
     next_id: i64,
     lagging: usize,
 }
@@ -66,11 +66,11 @@ impl Watch {
 #[derive(Default)]
 pub(crate) struct Hub {
     streams: HashMap<u64, Stream>,
-    watches: HashMap<Number, Watch>,
+    watches: HashMap<WatchId, Watch>,
     /// Watches that are up to date.
     synced: Group,
     /// Unsynced watches, ordered by the next revision they need.
-    lagging: BTreeSet<(i64, Number)>,
+    lagging: BTreeSet<(i64, WatchId)>,
     last: u64,
 }
 
@@ -135,7 +135,7 @@ impl Hub {
             stream.watches.insert(id, number);
         }
         if !synced {
-            self.lag(number, start);
+            self.mark_unsynced(number, start);
         }
         Ok(id)
     }
@@ -170,7 +170,7 @@ impl Hub {
     }
 
     /// Removes a watch that is already gone from its stream.
-    fn remove(&mut self, number: Number) {
+    fn remove(&mut self, number: WatchId) {
         let Some(watch) = self.watches.remove(&number) else {
             return;
         };
@@ -202,7 +202,7 @@ impl Hub {
         if self.watches.is_empty() {
             return;
         }
-        let mut wanted: Vec<(Number, usize)> = Vec::new();
+        let mut wanted: Vec<(WatchId, usize)> = Vec::new();
         for (at, event) in events.iter().enumerate() {
             let key = event.kv.as_ref().map_or(&[][..], |kv| &kv.key);
             self.synced.each(key, |number| {
@@ -213,7 +213,7 @@ impl Hub {
             });
         }
         wanted.sort_unstable();
-        let mut subsets = Subsets::of(events);
+        let mut subsets = Subsets::new(events);
         for pairs in wanted.chunk_by(|a, b| a.0 == b.0) {
             let (number, events) = (pairs[0].0, subsets.get(pairs.iter().map(|(_, at)| *at)));
             if self.push(number, events, revision, 0) {
@@ -221,13 +221,13 @@ impl Hub {
                     watch.next = revision + 1;
                 }
             } else {
-                self.lag(number, revision);
+                self.mark_unsynced(number, revision);
             }
         }
     }
 
     /// Queues a response; false if the queue is full.
-    fn push(&mut self, number: Number, events: SharedEvents, revision: i64, compact: i64) -> bool {
+    fn push(&mut self, number: WatchId, events: SharedEvents, revision: i64, compact: i64) -> bool {
         let Some(watch) = self.watches.get(&number) else {
             return true;
         };
@@ -248,7 +248,7 @@ impl Hub {
     }
 
     /// Marks a watch as unsynced, starting at revision `next`.
-    fn lag(&mut self, number: Number, next: i64) {
+    fn mark_unsynced(&mut self, number: WatchId, next: i64) {
         let Some(watch) = self.watches.get_mut(&number) else {
             return;
         };
@@ -266,7 +266,7 @@ impl Hub {
 
     /// Marks all watches as unsynced after the state has been replaced.
     pub(crate) fn unsync_all(&mut self, revision: i64) {
-        let synced: Vec<(Number, i64)> = self
+        let synced: Vec<(WatchId, i64)> = self
             .watches
             .iter()
             .filter(|(_, watch)| watch.synced)
@@ -274,13 +274,13 @@ impl Hub {
             .map(|(number, watch)| (*number, watch.next.max(revision + 1)))
             .collect();
         for (number, next) in synced {
-            self.lag(number, next);
+            self.mark_unsynced(number, next);
         }
     }
 
     /// Unsynced watches with room in their queue, oldest first: one stream's, or up to `max`
     /// overall.
-    pub(crate) fn hungry(&self, stream: Option<u64>, max: usize) -> Vec<Number> {
+    pub(crate) fn ready_to_sync(&self, stream: Option<u64>, max: usize) -> Vec<WatchId> {
         self.lagging
             .iter()
             .map(|(_, number)| *number)
@@ -296,12 +296,12 @@ impl Hub {
             .collect()
     }
 
-    pub(crate) fn watch(&self, number: Number) -> Option<&Watch> {
+    pub(crate) fn watch(&self, number: WatchId) -> Option<&Watch> {
         self.watches.get(&number)
     }
 
     /// Sends a watch the compaction response and removes it. Deferred if its queue is full.
-    pub(crate) fn cut_off(&mut self, number: Number, compacted: i64) {
+    pub(crate) fn send_compacted(&mut self, number: WatchId, compacted: i64) {
         if !self.push(number, SharedEvents::default(), 0, compacted) {
             return;
         }
@@ -317,7 +317,7 @@ impl Hub {
     /// store's revision.
     pub(crate) fn feed(
         &mut self,
-        number: Number,
+        number: WatchId,
         history: &mut Subsets<'_>,
         next: i64,
         revision: i64,
@@ -413,10 +413,10 @@ fn keys(request: &pb::WatchCreateRequest) -> Result<Keys> {
         key => key,
     };
     let end = match &request.range_end[..] {
-        [] => Until::One,
-        [0] => Until::Open,
+        [] => RangeEnd::One,
+        [0] => RangeEnd::Open,
         end if end <= key => return Err(Error::WatchRangeEmpty),
-        end => Until::Before(end.into()),
+        end => RangeEnd::Before(end.into()),
     };
     Ok(Keys {
         key: key.into(),

@@ -45,7 +45,7 @@ pub(crate) struct Subsets<'a> {
 }
 
 impl<'a> Subsets<'a> {
-    pub(crate) fn of(all: &'a [Event]) -> Self {
+    pub(crate) fn new(all: &'a [Event]) -> Self {
         Self {
             all,
             last_indices: Vec::new(),

@@ -22,12 +22,12 @@ pub(super) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
     let state = store.state.read();
     let hungry = {
         let mut hub = store.hub.lock();
-        for number in hub.hungry(stream, WATCHES) {
+        for number in hub.ready_to_sync(stream, WATCHES) {
             if hub.watch(number).is_some_and(|w| w.next < state.compacted) {
-                hub.cut_off(number, state.compacted);
+                hub.send_compacted(number, state.compacted);
             }
         }
-        let mut hungry = hub.hungry(stream, WATCHES);
+        let mut hungry = hub.ready_to_sync(stream, WATCHES);
         hungry.retain(|number| {
             hub.watch(*number)
                 .is_some_and(|w| w.next >= state.compacted)
@@ -43,14 +43,14 @@ pub(super) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
         }
     };
     let (events, next) = history(&state, from)?;
-    let mut events = Subsets::of(&events);
+    let mut events = Subsets::new(&events);
     let mut hub = store.hub.lock();
     for number in hungry {
         if hub.watch(number).is_some_and(|watch| watch.next < next) || next > state.revision {
             hub.feed(number, &mut events, next, state.revision);
         }
     }
-    Ok(!hub.hungry(stream, 1).is_empty())
+    Ok(!hub.ready_to_sync(stream, 1).is_empty())
 }
 
 /// Returns the events of whole revisions starting at `from`, and the revision to resume at.

@@ -20,4 +20,4 @@ pub use logging::{Logging, logging};
 pub use minors::translate;
 pub use options::{Discovery, Options};
 
-pub use parse::{Asked, EnvNote, ParseError, Values, command_line, environment};
+pub use parse::{Action, EnvNote, ParseError, Values, command_line, environment};

@@ -14,7 +14,7 @@ use super::{
 
 /// What a command line asked for.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Asked {
+pub enum Action {
     /// Run with these values.
     Run(Values),
     /// `-h`, `--help`.
@@ -150,7 +150,7 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
 /// # Errors
 /// What Go's `flag` package prints on standard error before the usage (exit status 2), or, as
 /// [`ParseError::Stray`], the first positional argument.
-pub fn command_line(mut words: &[String]) -> Result<Asked, ParseError> {
+pub fn command_line(mut words: &[String]) -> Result<Action, ParseError> {
     let mut values = Values::default();
     let find = |name: &str| minors::find(name).map(|flag| (flag, go_kind(flag)));
     loop {
@@ -158,9 +158,9 @@ pub fn command_line(mut words: &[String]) -> Result<Asked, ParseError> {
             Ok(Some((flag, setting))) => values
                 .set(flag, setting.text)
                 .map_err(|reason| ParseError::Usage(setting.invalid(&reason)))?,
-            Ok(None) if words.is_empty() => return Ok(Asked::Run(values)),
+            Ok(None) if words.is_empty() => return Ok(Action::Run(values)),
             Ok(None) => return Err(ParseError::Stray(words[0].clone())),
-            Err(flag::Error::Undefined("help" | "h")) => return Ok(Asked::Help),
+            Err(flag::Error::Undefined("help" | "h")) => return Ok(Action::Help),
             Err(error) => return Err(ParseError::Usage(error.to_string())),
         }
     }

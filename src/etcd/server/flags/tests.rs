@@ -8,13 +8,13 @@ use crate::server::{AutoCompaction, ClusterState};
 fn read(words: &[&str]) -> Result<Values, ParseError> {
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
     match command_line(&words)? {
-        Asked::Run(values) => Ok(values),
-        Asked::Help => Err(ParseError::Usage("help".into())),
+        Action::Run(values) => Ok(values),
+        Action::Help => Err(ParseError::Usage("help".into())),
     }
 }
 
 fn options(words: &[&str]) -> Result<Options, String> {
-    Options::from_values(&read(words).map_err(|trouble| format!("{trouble:?}"))?)
+    Options::from_values(&read(words).map_err(|error| format!("{error:?}"))?)
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn every_default_is_valid() {
 }
 
 #[test]
-fn words_are_read_as_go_reads_them() {
+fn arguments_are_parsed_like_go() {
     let usage = |text: &str| Err(ParseError::Usage(text.to_owned()));
     assert_eq!(
         read(&["--nope"]),
@@ -75,7 +75,7 @@ fn words_are_read_as_go_reads_them() {
 }
 
 #[test]
-fn the_environment_fills_what_the_line_leaves_out() {
+fn the_environment_supplies_unset_flags() {
     let env = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
         pairs
             .iter()
@@ -147,7 +147,7 @@ fn kubeadms_flags_are_understood() {
 }
 
 #[test]
-fn validation_speaks_the_references_words() {
+fn validation_errors_match_upstream() {
     for (words, error) in [
         (
             &["--heartbeat-interval=500"][..],
@@ -224,7 +224,7 @@ fn a_name_changes_the_default_cluster() {
 }
 
 #[test]
-fn a_file_stands_in_for_flags() {
+fn a_config_file_replaces_flags() {
     let (values, unknown) = parse_file(
         "name: s1\ndata-dir: /d\nsnapshot-count: 5000\ninitial-cluster-state: existing\nlisten-client-urls: http://127.0.0.1:1,http://127.0.0.1:2\nadvertise-client-urls: http://127.0.0.1:1\nlog-outputs: [stderr]\nclient-transport-security:\n  cert-file: /c\n  client-cert-auth: true\n  colour: red\nnonsense: 1\n",
     )
@@ -258,7 +258,7 @@ fn a_file_stands_in_for_flags() {
 
 /// All keys of the reference's `etcd.conf.yml.sample`, with their values there.
 #[test]
-fn the_references_sample_is_taken() {
+fn upstreams_sample_config_is_accepted() {
     let sample = "{name: default, data-dir: , wal-dir: , snapshot-count: 10000,
         heartbeat-interval: 100, election-timeout: 1000, quota-backend-bytes: 0,
         listen-peer-urls: 'http://localhost:2380', listen-client-urls: 'http://localhost:2379',
@@ -310,7 +310,7 @@ fn logging_is_read_first() {
 }
 
 #[test]
-fn a_member_that_listens_everywhere_is_found_at_the_machines_address() {
+fn a_wildcard_listener_advertises_the_host_address() {
     let advertised = |words: &[&str], host: &str| {
         let mut values = read(words).expect("good flags");
         let used = values.advertise(host).expect("a host");

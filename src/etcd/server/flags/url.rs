@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refuses_in_the_references_words() {
+    fn errors_match_upstream() {
         for (text, error) in [
             (
                 "127.0.0.1:2379",

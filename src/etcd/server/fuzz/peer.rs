@@ -80,7 +80,7 @@ fn step_in_every_role(messages: &[pb::Message]) -> bool {
             // The driver stops the member on this: it has lost entries that it had acknowledged.
             let reveals_loss = message.msg_type == lib::MessageType::MsgHeartbeat
                 && message.commit > node.raft.raft_log.last_index();
-            if screen::admits(&node.raft, &message) && !reveals_loss {
+            if validate::admits(&node.raft, &message) && !reveals_loss {
                 stepped |= node.step(message).is_ok();
             }
             // The disk lags behind.

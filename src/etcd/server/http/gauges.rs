@@ -4,7 +4,7 @@ use std::fs;
 
 use metrics::{Process, counter, gauge, set_seconds};
 
-use crate::{measures::measures, server::Server};
+use crate::{member_metrics::member_metrics, server::Server};
 
 /// Counts and logs leader changes until the member stops.
 pub async fn follow_leader(server: Server) {
@@ -70,7 +70,7 @@ fn operations(done: &mvcc::Operations) {
 /// Updates all gauges.
 pub fn refresh(server: &Server) {
     // Register the series, so that unused ones show as zero.
-    measures();
+    member_metrics();
     let yes = |name: &'static str, help: &'static str, on: bool| {
         gauge(name, help, &[]).set(u64::from(on))
     };
@@ -188,13 +188,13 @@ pub fn refresh(server: &Server) {
         "The number of currently open read transactions",
         size(store.open_reads()),
     );
-    of_v2(&store.v2_stats());
+    export_v2_stats(&store.v2_stats());
     process();
-    octets();
+    export_network_bytes();
 }
 
 /// What the v2 store has counted, by the names of its actions.
-fn of_v2(stats: &mvcc::v2::Stats) {
+fn export_v2_stats(stats: &mvcc::v2::Stats) {
     let by_action =
         |name, help, action: &str, n: u64| counter(name, help, &[("action", action)]).set(n);
     for (action, good, bad) in [
@@ -241,7 +241,7 @@ fn of_v2(stats: &mvcc::v2::Stats) {
 }
 
 /// Bytes that went through the network of this process' namespace.
-fn octets() {
+fn export_network_bytes() {
     let text = fs::read_to_string("/proc/self/net/netstat").unwrap_or_default();
     for (name, help, column) in [
         (
@@ -255,14 +255,14 @@ fn octets() {
             "OutOctets",
         ),
     ] {
-        if let Some(bytes) = column_of(&text, "IpExt:", column) {
+        if let Some(bytes) = column_value(&text, "IpExt:", column) {
             counter(name, help, &[]).set(bytes);
         }
     }
 }
 
 /// Reads a value from a table of line pairs: column names, then numbers.
-fn column_of(text: &str, table: &str, column: &str) -> Option<u64> {
+fn column_value(text: &str, table: &str, column: &str) -> Option<u64> {
     let mut lines = text.lines().filter(|line| line.starts_with(table));
     let at = lines.next()?.split(' ').position(|name| name == column)?;
     lines.next()?.split(' ').nth(at)?.parse().ok()
@@ -312,8 +312,8 @@ mod tests {
     #[test]
     fn columns_are_found_by_name() {
         let text = "TcpExt: A\nTcpExt: 1\nIpExt: A InOctets B\nIpExt: 5 77 6\n";
-        assert_eq!(column_of(text, "IpExt:", "InOctets"), Some(77));
-        assert_eq!(column_of(text, "IpExt:", "OutOctets"), None);
-        assert_eq!(column_of("", "IpExt:", "InOctets"), None);
+        assert_eq!(column_value(text, "IpExt:", "InOctets"), Some(77));
+        assert_eq!(column_value(text, "IpExt:", "OutOctets"), None);
+        assert_eq!(column_value("", "IpExt:", "InOctets"), None);
     }
 }

@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_etcds() {
+    fn messages_match_etcd() {
         let id = 0x593c_1f3c_537b_e895_u64;
         let one =
             |message: &str, list: &[(&str, &str)]| reword(id, message, &pairs(list)).join("|");

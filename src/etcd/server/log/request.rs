@@ -17,7 +17,7 @@ use wire::etcdserverpb::{self as pb, InternalRaftRequest, request_op, response_o
 use super::field;
 use crate::{
     error::EtcdError,
-    measures::Took,
+    member_metrics::Latency,
     schema::{Field, Schema},
 };
 
@@ -25,7 +25,7 @@ use crate::{
 pub(crate) fn applied(
     request: &InternalRaftRequest,
     outcome: &Result<Response, mvcc::Error>,
-    took: Took,
+    took: Latency,
 ) {
     let failed = !matches!(outcome, Ok(_) | Err(mvcc::Error::Compacted));
     if !failed && !took.is_too_long() {
@@ -60,7 +60,7 @@ pub(crate) fn applied(
 pub(crate) fn read_range(
     request: &pb::RangeRequest,
     outcome: &Result<pb::RangeResponse, EtcdError>,
-    took: Took,
+    took: Latency,
 ) {
     if took.is_too_long() {
         let response = outcome.as_ref().map_or_else(
@@ -89,7 +89,7 @@ pub(crate) fn read_range(
 pub(crate) fn read_txn(
     request: &pb::TxnRequest,
     outcome: &Result<pb::TxnResponse, EtcdError>,
-    took: Took,
+    took: Latency,
 ) {
     if took.is_too_long() {
         let response = outcome.as_ref().map_or_else(
@@ -120,7 +120,7 @@ pub(crate) fn read_txn(
     }
 }
 
-fn too_long(took: Took, prefix: &str, request: &str, response: &str, error: Option<&str>) {
+fn too_long(took: Latency, prefix: &str, request: &str, response: &str, error: Option<&str>) {
     let mut fields: Vec<(&str, Value)> = vec![
         ("took", field(go::duration(took.it))),
         (
@@ -143,7 +143,7 @@ fn too_long(took: Took, prefix: &str, request: &str, response: &str, error: Opti
 }
 
 /// etcd's internal text for an error, which may differ from what clients see.
-fn inner_text(error: &mvcc::Error) -> String {
+fn internal_message(error: &mvcc::Error) -> String {
     use mvcc::Error as E;
     let own = match error {
         E::LeaseNotFound => "lease not found",
@@ -374,7 +374,7 @@ mod tests {
 
     /// The texts are those of the reference's log.
     #[test]
-    fn entries_read_as_in_the_references_log() {
+    fn entries_are_logged_like_upstream() {
         let range = |key: &'static [u8]| pb::RequestOp {
             request: Some(request_op::Request::RequestRange(pb::RangeRequest {
                 key: key.into(),

@@ -258,7 +258,7 @@ mod tests {
 
     /// Every kind of message that peers send, and every field.
     #[test]
-    fn messages_survive_the_boundary() {
+    fn messages_round_trip() {
         for kind in 0..=18 {
             let kind = pb::MessageType::try_from(kind).unwrap();
             let mut message = pb::Message {

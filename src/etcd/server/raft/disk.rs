@@ -9,7 +9,7 @@ use wal::{Snapshotter, Wal};
 use wire::{raftpb as pb, walpb};
 
 use super::{convert, events::Done};
-use crate::measures::{measures, timed};
+use crate::member_metrics::{member_metrics, timed};
 use crate::rt;
 
 /// How often old segments and snapshots are removed (`purgeFileInterval`).
@@ -105,8 +105,8 @@ impl Batch {
         let entries: Vec<_> = write.entries.into_iter().map(convert::entry_out).collect();
         let state = write.hard_state.unwrap_or_default();
         let waiting = wal.buffered();
-        self.must_sync |= timed(&measures().wal_write, || wal.append(&state, &entries));
-        measures()
+        self.must_sync |= timed(&member_metrics().wal_write, || wal.append(&state, &entries));
+        member_metrics()
             .wal_write_bytes
             .add((wal.buffered() - waiting) as u64);
         self.number = Some(write.number);
@@ -122,7 +122,7 @@ impl Batch {
         }
         let must_sync = std::mem::take(&mut self.must_sync);
         if must_sync {
-            timed(&measures().wal_fsync, || wal.settle(true))?;
+            timed(&member_metrics().wal_fsync, || wal.settle(true))?;
         } else {
             wal.settle(false)?;
         }
@@ -141,7 +141,9 @@ impl Disk {
     /// The file first, then the record in the log: a file without a record is ignored
     /// at the next start, a record without a file would stop it.
     fn save_snapshot(&mut self, snapshot: &pb::Snapshot) -> Result<(), wal::Error> {
-        timed(&measures().snap_save, || self.snapshotter.save(snapshot))?;
+        timed(&member_metrics().snap_save, || {
+            self.snapshotter.save(snapshot)
+        })?;
         let metadata = &snapshot.metadata;
         self.wal.save_snapshot(&walpb::Snapshot {
             index: metadata.index,

@@ -19,7 +19,7 @@ use wire::raftpb as pb;
 use super::{
     convert,
     disk::{Job, Write},
-    events::{ApplyJob, Done, Event, Outlets, RaftStatus},
+    events::{ApplyJob, Done, Event, OutputChannels, RaftStatus},
     memory::MemoryLog,
 };
 use crate::rt;
@@ -42,7 +42,7 @@ struct InFlight {
 pub(crate) struct Driver {
     node: RawNode<MemoryLog>,
     log: MemoryLog,
-    outlets: Outlets,
+    outlets: OutputChannels,
     in_flight: VecDeque<InFlight>,
     /// Proposals waiting for a leader, with their request IDs.
     waiting: VecDeque<(u64, lib::Entry)>,
@@ -68,7 +68,7 @@ impl Driver {
     pub(crate) fn new(
         node: RawNode<MemoryLog>,
         log: MemoryLog,
-        outlets: Outlets,
+        outlets: OutputChannels,
         catchup_entries: u64,
     ) -> Self {
         let initial_commit = node.raft.raft_log.committed;
@@ -157,7 +157,7 @@ impl Driver {
                 if !leads || self.node.propose(Vec::new(), data.into()).is_err() {
                     self.outlets
                         .waiters
-                        .tell(id, Outcome::Dropped(EtcdError::NotLeader));
+                        .notify(id, Outcome::Dropped(EtcdError::NotLeader));
                 }
             }
             Event::ProposeChange { id, change } => {
@@ -193,7 +193,7 @@ impl Driver {
         let Some(message) = convert::message_in(message) else {
             return;
         };
-        if !super::screen::admits(&self.node.raft, &message) {
+        if !super::validate::admits(&self.node.raft, &message) {
             crate::debug!("raft/node.go:356", "dropped an invalid raft message",
                 "from" => format!("{from:x}"));
             return;

@@ -91,7 +91,7 @@ pub(crate) struct RaftStatus {
 }
 
 /// The raft loop's output channels.
-pub(crate) struct Outlets {
+pub(crate) struct OutputChannels {
     pub(crate) disk: mpsc::UnboundedSender<Job>,
     pub(crate) deferred: Deferred,
     pub(crate) apply: mpsc::UnboundedSender<ApplyJob>,

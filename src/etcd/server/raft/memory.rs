@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn appending_replaces_what_is_newer() {
+    fn appending_replaces_conflicting_entries() {
         let log = log();
         log.append(&[entry(6, 3), entry(7, 3)]);
         assert_eq!(log.last_index().unwrap(), 7);

@@ -6,4 +6,4 @@ pub(crate) mod disk;
 pub(crate) mod driver;
 pub(crate) mod events;
 pub(crate) mod memory;
-pub(crate) mod screen;
+pub(crate) mod validate;

@@ -130,7 +130,7 @@ impl AsRef<[u8]> for Chunk {
 }
 
 impl Chunk {
-    pub(super) fn of(message: &impl Message) -> Result<Self, Status> {
+    pub(super) fn encode(message: &impl Message) -> Result<Self, Status> {
         let mut chunk = Self::default();
         chunk.push(message, &[])?;
         Ok(chunk)
@@ -273,7 +273,11 @@ mod tests {
             ))
         };
         let body = || {
-            let chunks = [Chunk::of(&()), Err(Status::not_found("")), Chunk::of(&())];
+            let chunks = [
+                Chunk::encode(&()),
+                Err(Status::not_found("")),
+                Chunk::encode(&()),
+            ];
             ResponseBody {
                 responses: Responses::Many(Box::pin(futures_util::stream::iter(chunks))),
                 call: Call::start(series("End")),

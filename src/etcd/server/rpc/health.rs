@@ -34,21 +34,21 @@ impl Serving {
 
     /// If `stop` is set, reports `NOT_SERVING` until the returned guard is dropped
     /// (`--experimental-stop-grpc-service-on-defrag`).
-    pub(super) fn defragmenting(&self, stop: bool) -> Defragmenting {
+    pub(super) fn defragmenting(&self, stop: bool) -> DefragGuard {
         if stop {
             crate::warn!("v3rpc/health.go:70", "grpc service status changed",
                 "service" => "", "status" => ServingStatus::NotServing.as_str_name(),
                 "reason" => "defrag is active");
             self.0.send_replace(ServingStatus::NotServing);
         }
-        Defragmenting(self.clone())
+        DefragGuard(self.clone())
     }
 }
 
 /// A guard that restores `SERVING` when dropped.
-pub(super) struct Defragmenting(Serving);
+pub(super) struct DefragGuard(Serving);
 
-impl Drop for Defragmenting {
+impl Drop for DefragGuard {
     fn drop(&mut self) {
         self.0.start();
     }
@@ -76,7 +76,7 @@ async fn follow(mut statuses: watch::Receiver<ServingStatus>, to: &Watcher) {
 }
 
 /// Reports an unknown service and keeps the stream open.
-async fn wait_in_vain(to: &Watcher) {
+async fn watch_unknown_service(to: &Watcher) {
     let unknown = Ok(answer(ServingStatus::ServiceUnknown));
     if to.send(unknown).await.is_ok() {
         std::future::pending().await
@@ -112,7 +112,7 @@ impl Health for Context {
             tokio::select! {
                 () = sender.closed() => return,
                 () = follow(context.serving.0.subscribe(), &sender), if known => return,
-                () = wait_in_vain(&sender), if !known => return,
+                () = watch_unknown_service(&sender), if !known => return,
                 () = stopping.cancelled() => {}
                 () = context.leader_lost(needs_leader) => {}
             }

@@ -33,7 +33,7 @@ impl Context {
     pub(super) async fn range_within_budget(&self, request: Request<RangeRequest>) -> Reply {
         let mut reservation = None;
         loop {
-            let mut chunk = Chunk::of(self.range(&request).await?.get_ref())?;
+            let mut chunk = Chunk::encode(self.range(&request).await?.get_ref())?;
             chunk.reservation = reservation;
             match self.backlog.ranges.charge(chunk) {
                 Ok(chunk) => return Ok(Responses::One(Some(chunk))),

@@ -132,6 +132,6 @@ impl Context {
             Err(error) if not_found(&error) => 0,
             Err(error) => return Err(status(&error)),
         };
-        Chunk::of(&answer).map(Some)
+        Chunk::encode(&answer).map(Some)
     }
 }

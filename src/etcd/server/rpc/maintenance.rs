@@ -15,14 +15,14 @@ use wire::etcdserverpb::{
 };
 
 use super::{Context, access::Access, caller, respond, status};
-use crate::{measures::measures, server::EtcdError};
+use crate::{member_metrics::member_metrics, server::EtcdError};
 
 /// Snapshot chunk size in bytes, as in etcd.
 const SNAPSHOT_PIECE: usize = 32 * 1024;
 /// Number of chunks buffered for a slow client.
 const BUFFER: usize = 8;
 
-type Pieces = mpsc::Sender<Result<SnapshotResponse, Status>>;
+type SnapshotChunks = mpsc::Sender<Result<SnapshotResponse, Status>>;
 
 #[tonic::async_trait]
 impl Maintenance for Context {
@@ -159,7 +159,7 @@ impl Context {
 }
 
 /// Streams the database and its SHA-256 in bounded memory. A slow client holds no thread.
-async fn send_snapshot(snapshot: Arc<bolt::ReadTx>, pieces: &Pieces) -> Result<(), String> {
+async fn send_snapshot(snapshot: Arc<bolt::ReadTx>, pieces: &SnapshotChunks) -> Result<(), String> {
     let (total, started) = (snapshot.size_bytes(), Instant::now());
     crate::info!(
         "v3rpc/maintenance.go:130", "sending database snapshot to client",
@@ -202,7 +202,7 @@ async fn send_snapshot(snapshot: Arc<bolt::ReadTx>, pieces: &Pieces) -> Result<(
         "total-bytes" => total, "checksum-size" => sum.len(),
     );
     send(sum, 0).await.map_err(disconnected)?;
-    measures().backend_snapshot.observe(started.elapsed());
+    member_metrics().backend_snapshot.observe(started.elapsed());
     crate::info!(
         "v3rpc/maintenance.go:179", "successfully sent database snapshot to client",
         "total-bytes" => total, "size" => go::humanize::bytes(total),
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn pieces_are_full_count_down_and_end_with_the_checksum() {
+    async fn chunks_are_full_count_down_and_end_with_the_checksum() {
         let dir = tempfile::tempdir().unwrap();
         let db = bolt::Db::open(&dir.path().join("db"), bolt::Options::default()).unwrap();
         let mut tx = db.begin_write().unwrap();

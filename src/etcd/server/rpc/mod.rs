@@ -90,7 +90,7 @@ impl Context {
         let config = server.config();
         let request_limit = config.max_request_bytes.saturating_add(GRPC_OVERHEAD);
         let election = Duration::from_millis(config.election_ms);
-        crate::rt::spawn(look_after_leader(
+        crate::rt::spawn(monitor_leader(
             server.clone(),
             Arc::clone(&leader_losses),
             election,
@@ -206,7 +206,7 @@ fn status(error: &EtcdError) -> Status {
 
 /// Closes streams that require a leader, but only after a grace period, because they are more
 /// expensive to retry than unary requests.
-async fn look_after_leader(
+async fn monitor_leader(
     server: Server,
     losses: Arc<tokio::sync::watch::Sender<u64>>,
     election: Duration,

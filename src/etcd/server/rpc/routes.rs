@@ -45,7 +45,7 @@ macro_rules! single_request {
 macro_rules! unary {
     ($method:path) => {
         Handler::Unary(single_request!($method, response => {
-            Responses::One(Some(Chunk::of(&response)?))
+            Responses::One(Some(Chunk::encode(&response)?))
         }))
     };
 }
@@ -53,7 +53,7 @@ macro_rules! unary {
 macro_rules! streaming {
     ($method:path) => {
         Handler::Streaming(single_request!($method, stream => {
-            Responses::Many(Box::pin(stream.map(|response| Chunk::of(&response?))))
+            Responses::Many(Box::pin(stream.map(|response| Chunk::encode(&response?))))
         }))
     };
 }

@@ -20,7 +20,7 @@ use wire::etcdserverpb::{
 use super::framing::{Chunk, Requests, Responses, decode};
 use super::{Context, caller, status};
 use crate::{
-    measures::measures,
+    member_metrics::member_metrics,
     rt,
     server::{Caller, EtcdError},
 };
@@ -236,7 +236,7 @@ impl Session {
         if crate::testing::Bug::ReorderEvents.is_planted() {
             self.taken.make_contiguous().reverse();
         }
-        measures().events_pending.add(self.pending_events());
+        member_metrics().events_pending.add(self.pending_events());
         if !self.taken.is_empty() {
             // There may be more.
             self.waker.wake();
@@ -257,7 +257,7 @@ impl Session {
             && let Some(ready) = self.taken.pop_front()
         {
             let (id, count) = (ready.watch_id, ready.events.len() as u64);
-            measures().events_pending.sub(count);
+            member_metrics().events_pending.sub(count);
             let mut response = WatchResponse {
                 header: Some(self.context.server.header_at(ready.revision)),
                 watch_id: id,
@@ -273,7 +273,7 @@ impl Session {
             } else {
                 self.output.push(&response, ready.events.encoded())?;
             }
-            measures().events.add(count);
+            member_metrics().events.add(count);
             if count > 0
                 && let Some(due) = self.progress.get_mut(&id)
             {
@@ -297,7 +297,7 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        measures().events_pending.sub(self.pending_events());
+        member_metrics().events_pending.sub(self.pending_events());
     }
 }
 
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn big_responses_are_cut_between_events() {
+    fn large_responses_are_split_between_events() {
         assert_eq!(shape(&fragments(response(&[10, 10]), 1000)), [(2, false)]);
         let parts = fragments(response(&[400, 400, 400, 2000, 10]), 1000);
         assert_eq!(shape(&parts), [(2, true), (1, true), (1, true), (1, false)]);

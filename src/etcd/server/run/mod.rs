@@ -5,8 +5,8 @@ mod daemon;
 mod discovery;
 mod host;
 mod ports;
-mod say;
 mod serving;
+mod startup_log;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +21,7 @@ use signal_hook::{
 pub use daemon::notify_ready;
 
 use crate::{
-    flags::{self, Asked, EnvNote, Options, ParseError, Values},
+    flags::{self, Action, EnvNote, Options, ParseError, Values},
     log::{self, Level},
 };
 
@@ -53,8 +53,8 @@ fn configure(args: &[String]) -> Configured {
     let words = args.get(1..).unwrap_or_default();
 
     let values = match flags::command_line(words) {
-        Ok(Asked::Run(values)) => Ok(values),
-        Ok(Asked::Help) => {
+        Ok(Action::Run(values)) => Ok(values),
+        Ok(Action::Help) => {
             eprintln!("{}", flags::USAGE);
             println!("{}", flags::help());
             return Configured::Done(ExitCode::SUCCESS);
@@ -85,7 +85,7 @@ fn configure(args: &[String]) -> Configured {
         Ok((Options::from_values(&values)?, host, used))
     });
     if let Ok((options, ..)) = &options {
-        say(&options.warnings);
+        log_warnings(&options.warnings);
     }
     crate::info!("etcdmain/etcd.go:73", "Running: ", "args" => args);
     match options {
@@ -125,7 +125,7 @@ fn start_logging(values: &mut Values) -> Result<(), String> {
     Ok(())
 }
 
-fn say(warnings: &[(&'static str, String)]) {
+fn log_warnings(warnings: &[(&'static str, String)]) {
     for (caller, text) in warnings {
         crate::warn!(caller, text);
     }
@@ -158,7 +158,7 @@ fn read_settings(mut values: Values) -> Result<Values, String> {
         path = env.get("ETCD_CONFIG_FILE").cloned().unwrap_or_default();
     }
     if path.is_empty() {
-        tell(flags::environment(&mut values, &env)?)?;
+        log_env_notes(flags::environment(&mut values, &env)?)?;
         return Ok(values);
     }
     let text =
@@ -175,7 +175,7 @@ fn read_settings(mut values: Values) -> Result<Values, String> {
     Ok(values)
 }
 
-fn tell(notes: Vec<EnvNote>) -> Result<(), String> {
+fn log_env_notes(notes: Vec<EnvNote>) -> Result<(), String> {
     for note in notes {
         match note {
             EnvNote::Used(name, value) => crate::info!(

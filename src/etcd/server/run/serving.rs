@@ -16,7 +16,7 @@ use super::{
     auto_tls::with_certificates,
     daemon, discovery, fatal,
     ports::{ClientPort, Ports, open},
-    say::{log_close, log_start, log_urls},
+    startup_log::{log_close, log_start, log_urls},
 };
 use crate::{
     flags::Options,
@@ -115,7 +115,7 @@ pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
     };
     let running = tokio::select! {
         running = starting => running,
-        (name, code) = told(&mut terminate, &mut interrupt) => {
+        (name, code) = wait_for_signal(&mut terminate, &mut interrupt) => {
             crate::info!("osutil/interrupt_unix.go:64", "received signal; shutting down", "signal" => name);
             return ExitCode::from(code);
         }
@@ -125,8 +125,8 @@ pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
         Err(failure) => return fail(options, initialized, &failure),
     };
     let ended = tokio::select! {
-        ended = running.until_ended() => ended,
-        (name, code) = told(&mut terminate, &mut interrupt) => End::Signal(name, code),
+        ended = running.wait_for_end() => ended,
+        (name, code) = wait_for_signal(&mut terminate, &mut interrupt) => End::Signal(name, code),
     };
     finish(options, running, ended).await
 }
@@ -138,7 +138,7 @@ enum End {
 }
 
 /// Waits for a signal and returns its name and the corresponding exit status.
-async fn told(terminate: &mut Signal, interrupt: &mut Signal) -> (&'static str, u8) {
+async fn wait_for_signal(terminate: &mut Signal, interrupt: &mut Signal) -> (&'static str, u8) {
     let (name, code) = tokio::select! {
         _ = terminate.recv() => ("terminated", 143),
         _ = interrupt.recv() => ("interrupt", 130),
@@ -392,7 +392,7 @@ fn serve_metrics(
 }
 
 impl Running {
-    async fn until_ended(&mut self) -> End {
+    async fn wait_for_end(&mut self) -> End {
         let mut removed = self.network.removed();
         tokio::select! {
             failure = self.server.stopped() => End::Stopped(failure),

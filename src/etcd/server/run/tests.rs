@@ -13,7 +13,7 @@ use testkit::{free_port, reference};
 
 fn options(words: &[String]) -> Options {
     match flags::command_line(words) {
-        Ok(Asked::Run(values)) => Options::from_values(&values).expect("good values"),
+        Ok(Action::Run(values)) => Options::from_values(&values).expect("good values"),
         other => panic!("{other:?}"),
     }
 }
@@ -243,7 +243,7 @@ fn certificates(dir: &Path) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs upstream etcd as a cluster member"]
-async fn over_tls_only_certificates_of_the_ca_get_in() {
+async fn tls_accepts_only_certificates_from_the_ca() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(2);
     let certificates = certificates(dir.path());
@@ -280,7 +280,7 @@ async fn over_tls_only_certificates_of_the_ca_get_in() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_wrong_at_the_start_is_said() {
+async fn startup_errors_are_reported() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(1);
     let mut flags = member_flags(dir.path(), 0, &ports, "http");

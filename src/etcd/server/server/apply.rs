@@ -31,7 +31,7 @@ use super::{
 use crate::progress::Outcome;
 use crate::rt;
 use crate::{
-    measures::{GaugeGuard, Took, measures},
+    member_metrics::{GaugeGuard, Latency, member_metrics},
     raft::{
         convert,
         disk::Job,
@@ -148,8 +148,8 @@ impl Applier {
             let id = request.id;
             let now = self.server.v2_now();
             let apply = || self.store().apply_v2(index, term, &request, now);
-            let result = self.noting_version(apply);
-            return self.tell(id, result);
+            let result = self.apply_and_track_version(apply);
+            return self.respond(id, result);
         };
         let known = index <= self.store().consistent_index();
         let id = match (&request.v2, request.id) {
@@ -167,13 +167,13 @@ impl Applier {
         let begun = Instant::now();
         let apply = || self.store().apply(index, term, &request, now);
         let applied = if request.v2.is_some() || request.cluster_version_set.is_some() {
-            self.noting_version(apply)
+            self.apply_and_track_version(apply)
         } else if may_be_slow(&request) {
             rt::block_in_place(apply)
         } else {
             apply()
         };
-        let took = Took {
+        let took = Latency {
             it: begun.elapsed(),
             too_long: self.server.0.config.warning_apply_duration,
         };
@@ -186,7 +186,7 @@ impl Applier {
         if applied.batch_full {
             rt::block_in_place(|| commit(self.store()))?;
         }
-        measures().applied(&request, &applied.response, took);
+        member_metrics().applied(&request, &applied.response, took);
         if !known {
             crate::log::applied(&request, &applied.response, took);
         }
@@ -197,13 +197,13 @@ impl Applier {
             self.server.0.compaction.notify_one();
         }
         if applied.raise_nospace {
-            return self.nospace(id, applied.response);
+            return self.raise_nospace_then_respond(id, applied.response);
         }
-        self.tell(id, applied.response)
+        self.respond(id, applied.response)
     }
 
     /// Applies an entry that may set the cluster version.
-    fn noting_version<T>(&self, apply: impl FnOnce() -> T) -> T {
+    fn apply_and_track_version<T>(&self, apply: impl FnOnce() -> T) -> T {
         let before = self.store().membership();
         let applied = apply();
         let now = self.store().membership();
@@ -212,18 +212,22 @@ impl Applier {
         applied
     }
 
-    fn tell(&self, id: u64, result: Result<mvcc::Response, mvcc::Error>) -> Result<(), EtcdError> {
+    fn respond(
+        &self,
+        id: u64,
+        result: Result<mvcc::Response, mvcc::Error>,
+    ) -> Result<(), EtcdError> {
         let fatal = result
             .as_ref()
             .err()
             .filter(|error| error.is_fatal())
             .cloned();
-        self.server.0.waiters.tell(id, Outcome::Applied(result));
+        self.server.0.waiters.respond(id, Outcome::Applied(result));
         fatal.map_or(Ok(()), |error| Err(error.into()))
     }
 
     /// Raises the NOSPACE alarm, and only then responds to the request that exceeded the quota.
-    fn nospace(
+    fn raise_nospace_then_respond(
         &self,
         id: u64,
         result: Result<mvcc::Response, mvcc::Error>,
@@ -233,7 +237,7 @@ impl Applier {
         let server = self.server.clone();
         rt::spawn(async move {
             server.clone().raise_nospace().await;
-            server.0.waiters.tell(id, Outcome::Applied(result));
+            server.0.waiters.respond(id, Outcome::Applied(result));
         });
         Ok(())
     }
@@ -248,7 +252,7 @@ impl Applier {
             self.server
                 .0
                 .waiters
-                .tell(change.id, Outcome::Changed(Err(error)));
+                .respond(change.id, Outcome::Changed(Err(error)));
             return Ok(());
         }
         let (reply, answer) = oneshot::channel();
@@ -272,7 +276,7 @@ impl Applier {
         self.server
             .0
             .waiters
-            .tell(change.id, Outcome::Changed(Ok(members)));
+            .respond(change.id, Outcome::Changed(Ok(members)));
         Ok(())
     }
 
@@ -306,10 +310,10 @@ impl Applier {
         if metadata.index <= self.applied.index {
             return Ok(());
         }
-        let _in_progress = GaugeGuard::new(&measures().snapshot_in_progress);
+        let _in_progress = GaugeGuard::new(&member_metrics().snapshot_in_progress);
         crate::info!("etcdserver/raft.go:287", "applied incoming Raft snapshot", "snapshot-index" => metadata.index);
         self.log_install("etcdserver/server.go:1304", "applying snapshot", &metadata);
-        let trouble = |what: &str, error: &dyn std::fmt::Display| {
+        let install_error = |what: &str, error: &dyn std::fmt::Display| {
             EtcdError::Storage(format!(
                 "cannot apply the leader's snapshot: {what}: {error}"
             ))
@@ -319,7 +323,7 @@ impl Applier {
             .0
             .snapshotter
             .db_path(metadata.index)
-            .map_err(|error| trouble("failed to find database snapshot file", &error))?;
+            .map_err(|error| install_error("failed to find database snapshot file", &error))?;
         crate::info!("etcdserver/server.go:1357", "restoring mvcc store");
         let replace = || {
             vfs::fs().rename(&path, &self.db_path).map_err(|error| {
@@ -331,7 +335,7 @@ impl Applier {
         };
         self.store()
             .restore_from(&replace)
-            .map_err(|error| trouble("database file", &error))?;
+            .map_err(|error| install_error("database file", &error))?;
         super::bootstrap::log_restored(self.store());
         crate::info!("etcdserver/server.go:1364", "restored mvcc store",
             "consistent-index" => self.store().consistent_index());
@@ -340,12 +344,12 @@ impl Applier {
             self.server.0.compaction.notify_one();
         }
         let mut membership = mvcc::v2::read_membership(snapshot.data())
-            .map_err(|error| trouble("its members", &error))?;
+            .map_err(|error| install_error("its members", &error))?;
         membership.downgrade = self.store().membership().downgrade.clone();
         self.store().set_membership(membership);
         crate::info!("etcdserver/server.go:1400", "restoring v2 store");
         snapshots::recover_v2(self.server.config(), self.store(), &snapshot)
-            .map_err(|error| trouble("v2 store", &error))?;
+            .map_err(|error| install_error("v2 store", &error))?;
         crate::info!("etcdserver/server.go:1409", "restored v2 store");
         super::versions::adopt(self.store())?;
 

@@ -67,7 +67,7 @@ impl Server {
             });
         }
         if enabled && let Some(token) = &caller.token {
-            return self.holder_of(token).await.ok_or_else(|| {
+            return self.user_for_token(token).await.ok_or_else(|| {
                 crate::warn!("auth/store.go:1183", "invalid auth token", "token" => token);
                 mvcc::Error::InvalidAuthToken.into()
             });
@@ -85,7 +85,7 @@ impl Server {
         }
     }
 
-    async fn holder_of(&self, token: &str) -> Option<AuthInfo> {
+    async fn user_for_token(&self, token: &str) -> Option<AuthInfo> {
         match &self.0.tokens {
             Tokens::Disabled => None,
             Tokens::Jwt(jwt) => jwt.user(token, self.0.clock.wall() / 1000),
@@ -201,7 +201,7 @@ impl Server {
                 crate::info!("auth/store.go:354", "invalid password", "user-name" => user);
                 Err(mvcc::Error::AuthFailed.into())
             }
-            Err(error) => Err(EtcdError::of_task(error)),
+            Err(error) => Err(EtcdError::from_join_error(error)),
         }
     }
 
@@ -210,7 +210,7 @@ impl Server {
         let cost = self.0.config.bcrypt_cost;
         rt::blocking(move || hash_password(&password, cost))
             .await
-            .map_err(EtcdError::of_task)?
+            .map_err(EtcdError::from_join_error)?
     }
 
     /// Updates this member's tokens after an entry is applied.
@@ -334,14 +334,14 @@ mod tests {
     }
 
     #[test]
-    fn a_hash_that_go_made_is_known() {
+    fn a_hash_from_go_verifies() {
         // `etcdctl user add ann:pw` of 3.5.16, bucket `authUsers`.
         let hash = "$2a$04$eLPNDQqJTkXh9BAAx2Er1ej8G4bLvzTSjrUQHbWbyTdMiLa4jLHZq";
         assert!(bcrypt::verify("pw", hash).unwrap());
     }
 
     #[test]
-    fn a_cost_that_bcrypt_does_not_know_is_replaced() {
+    fn an_invalid_bcrypt_cost_is_replaced() {
         let seen = [3, 4, 10, 31, 32, 0].map(bcrypt_cost);
         assert_eq!(seen, [10, 4, 10, 31, 10, 10]);
     }

@@ -7,7 +7,7 @@ use wire::membershippb::{Attributes, ClusterMemberAttrSetRequest};
 
 use super::{AutoCompaction, Caller, EtcdError, Server};
 use crate::log::{self, Level};
-use crate::measures::measures;
+use crate::member_metrics::member_metrics;
 use crate::rt;
 
 /// How often expired leases are looked for, and how many are revoked at once
@@ -57,14 +57,20 @@ impl Server {
                 match self.blocking(|store| store.compact_step()).await {
                     Ok(_) => {
                         // This series counts milliseconds where others count seconds.
-                        measures().compaction_pause.observe(step.elapsed() * 1000);
+                        member_metrics()
+                            .compaction_pause
+                            .observe(step.elapsed() * 1000);
                         rt::sleep(pause).await;
                     }
                     Err(error) => return self.fail(error),
                 }
             }
-            measures().compaction_total.observe(begun.elapsed() * 1000);
-            measures().compaction_last.set(self.0.clock.wall() / 1000);
+            member_metrics()
+                .compaction_total
+                .observe(begun.elapsed() * 1000);
+            member_metrics()
+                .compaction_last
+                .set(self.0.clock.wall() / 1000);
             self.log_compaction(revision, begun.elapsed());
         }
     }
@@ -114,7 +120,7 @@ impl Server {
             let now = self.0.clock.monotonic();
             let expired = self.0.store.lease_expired(now, LEASES_PER_ROUND);
             if !expired.is_empty() && self.ensure_leadership().await {
-                measures().leases_expired.add(expired.len() as u64);
+                member_metrics().leases_expired.add(expired.len() as u64);
                 self.revoke(expired, term).await;
             }
             if self.0.config.lease_checkpoint {
@@ -278,7 +284,7 @@ pub(crate) fn commit(store: &mvcc::Store) -> mvcc::Result<bool> {
     let begun = std::time::Instant::now();
     let written = store.commit()?;
     if written {
-        measures().backend_commit.observe(begun.elapsed());
+        member_metrics().backend_commit.observe(begun.elapsed());
     }
     Ok(written)
 }

@@ -25,12 +25,12 @@ use crate::raft::{convert, memory::MemoryLog};
 use crate::rt;
 
 pub(crate) use backend::{Backend, log_restored};
-use initial::{Initial, cluster_id};
+use initial::{InitialCluster, cluster_id};
 pub(crate) use initial::{attributes_json, parse_members};
 use restart::restart;
 
 /// A bootstrapped member that hasn't started yet.
-pub(crate) struct Boot {
+pub(crate) struct Bootstrapped {
     pub(crate) identity: Identity,
     pub(crate) backend: Backend,
     pub(crate) db_path: PathBuf,
@@ -51,8 +51,11 @@ fn start_error(text: impl Into<String>) -> EtcdError {
 }
 
 /// Opens or creates the data directory.
-pub(crate) async fn boot(config: &Config, peers: &dyn PeerClient) -> Result<Boot, EtcdError> {
-    let paths = Paths::of(config);
+pub(crate) async fn boot(
+    config: &Config,
+    peers: &dyn PeerClient,
+) -> Result<Bootstrapped, EtcdError> {
+    let paths = Paths::from_config(config);
     make_dir(&config.data_dir)
         .map_err(|error| start_error(format!("cannot access data directory: {error}")))?;
     make_dir(&paths.snap).map_err(|error| {
@@ -66,12 +69,12 @@ pub(crate) async fn boot(config: &Config, peers: &dyn PeerClient) -> Result<Boot
     let snapshotter = Snapshotter::with_sync(&paths.snap, sync);
     snapshotter.remove_leftovers().map_err(storage)?;
 
-    if wal::exists(&paths.wal) && !is_stillborn(config, &paths)? {
+    if wal::exists(&paths.wal) && !has_empty_log(config, &paths)? {
         let config = config.clone();
         let db = paths.db.clone();
         return open(&db, move || restart(&config, &paths, snapshotter)).await;
     }
-    let cluster = Initial::of(config)?;
+    let cluster = InitialCluster::from_config(config)?;
     let (identity, members, remotes) = match config.state {
         ClusterState::New => {
             cluster.check_not_bootstrapped(config, peers).await?;
@@ -92,18 +95,18 @@ pub(crate) async fn boot(config: &Config, peers: &dyn PeerClient) -> Result<Boot
 /// logs that it is waiting.
 async fn open(
     db: &Path,
-    work: impl FnOnce() -> Result<Boot, EtcdError> + Send + 'static,
-) -> Result<Boot, EtcdError> {
-    const PATIENCE: Duration = Duration::from_secs(10);
+    work: impl FnOnce() -> Result<Bootstrapped, EtcdError> + Send + 'static,
+) -> Result<Bootstrapped, EtcdError> {
+    const LOCK_WARNING_DELAY: Duration = Duration::from_secs(10);
     let mut opening = std::pin::pin!(rt::blocking(work));
     let opened = tokio::select! {
         biased;
         opened = &mut opening => opened,
-        () = rt::sleep(PATIENCE) => {
+        () = rt::sleep(LOCK_WARNING_DELAY) => {
             crate::info!("etcdserver/backend.go:85",
                 "db file is flocked by another process, or taking too long",
                 "path" => db.display().to_string(),
-                "took" => format!("{}s", PATIENCE.as_secs()));
+                "took" => format!("{}s", LOCK_WARNING_DELAY.as_secs()));
             opening.await
         }
     };
@@ -118,7 +121,7 @@ struct Paths {
 }
 
 impl Paths {
-    fn of(config: &Config) -> Self {
+    fn from_config(config: &Config) -> Self {
         let member = config.data_dir.join("member");
         let snap = member.join("snap");
         Self {
@@ -176,7 +179,7 @@ fn storage(error: wal::Error) -> EtcdError {
 
 /// Whether a new member crashed after creating its log but before writing any entries. No peer can
 /// have heard from it, so it is safe to bootstrap again.
-fn is_stillborn(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
+fn has_empty_log(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
     if config.state != ClusterState::New || config.force_new_cluster {
         return Ok(false);
     }
@@ -209,7 +212,7 @@ fn fresh(
     identity: Identity,
     members: &[Member],
     remotes: Vec<Member>,
-) -> Result<Boot, EtcdError> {
+) -> Result<Bootstrapped, EtcdError> {
     let backend = Backend::open(config, paths)?;
     if !config.unsafe_no_fsync {
         // The log is only as durable as the names that lead to it. The data directory's parent may not
@@ -258,7 +261,7 @@ fn fresh(
     let (metadata, options) = (metadata.encode_to_vec().into(), wal_options(config));
     let wal = Wal::create_with_entries(&paths.wal, metadata, options, &hard_state, &entries)
         .map_err(storage)?;
-    Ok(Boot {
+    Ok(Bootstrapped {
         identity,
         backend,
         db_path: paths.db.clone(),

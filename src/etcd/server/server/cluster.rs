@@ -170,7 +170,7 @@ impl Server {
         };
         let kind = ConfChangeType::ConfChangeAddNode;
         let members = self.change(kind, id, context.to_json()).await?;
-        crate::measures::measures().promotions.inc();
+        crate::member_metrics::member_metrics().promotions.inc();
         Ok(members)
     }
 

@@ -13,7 +13,7 @@ use crate::rt;
 /// A peer's response. Go omits zero values.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Answer {
+struct HashResponse {
     header: Header,
     hash: u32,
     compact_revision: i64,
@@ -77,7 +77,7 @@ fn findings(before: &Keyspace, after: &Keyspace, peer: &PeerHash) -> Vec<Finding
 }
 
 impl Finding {
-    fn tell(self, before: &Keyspace, after: &Keyspace, peer: &PeerHash) {
+    fn log(self, before: &Keyspace, after: &Keyspace, peer: &PeerHash) {
         let id = format!("{:x}", peer.id);
         match self {
             Self::Revision => crate::warn!("etcdserver/corrupt.go:238",
@@ -248,7 +248,7 @@ impl Server {
         }
         for peer in &peers {
             for finding in findings(&before, &after, peer) {
-                finding.tell(&before, &after, peer);
+                finding.log(&before, &after, peer);
                 found = true;
             }
         }
@@ -290,7 +290,7 @@ impl Server {
                     .peers
                     .hash_kv(url.clone(), revision, self.request_timeout());
                 let read = asked.await.and_then(|json| {
-                    serde_json::from_slice::<Answer>(&json)
+                    serde_json::from_slice::<HashResponse>(&json)
                         .map_err(|error| EtcdError::Peer(error.to_string()))
                 });
                 match read {
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_not_written_to_must_keep_its_hash() {
+    fn hashes_must_match_only_without_writes() {
         let before = keyspace(9, 3, 70);
         for (after, contradicts) in [
             (keyspace(9, 3, 70), false),

@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_read_as_the_reference_reads_them() {
+    fn versions_are_parsed_like_upstream() {
         for (text, wanted) in [
             ("3.4.0", Some((3, 4))),
             ("3.4", Some((3, 4))),

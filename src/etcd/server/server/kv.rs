@@ -18,7 +18,7 @@ use crate::progress::{Outcome, Waiter};
 use crate::rt;
 use crate::{
     log,
-    measures::{GaugeGuard, Took, measures},
+    member_metrics::{GaugeGuard, Latency, member_metrics},
     raft::events::Event,
 };
 
@@ -60,8 +60,8 @@ impl Server {
             .await
     }
 
-    fn took(&self, begun: Instant) -> Took {
-        Took {
+    fn took(&self, begun: Instant) -> Latency {
+        Latency {
             it: begun.elapsed(),
             too_long: self.0.config.warning_apply_duration,
         }
@@ -211,7 +211,7 @@ impl Server {
         let store = self.0.store.clone();
         match rt::blocking(move || work(&store)).await {
             Ok(result) => Ok(result?),
-            Err(error) => Err(EtcdError::of_task(error)),
+            Err(error) => Err(EtcdError::from_join_error(error)),
         }
     }
 
@@ -319,7 +319,7 @@ impl Server {
         event: Event,
     ) -> Result<Outcome, EtcdError> {
         let started = self.0.clock.monotonic();
-        let _pending = GaugeGuard::new(&measures().proposals_pending);
+        let _pending = GaugeGuard::new(&member_metrics().proposals_pending);
         let waiting = async {
             self.0
                 .inbox
@@ -334,7 +334,7 @@ impl Server {
             () = rt::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
         };
         if !matches!(outcome, Ok(Outcome::Applied(_) | Outcome::Changed(_))) {
-            measures().proposals_failed.inc();
+            member_metrics().proposals_failed.inc();
         }
         outcome
     }

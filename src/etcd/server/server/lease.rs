@@ -9,7 +9,7 @@ use mvcc::{Renewed, Response};
 use wire::etcdserverpb::{self as pb, InternalRaftRequest};
 
 use super::{Caller, EtcdError, Server};
-use crate::measures::measures;
+use crate::member_metrics::member_metrics;
 use crate::rt;
 
 /// How long a renewal waits for the log to be applied (`v3_server.go`, `applyTimeout`).
@@ -103,7 +103,7 @@ impl Server {
                     ttl,
                     clear_checkpoint,
                 } => {
-                    measures().leases_renewed.inc();
+                    member_metrics().leases_renewed.inc();
                     if clear_checkpoint {
                         let checkpoint = pb::LeaseCheckpoint {
                             id,

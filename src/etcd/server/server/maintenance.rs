@@ -11,7 +11,7 @@ use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 use super::{Caller, EtcdError, Server};
 use crate::rt;
 use crate::{
-    measures::{GaugeGuard, measures, timed},
+    member_metrics::{GaugeGuard, member_metrics, timed},
     raft::events::Event,
 };
 
@@ -65,7 +65,7 @@ impl Server {
     /// `Maintenance.Hash`.
     pub async fn hash(&self) -> Result<pb::HashResponse, EtcdError> {
         let (hash, revision) = self
-            .blocking(|store| timed(&measures().hash, || store.hash()))
+            .blocking(|store| timed(&member_metrics().hash, || store.hash()))
             .await?;
         Ok(pb::HashResponse {
             header: Some(self.header_at(revision)),
@@ -76,7 +76,7 @@ impl Server {
     /// `Maintenance.HashKV`; revision 0 is the newest.
     pub async fn hash_kv(&self, revision: i64) -> Result<pb::HashKvResponse, EtcdError> {
         let (found, current) = self
-            .blocking(move |store| timed(&measures().hash_rev, || store.hash_kv(revision)))
+            .blocking(move |store| timed(&member_metrics().hash_rev, || store.hash_kv(revision)))
             .await?;
         Ok(pb::HashKvResponse {
             header: Some(self.header_at(current)),
@@ -96,9 +96,9 @@ impl Server {
         self.compacted_up_to(i64::MAX).await?;
         let options = self.0.bolt_options.clone();
         let path = self.0.config.data_dir.join("member/snap/db");
-        let _inflight = GaugeGuard::new(&measures().defrag_inflight);
+        let _inflight = GaugeGuard::new(&member_metrics().defrag_inflight);
         self.blocking(move |store| {
-            timed(&measures().backend_defrag, || {
+            timed(&member_metrics().backend_defrag, || {
                 let open = |path: &Path| bolt::Db::open(path, options.clone());
                 defragment(store, &path, &open)
             })

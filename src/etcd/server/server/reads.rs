@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::EtcdError;
 use crate::progress::{Progress, RequestIds};
 use crate::rt;
-use crate::{measures::measures, raft::events::Event};
+use crate::{member_metrics::member_metrics, raft::events::Event};
 
 /// Retry interval for an unanswered read index request (`readIndexRetryTime`).
 const RETRY: Duration = Duration::from_millis(500);
@@ -45,7 +45,7 @@ impl Reads {
             }
             let result = self.confirm().await;
             if result.is_err() {
-                measures().failed_reads.inc();
+                member_metrics().failed_reads.inc();
             }
             for waiting in batch {
                 // The caller may be gone.
@@ -93,7 +93,7 @@ impl Reads {
                     // A new leader can't answer before an entry of its term is committed.
                     _ = first_commits.changed() => break,
                     () = rt::sleep_until(deadline) => {
-                        measures().slow_reads.inc();
+                        member_metrics().slow_reads.inc();
                         crate::warn!("etcdserver/v3_server.go:932",
                             "timed out waiting for read index response (local node might have slow network)",
                             "timeout" => go::duration(self.timeout));

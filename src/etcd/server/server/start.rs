@@ -15,7 +15,7 @@ use super::{
     Clock, Config, EtcdError, Inner, Network, Server,
     apply::Applier,
     auth::bcrypt_cost,
-    bootstrap::{self, Boot},
+    bootstrap::{self, Bootstrapped},
     inbox::Inbox,
     reads::Reads,
 };
@@ -23,7 +23,7 @@ use crate::progress::{Progress, RequestIds, Waiters};
 use crate::raft::{
     disk::{self, Disk},
     driver::Driver,
-    events::{Event, Outlets},
+    events::{Event, OutputChannels},
 };
 use crate::rt;
 use crate::token::Tokens;
@@ -36,9 +36,9 @@ const MAX_SIZE_PER_MESSAGE: u64 = 1 << 20;
 const MAX_IN_FLIGHT: usize = 512;
 
 /// A guard that stops the member if its thread panics, so that the others don't hang.
-struct Watched(Server, &'static str);
+struct PanicGuard(Server, &'static str);
 
-impl Drop for Watched {
+impl Drop for PanicGuard {
     fn drop(&mut self) {
         if thread::panicking() {
             self.0
@@ -93,7 +93,7 @@ impl Server {
         let transport = network.start(boot.identity, Arc::new(Inbox(Arc::downgrade(&server.0))))?;
         // Nobody else has this server yet.
         let _ = server.0.transport.set(transport);
-        server.meet_peers(&boot);
+        server.add_peers(&boot);
         if boot.restarted && server.0.config.initial_corrupt_check {
             // Nothing runs yet that would have to be ended.
             server
@@ -107,7 +107,7 @@ impl Server {
         Ok(server)
     }
 
-    fn meet_peers(&self, boot: &Boot) {
+    fn add_peers(&self, boot: &Bootstrapped) {
         let transport = self.transport();
         for member in boot.remotes.iter().filter(|member| member.id != self.id()) {
             transport.add_remote(member.id, member.peer_urls.clone());
@@ -171,7 +171,7 @@ impl Server {
 
     fn run(
         self,
-        boot: Boot,
+        boot: Bootstrapped,
         events: mpsc::Receiver<Event>,
         waiting_reads: mpsc::UnboundedReceiver<super::reads::Waiting>,
     ) -> Result<(), EtcdError> {
@@ -190,7 +190,7 @@ impl Server {
             keep_snapshots: config.max_snapshots,
             deferred: deferred.clone(),
         };
-        let watched = Watched(self.clone(), "the log thread");
+        let watched = PanicGuard(self.clone(), "the log thread");
         tasks
             .thread(
                 "etcd-wal",
@@ -208,13 +208,13 @@ impl Server {
             db_path: boot.db_path,
         };
         tasks.spawn_to_completion(async move {
-            let _watched = Watched(applier.server.clone(), "the apply task");
+            let _watched = PanicGuard(applier.server.clone(), "the apply task");
             applier.run(apply_jobs).await;
         });
         tasks.spawn(disk::purge_regularly(disk.clone()));
 
         let (read_states, answers) = mpsc::unbounded_channel();
-        let outlets = Outlets {
+        let outlets = OutputChannels {
             disk,
             deferred,
             apply,
@@ -230,7 +230,7 @@ impl Server {
         let heartbeat = Duration::from_millis(config.heartbeat_ms.max(1));
         let server = self.clone();
         tasks.spawn(async move {
-            let watched = Watched(server, "the raft loop");
+            let watched = PanicGuard(server, "the raft loop");
             if let Err(error) = driver.run(events, done_receiver, heartbeat).await {
                 watched.0.fail(error);
             }
@@ -251,7 +251,10 @@ impl Server {
         Ok(())
     }
 
-    fn raft_node(&self, boot: &Boot) -> Result<RawNode<crate::raft::memory::MemoryLog>, EtcdError> {
+    fn raft_node(
+        &self,
+        boot: &Bootstrapped,
+    ) -> Result<RawNode<crate::raft::memory::MemoryLog>, EtcdError> {
         let config = &self.0.config;
         let ticks = (config.election_ms / config.heartbeat_ms.max(1)).max(2) as usize;
         let raft_config = raft::Config {
@@ -283,12 +286,12 @@ impl Server {
         tasks.spawn(self.clone().auto_compact());
         tasks.spawn(self.clone().check_regularly());
         tasks.spawn(self.clone().check_compactions());
-        tasks.spawn(self.clone().hasten_election());
+        tasks.spawn(self.clone().advance_election_ticks());
     }
 
     /// Fast-forwards most of the first election timeout once peers are connected (`adjustTicks`),
     /// so that a new cluster elects a leader quickly.
-    async fn hasten_election(self) {
+    async fn advance_election_ticks(self) {
         let config = &self.0.config;
         let ticks = config.election_ms / config.heartbeat_ms.max(1);
         if !config.initial_election_tick_advance {

@@ -1,6 +1,6 @@
 mod crash;
-mod crossing;
 mod fast_paths;
+mod interop;
 mod network;
 mod process;
 mod sim;
@@ -124,7 +124,7 @@ async fn caught_up(servers: &[Server]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_member_serves_and_remembers() {
+async fn one_member_serves_and_persists() {
     let home = tempfile::tempdir().unwrap();
     let (network, servers) = cluster(home.path(), 1).await;
     assert_eq!(put(&servers[0], "a", "1").await, 2);
@@ -231,7 +231,7 @@ async fn a_follower_far_behind_gets_a_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_come_and_go() {
+async fn members_are_added_and_removed() {
     let home = tempfile::tempdir().unwrap();
     let (network, mut servers) = cluster(home.path(), 1).await;
     put(&servers[0], "a", "1").await;
@@ -423,7 +423,7 @@ async fn a_full_quota_raises_the_alarm_until_it_is_disarmed() {
 
 /// The points at which a member may crash while installing a snapshot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_that_was_half_taken_over_is_taken_over_at_the_next_start() {
+async fn an_interrupted_snapshot_install_finishes_at_the_next_start() {
     let home = tempfile::tempdir().unwrap();
     let network = MemoryNetwork::default();
     let small = Config {
@@ -473,7 +473,7 @@ async fn a_snapshot_that_was_half_taken_over_is_taken_over_at_the_next_start() {
 
 /// A member that crashed before writing its first entry bootstraps again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_log_without_entries_is_no_member_yet() {
+async fn an_empty_log_bootstraps_again() {
     let home = tempfile::tempdir().unwrap();
     let network = MemoryNetwork::default();
     let config = config(home.path(), 0, 1);

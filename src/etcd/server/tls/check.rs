@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hosts_file_is_read_backwards() {
+    fn the_hosts_file_serves_reverse_lookups() {
         let hosts = "127.0.0.1 localhost\n10.0.0.5 etcd1 etcd1.lab # ours\n# 10.0.0.5 no\n";
         assert_eq!(
             names_of_address(hosts, IpAddr::from([10, 0, 0, 5])),

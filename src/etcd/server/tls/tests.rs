@@ -44,7 +44,7 @@ fn make(dir: &Path, ca: &Ca, name: &str) -> TlsInfo {
 }
 
 #[test]
-fn what_is_wrong_with_files_is_said() {
+fn file_errors_are_reported() {
     let dir = tempfile::tempdir().expect("a directory");
     let (a, b) = (make(dir.path(), &ca(), "a"), make(dir.path(), &ca(), "b"));
     assert!(a.server_config().is_ok() && a.client_config().is_ok());
@@ -90,7 +90,7 @@ fn what_is_wrong_with_files_is_said() {
 }
 
 #[test]
-fn it_prints_as_the_reference_does() {
+fn tls_info_is_formatted_like_upstream() {
     let info = TlsInfo {
         cert_file: Some("/c".into()),
         key_file: Some("/k".into()),
@@ -180,7 +180,7 @@ async fn peers_that_are_dialed_need_an_allowed_name_too() {
 }
 
 #[tokio::test]
-async fn a_renewed_certificate_is_shown_without_a_restart() {
+async fn a_renewed_certificate_is_served_without_a_restart() {
     let dir = tempfile::tempdir().expect("a directory");
     let ca = ca();
     let a = make(dir.path(), &ca, "a");

@@ -84,9 +84,9 @@ impl Jwt {
     }
 }
 
-type Read<'a> = (&'a str, Method, Duration, (Vec<u8>, Vec<u8>));
+type Settings<'a> = (&'a str, Method, Duration, (Vec<u8>, Vec<u8>));
 
-fn read<'a>(options: &BTreeMap<&str, &'a str>) -> Result<Read<'a>, String> {
+fn read<'a>(options: &BTreeMap<&str, &'a str>) -> Result<Settings<'a>, String> {
     let option = |name| options.get(name).copied().unwrap_or_default();
     let ttl = match option("ttl") {
         "" => DEFAULT_TTL,
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_signed_is_read_until_its_time_is_over() {
+    fn a_token_is_valid_until_it_expires() {
         let dir = tempfile::tempdir().unwrap();
         let jwt = hmac(dir.path(), "10s");
         let token = jwt.sign("ann", 7, 1_000_500).unwrap();
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_made_is_refused() {
+    fn forged_tokens_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let jwt = hmac(dir.path(), "");
         let token = jwt.sign("ann", 7, 0).unwrap();
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn claims_about_time() {
+    fn time_claims_are_checked() {
         let rows = [
             (json!({}), Ok(())),
             (json!({ "exp": 0 }), Ok(())),

@@ -27,7 +27,7 @@ impl Tokens {
     /// # Errors
     /// The options are invalid. The message is etcd's.
     pub fn new(options: &str, simple_ttl: Duration) -> Result<Self, String> {
-        let (kind, options) = parts(options)?;
+        let (kind, options) = split_options(options)?;
         match kind {
             "simple" => {
                 crate::warn!(
@@ -48,7 +48,7 @@ impl Tokens {
 }
 
 /// Splits `jwt,sign-method=RS256,…` into the kind and its options.
-fn parts(text: &str) -> Result<(&str, BTreeMap<&str, &str>), String> {
+fn split_options(text: &str) -> Result<(&str, BTreeMap<&str, &str>), String> {
     let mut words = text.split(',');
     let kind = words.next().unwrap_or_default();
     let mut options = BTreeMap::new();

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_lives_from_its_last_use() {
+    fn using_a_token_extends_its_ttl() {
         let tokens = Simple::new(Duration::from_secs(1));
         tokens.change(assign("ann", "a.1"), 0);
         assert_eq!(tokens.user("a.1", 900).as_deref(), Some("ann"));
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_are_forgotten_by_user_or_all_at_once() {
+    fn tokens_are_invalidated_by_user_or_all_at_once() {
         let tokens = Simple::new(Duration::ZERO);
         for (user, token) in [("ann", "a.1"), ("ann", "b.2"), ("bob", "c.3")] {
             tokens.change(assign(user, token), 0);

@@ -271,7 +271,7 @@ impl RaftTransport {
         let bytes = save(file, &mut reader, stall * 6)
             .await
             .map_err(|error| failed(error.to_string()))?;
-        crate::measures::measures()
+        crate::member_metrics::member_metrics()
             .snap_db_save
             .observe(begun.elapsed());
         super::received_bytes(message.from).add(size + bytes);

@@ -175,7 +175,7 @@ impl Shared {
             .map_err(|error| format!("failed to make http request to {url} ({error})"))
     }
 
-    fn told_removed(&self) {
+    fn report_removed(&self) {
         self.removed.send_replace(true);
     }
 }

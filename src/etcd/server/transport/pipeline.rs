@@ -161,15 +161,20 @@ impl Target {
             // The origin was removed, not this member.
             return Ok(());
         }
-        self.judge(url, path, answer).await
+        self.check_response(url, path, answer).await
     }
 
-    async fn judge(&self, url: &str, path: &str, answer: Response<Incoming>) -> Result<(), String> {
+    async fn check_response(
+        &self,
+        url: &str,
+        path: &str,
+        answer: Response<Incoming>,
+    ) -> Result<(), String> {
         let status = answer.status();
         match status {
             StatusCode::NO_CONTENT => Ok(()),
             StatusCode::FORBIDDEN => {
-                self.shared.told_removed();
+                self.shared.report_removed();
                 Err(super::REMOVED.into())
             }
             StatusCode::PRECONDITION_FAILED => {
@@ -215,13 +220,13 @@ impl Target {
         db: Box<dyn SnapshotSource>,
     ) -> Result<(), String> {
         let (sender, receiver) = mpsc::channel(4);
-        let mut pieces = Pieces {
+        let mut pieces = ChunkWriter {
             sender,
             runtime: self.shared.runtime.clone(),
             buffer: head,
         };
         let writer = self.shared.runtime.spawn_blocking(move || {
-            if let Err(error) = db.write_to(&mut pieces).and_then(|_| pieces.hand_over()) {
+            if let Err(error) = db.write_to(&mut pieces).and_then(|_| pieces.send_chunk()) {
                 // Fail the request rather than truncate it. The receiver may already be gone.
                 let _ = pieces.sender.blocking_send(Err(error));
             }
@@ -323,14 +328,14 @@ impl Target {
 }
 
 /// Splits the output into chunks, blocking until the connection accepts them.
-struct Pieces {
+struct ChunkWriter {
     sender: mpsc::Sender<Result<Bytes, io::Error>>,
     runtime: tokio::runtime::Handle,
     buffer: BytesMut,
 }
 
-impl Pieces {
-    fn hand_over(&mut self) -> io::Result<()> {
+impl ChunkWriter {
+    fn send_chunk(&mut self) -> io::Result<()> {
         if self.buffer.is_empty() {
             return Ok(());
         }
@@ -349,17 +354,17 @@ impl Pieces {
     }
 }
 
-impl io::Write for Pieces {
+impl io::Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let taken = bytes.len().min(SNAPSHOT_PIECE);
         self.buffer.extend_from_slice(&bytes[..taken]);
         if self.buffer.len() >= SNAPSHOT_PIECE {
-            self.hand_over()?;
+            self.send_chunk()?;
         }
         Ok(taken)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.hand_over()
+        self.send_chunk()
     }
 }

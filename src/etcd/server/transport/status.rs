@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unreachable_url_gives_way_to_the_next() {
+    fn an_unreachable_url_fails_over_to_the_next() {
         let picker = UrlPicker::new(vec!["a".into(), "b".into()]);
         picker.unreachable("b");
         assert_eq!(picker.pick(), "a");

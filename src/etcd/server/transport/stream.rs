@@ -368,7 +368,7 @@ impl PeerReader {
         match answer.status() {
             StatusCode::OK => Ok(answer.into_body()),
             StatusCode::GONE => {
-                self.shared.told_removed();
+                self.shared.report_removed();
                 Err(super::REMOVED.into())
             }
             StatusCode::NOT_FOUND => Err(format!(

@@ -214,7 +214,7 @@ async fn messages_arrive_in_order_and_appends_keep_their_entries() {
 }
 
 #[tokio::test]
-async fn a_snapshot_brings_its_file() {
+async fn a_snapshot_is_sent_with_its_database() {
     let (a, b) = (member(1, CLUSTER).await, member(2, CLUSTER).await);
     a.transport.add_peer(2, vec![b.url.clone()]);
     let db: Vec<u8> = (0..1_000_000_u32).flat_map(u32::to_le_bytes).collect();
@@ -248,7 +248,7 @@ async fn members_of_other_clusters_are_refused() {
 }
 
 #[tokio::test]
-async fn a_removed_member_is_told() {
+async fn a_removed_member_is_notified() {
     let (a, b) = (member(1, CLUSTER).await, member(2, CLUSTER).await);
     b.inbox.removed.lock().push(1);
     let removed = a.network.removed();
@@ -257,7 +257,7 @@ async fn a_removed_member_is_told() {
 }
 
 #[tokio::test]
-async fn a_peer_that_comes_back_is_found_again() {
+async fn a_restarted_peer_reconnects() {
     let a = member(1, CLUSTER).await;
     let b = member(2, CLUSTER).await;
     a.transport

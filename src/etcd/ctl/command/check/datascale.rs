@@ -2,9 +2,9 @@
 
 use tokio::time::interval;
 
-use super::load::{Shape, Stats, Workers};
+use super::load::{KeySpec, Stats, Workers};
 use super::progress::{Progress, REFRESH};
-use super::{Plan, clients, say, say_errors, size};
+use super::{Plan, clients, print_errors, say, size};
 use crate::client::{Config, Retry, block_on_all_cores, metrics};
 use crate::command::{configure, failed};
 use crate::exit::{Exit, Outcome, code};
@@ -51,7 +51,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     block_on_all_cores(async {
         let first = &clients[0];
         let hint = format!("etcdctl del --prefix {}", plan.prefix);
-        plan.demand_no_keys(first, &hint).await?;
+        plan.require_no_keys(first, &hint).await?;
         let before = memory(&config, "before").await?;
         say(format!(
             "Start data scale check for work load [{} key-value pairs, {} bytes per key-value, {} concurrent clients].\n",
@@ -65,7 +65,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         let revision = plan.delete(first, &options).await.map_err(failed)?;
         plan.compact(first, revision).await?;
         plan.defragment(first).await?;
-        if say_errors(&stats)? {
+        if print_errors(&stats)? {
             return Err(Exit::silent(code::ERROR));
         }
         let used = (after - before) / (1024.0 * 1024.0);
@@ -92,7 +92,7 @@ async fn memory(config: &Config, when: &str) -> Result<f64, Exit> {
 }
 
 async fn write(plan: &Plan, load: Load, mut workers: Workers) -> Result<Stats, Exit> {
-    let shape = Shape {
+    let shape = KeySpec {
         prefix: plan.prefix.as_bytes().to_vec(),
         key_bytes: HALF_BYTES,
         value_bytes: HALF_BYTES,
@@ -103,7 +103,7 @@ async fn write(plan: &Plan, load: Load, mut workers: Workers) -> Result<Stats, E
     for _ in 0..load.keys {
         let put = shape.put()?;
         {
-            let mut give = std::pin::pin!(workers.give(put));
+            let mut give = std::pin::pin!(workers.submit(put));
             loop {
                 tokio::select! {
                     () = &mut give => break,

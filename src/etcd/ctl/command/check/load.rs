@@ -15,7 +15,7 @@ const RANDOM_BYTES: usize = 10;
 
 /// The keys and values to write.
 #[derive(Debug, Clone)]
-pub struct Shape {
+pub struct KeySpec {
     /// The key prefix.
     pub prefix: Vec<u8>,
     /// Bytes of a key without the prefix.
@@ -24,7 +24,7 @@ pub struct Shape {
     pub value_bytes: usize,
 }
 
-impl Shape {
+impl KeySpec {
     /// A put of a random key.
     pub fn put(&self) -> Result<pb::PutRequest, Exit> {
         let mut key = self.prefix.clone();
@@ -41,7 +41,7 @@ impl Shape {
 }
 
 /// The result of one put.
-struct Answer {
+struct PutResult {
     error: Option<String>,
     seconds: f64,
 }
@@ -49,7 +49,7 @@ struct Answer {
 /// Workers, one per client, that take puts from a queue.
 pub struct Workers {
     queue: mpsc::Sender<pb::PutRequest>,
-    answers: mpsc::UnboundedReceiver<Answer>,
+    answers: mpsc::UnboundedReceiver<PutResult>,
     started: Instant,
 }
 
@@ -79,7 +79,7 @@ impl Workers {
     }
 
     /// Gives a put to the workers; waits while they are all busy.
-    pub async fn give(&self, put: pb::PutRequest) {
+    pub async fn submit(&self, put: pb::PutRequest) {
         // The workers live as long as the queue does.
         let _ = self.queue.send(put).await;
     }
@@ -102,12 +102,12 @@ impl Workers {
     }
 }
 
-async fn send(client: &Client, put: pb::PutRequest) -> Answer {
+async fn send(client: &Client, put: pb::PutRequest) -> PutResult {
     let started = Instant::now();
     let options = client.options(Retry::Once, None);
     let answer: Result<pb::PutResponse, _> =
         client::unary(client.any(), "/etcdserverpb.KV/Put", put, &options).await;
-    Answer {
+    PutResult {
         error: answer.err().map(|error| error.to_string()),
         seconds: started.elapsed().as_secs_f64(),
     }
@@ -125,7 +125,7 @@ pub struct Stats {
 }
 
 impl Stats {
-    fn add(&mut self, answer: Answer) {
+    fn add(&mut self, answer: PutResult) {
         match answer.error {
             None => self.latencies.push(answer.seconds),
             Some(error) => *self.errors.entry(error).or_default() += 1,
@@ -158,19 +158,19 @@ impl Stats {
 
 #[cfg(test)]
 mod tests {
-    use super::{Answer, Shape, Stats};
+    use super::{KeySpec, PutResult, Stats};
     use std::time::Duration;
 
     #[test]
-    fn an_account() {
+    fn stats_summarise_a_run() {
         let mut stats = Stats::default();
         for seconds in [0.1, 0.3] {
-            stats.add(Answer {
+            stats.add(PutResult {
                 error: None,
                 seconds,
             });
         }
-        stats.add(Answer {
+        stats.add(PutResult {
             error: Some("x".into()),
             seconds: 9.0,
         });
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn keys_differ_and_have_their_length() {
-        let shape = Shape {
+        let shape = KeySpec {
             prefix: b"/p/".to_vec(),
             key_bytes: 256,
             value_bytes: 1024,

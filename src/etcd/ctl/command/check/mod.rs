@@ -21,7 +21,7 @@ use crate::print;
 use go::quote;
 
 /// How long cleaning up may take.
-const CLEAN_UP: Duration = Duration::from_secs(30);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The flags that both checks have.
 struct Plan {
@@ -44,7 +44,7 @@ impl Plan {
     }
 
     /// Fails if the prefix already has keys, since the cleanup would delete them.
-    async fn demand_no_keys(&self, client: &Client, hint: &str) -> Outcome {
+    async fn require_no_keys(&self, client: &Client, hint: &str) -> Outcome {
         let (key, range_end) = self.range();
         let request = pb::RangeRequest {
             key: key.into(),
@@ -91,7 +91,7 @@ impl Plan {
             physical: true,
         };
         let path = "/etcdserverpb.KV/Compact";
-        let options = client.options(Retry::Once, Some(Instant::now() + CLEAN_UP));
+        let options = client.options(Retry::Once, Some(Instant::now() + CLEANUP_TIMEOUT));
         let _: pb::CompactionResponse = client::unary(client.any(), path, request, &options)
             .await
             .map_err(failed)?;
@@ -106,9 +106,9 @@ impl Plan {
             let shown = quote(endpoint.as_bytes());
             say(format!("Defragmenting {shown}\n"))?;
             let path = "/etcdserverpb.Maintenance/Defragment";
-            let options = client.options(Retry::Once, Some(Instant::now() + CLEAN_UP));
+            let options = client.options(Retry::Once, Some(Instant::now() + CLEANUP_TIMEOUT));
             let _: pb::DefragmentResponse = client
-                .ask_only(endpoint, path, pb::DefragmentRequest {}, &options)
+                .call_endpoint(endpoint, path, pb::DefragmentRequest {}, &options)
                 .await
                 .map_err(|error| Exit::error(error.to_string()))?;
             say(format!("Defragmented {shown}\n"))?;
@@ -149,7 +149,7 @@ fn say(text: String) -> Outcome {
 }
 
 /// Prints `FAIL: too many errors` and the errors, if there were any. Returns true if so.
-fn say_errors(stats: &load::Stats) -> Result<bool, Exit> {
+fn print_errors(stats: &load::Stats) -> Result<bool, Exit> {
     if stats.errors.is_empty() {
         return Ok(false);
     }

@@ -5,9 +5,9 @@ use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use super::load::{Shape, Stats, Workers};
+use super::load::{KeySpec, Stats, Workers};
 use super::progress::{Progress, REFRESH};
-use super::{CLEAN_UP, Plan, clients, say, say_errors, size};
+use super::{CLEANUP_TIMEOUT, Plan, clients, print_errors, say, size};
 use crate::client::{Client, Retry, block_on_all_cores};
 use crate::command::{configure, signals};
 use crate::exit::{Exit, Outcome, code};
@@ -62,14 +62,14 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         let first = &clients[0];
         let hint = format!("'etcdctl del --prefix {}'", plan.prefix);
         tokio::select! {
-            asked = plan.demand_no_keys(first, &hint) => asked?,
+            asked = plan.require_no_keys(first, &hint) => asked?,
             _ = interrupt.recv() => return Err(Exit::error("context canceled")),
         }
         let workers = Workers::start(&clients);
         let stats = write(&plan, load, workers, &mut interrupt).await?;
         clean_up(&plan, first).await?;
         plan.defragment(first).await?;
-        judge(load, &stats)
+        evaluate(load, &stats)
     })
 }
 
@@ -80,7 +80,7 @@ async fn write(
     mut workers: Workers,
     interrupt: &mut Signal,
 ) -> Result<Stats, Exit> {
-    let shape = Shape {
+    let shape = KeySpec {
         prefix: plan.prefix.as_bytes().to_vec(),
         key_bytes: 256,
         value_bytes: 1024,
@@ -105,7 +105,7 @@ async fn write(
             _ = pace.tick() => {
                 let put = shape.put()?;
                 tokio::select! {
-                    () = workers.give(put) => {}
+                    () = workers.submit(put) => {}
                     _ = interrupt.recv() => break,
                     () = tokio::time::sleep_until(end) => break,
                 }
@@ -118,7 +118,7 @@ async fn write(
 }
 
 async fn clean_up(plan: &Plan, client: &Client) -> Outcome {
-    let options = client.options(Retry::Once, Some(Instant::now() + CLEAN_UP));
+    let options = client.options(Retry::Once, Some(Instant::now() + CLEANUP_TIMEOUT));
     match plan.delete(client, &options).await {
         Ok(revision) => plan.compact(client, revision).await,
         Err(error) => say(format!(
@@ -127,8 +127,8 @@ async fn clean_up(plan: &Plan, client: &Client) -> Outcome {
     }
 }
 
-fn judge(load: Load, stats: &Stats) -> Outcome {
-    let mut good = !say_errors(stats)?;
+fn evaluate(load: Load, stats: &Stats) -> Outcome {
+    let mut good = !print_errors(stats)?;
     let rate = stats.per_second();
     let shown = rate as i64 + 1;
     let mut verdict = |passed: bool, pass: String, fail: String| {

@@ -7,11 +7,11 @@ use prost::Message as _;
 use wire::mvccpb::KeyValue;
 
 use super::super::hashkv::{compacted, parse};
-use super::{Report, Several};
+use super::{RepeatedFinding, Report};
 
 /// What is remembered of a key.
 #[derive(Debug, Clone, Copy)]
-struct Last {
+struct KeyState {
     create: i64,
     version: i64,
 }
@@ -28,10 +28,10 @@ pub fn check(
     };
     let compacted = compacted(tx)?;
     let hasher = RandomState::new();
-    let mut last: HashMap<u64, Last> = HashMap::new();
+    let mut last: HashMap<u64, KeyState> = HashMap::new();
     let mut lost_leases = 0u64;
     let (mut revisions, mut newest, mut before) = (0u64, 0, (0, -1));
-    let mut found = Several::new(report, format!("{place}, bucket \"key\""));
+    let mut found = RepeatedFinding::new(report, format!("{place}, bucket \"key\""));
     bucket.for_each(|key, value| {
         revisions += 1;
         let Some((at, tombstone)) = parse(&key) else {
@@ -70,7 +70,7 @@ pub fn check(
             last.remove(&id);
             return Ok(());
         }
-        if let Some(why) = pair(&kv, at.0, compacted, known) {
+        if let Some(why) = put_problem(&kv, at.0, compacted, known) {
             found.error(&shown, format!("key {}: {why}", shown_key(&kv.key)));
         }
         if kv.lease != 0 && leases.binary_search(&kv.lease).is_err() {
@@ -78,7 +78,7 @@ pub fn check(
         }
         last.insert(
             id,
-            Last {
+            KeyState {
                 create: kv.create_revision,
                 version: kv.version,
             },
@@ -112,7 +112,7 @@ pub fn check(
 }
 
 /// What is wrong with a put.
-fn pair(kv: &KeyValue, main: i64, compacted: i64, last: Option<Last>) -> Option<String> {
+fn put_problem(kv: &KeyValue, main: i64, compacted: i64, last: Option<KeyState>) -> Option<String> {
     if kv.mod_revision != main {
         return Some(format!("has the wrong mod revision {}", kv.mod_revision));
     }
@@ -123,13 +123,13 @@ fn pair(kv: &KeyValue, main: i64, compacted: i64, last: Option<Last>) -> Option<
         ));
     }
     let expected = match last {
-        Some(last) => Last {
+        Some(last) => KeyState {
             create: last.create,
             version: last.version + 1,
         },
         // Its earlier versions may be compacted.
         None if kv.create_revision <= compacted => return None,
-        None => Last {
+        None => KeyState {
             create: main,
             version: 1,
         },
@@ -149,7 +149,7 @@ fn shown_key(key: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Last, pair};
+    use super::{KeyState, put_problem};
     use wire::mvccpb::KeyValue;
 
     fn kv(create: i64, modified: i64, version: i64) -> KeyValue {
@@ -164,16 +164,16 @@ mod tests {
 
     #[test]
     fn pairs() {
-        let last = Some(Last {
+        let last = Some(KeyState {
             create: 2,
             version: 1,
         });
-        assert_eq!(pair(&kv(3, 3, 1), 3, -1, None), None);
-        assert_eq!(pair(&kv(2, 3, 2), 3, -1, last), None);
-        assert_eq!(pair(&kv(2, 9, 7), 9, 5, None), None);
-        assert!(pair(&kv(2, 4, 2), 3, -1, last).is_some());
-        assert!(pair(&kv(2, 3, 3), 3, -1, last).is_some());
-        assert!(pair(&kv(2, 3, 1), 3, -1, None).is_some());
-        assert!(pair(&kv(5, 3, 1), 3, -1, None).is_some());
+        assert_eq!(put_problem(&kv(3, 3, 1), 3, -1, None), None);
+        assert_eq!(put_problem(&kv(2, 3, 2), 3, -1, last), None);
+        assert_eq!(put_problem(&kv(2, 9, 7), 9, 5, None), None);
+        assert!(put_problem(&kv(2, 4, 2), 3, -1, last).is_some());
+        assert!(put_problem(&kv(2, 3, 3), 3, -1, last).is_some());
+        assert!(put_problem(&kv(2, 3, 1), 3, -1, None).is_some());
+        assert!(put_problem(&kv(5, 3, 1), 3, -1, None).is_some());
     }
 }

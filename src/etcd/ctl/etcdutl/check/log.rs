@@ -68,7 +68,7 @@ pub fn check(
     };
     let snapshot = snapshots(data_dir, &audit.snapshots, report)?;
     if audit.damage.is_none() {
-        fits(&place, &audit, &snapshot, state, local, report);
+        check_consistency(&place, &audit, &snapshot, state, local, report);
     }
     Ok(())
 }
@@ -124,7 +124,7 @@ fn snapshots(
 /// a clean shutdown and rejects a database that is ahead of the commit index. But a killed member
 /// may have applied an entry before persisting the commit index, so we only reject a database that
 /// is ahead of the last entry.
-fn fits(
+fn check_consistency(
     place: &str,
     audit: &wal::Audit,
     snapshot: &walpb::Snapshot,
@@ -186,7 +186,7 @@ mod tests {
 
     /// The findings for a log of 15 entries with commit index 14, and a database with consistent
     /// index `index`.
-    fn found(index: u64) -> String {
+    fn findings(index: u64) -> String {
         let mut audit = wal::Audit {
             first_index: 1,
             last_index: 15,
@@ -200,14 +200,14 @@ mod tests {
         };
         let mut report = Report::default();
         let snapshot = walpb::Snapshot::default();
-        fits("wal", &audit, &snapshot, Some(&state), None, &mut report);
+        check_consistency("wal", &audit, &snapshot, Some(&state), None, &mut report);
         report.text()
     }
 
     #[test]
-    fn a_member_that_was_killed_is_not_taken_for_another_one() {
-        assert_eq!(found(14), found(15));
-        let another = found(16);
+    fn a_killed_member_is_not_reported_as_inconsistent() {
+        assert_eq!(findings(14), findings(15));
+        let another = findings(16);
         assert!(another.contains("the log ends at 15"), "{another}");
     }
 }

@@ -119,13 +119,13 @@ impl Report {
 }
 
 /// Findings of one kind, which may be as many as there are keys.
-struct Several<'a> {
+struct RepeatedFinding<'a> {
     report: &'a mut Report,
     place: String,
     count: usize,
 }
 
-impl<'a> Several<'a> {
+impl<'a> RepeatedFinding<'a> {
     fn new(report: &'a mut Report, place: impl Into<String>) -> Self {
         Self {
             report,

@@ -1,27 +1,27 @@
 //! `auth enable`, `auth disable` (`client/v2/auth_user.go`).
 
-use super::{End, member::message, plain};
+use super::{ExitError, member::message, plain};
 use crate::v2::{
     Context,
     client::{Client, Failure},
     code,
-    http::{Answer, Request},
+    http::{HttpResponse, Request},
     say,
 };
 
 /// `auth enable`.
-pub fn enable(context: &Context) -> Result<(), End> {
+pub fn enable(context: &Context) -> Result<(), ExitError> {
     switch(context, "PUT", "Authentication Enabled")
 }
 
 /// `auth disable`.
-pub fn disable(context: &Context) -> Result<(), End> {
+pub fn disable(context: &Context) -> Result<(), ExitError> {
     switch(context, "DELETE", "Authentication Disabled")
 }
 
-fn switch(context: &Context, method: &'static str, done: &str) -> Result<(), End> {
+fn switch(context: &Context, method: &'static str, done: &str) -> Result<(), ExitError> {
     if !context.args.is_empty() {
-        return Err(End::line(code::ERROR, "No arguments accepted"));
+        return Err(ExitError::line(code::ERROR, "No arguments accepted"));
     }
     let mut client = client(context)?;
     let request = Request {
@@ -35,9 +35,9 @@ fn switch(context: &Context, method: &'static str, done: &str) -> Result<(), End
 }
 
 /// A client; `--debug` prints its endpoints twice.
-pub(super) fn client(context: &Context) -> Result<Client, End> {
+pub(super) fn client(context: &Context) -> Result<Client, ExitError> {
     let client = Client::new(context)?;
-    client.tell_endpoints();
+    client.print_endpoints();
     Ok(client)
 }
 
@@ -46,7 +46,7 @@ pub(super) fn ask(
     client: &mut Client,
     request: &Request,
     wanted: &[u16],
-) -> Result<Answer, Failure> {
+) -> Result<HttpResponse, Failure> {
     let answer = client.ask(request, false)?;
     match wanted.contains(&answer.status) {
         true => Ok(answer),

@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::End;
+use super::ExitError;
 use crate::etcdutl::backup::{Backup, backup};
 use crate::v2::{Context, code};
 
 /// Copies a data directory that no member uses.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let optional = |name: &str| {
         let text = context.text(name);
         (!text.is_empty()).then(|| PathBuf::from(text))
@@ -15,7 +15,7 @@ pub fn run(context: &Context) -> Result<(), End> {
     // Upstream etcdctl would default both to the current directory.
     let needed = |name: &str| {
         optional(name).ok_or_else(|| {
-            End::line(
+            ExitError::line(
                 code::ERROR,
                 format!("Error: required flag \"{name}\" not set"),
             )
@@ -28,5 +28,5 @@ pub fn run(context: &Context) -> Result<(), End> {
         backup_wal_dir: optional("backup-wal-dir"),
         with_v3: context.is_set("with-v3"),
     })
-    .map_err(|error| End::line(code::ERROR, format!("Error: {error}")))
+    .map_err(|error| ExitError::line(code::ERROR, format!("Error: {error}")))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::{End, end_at_interrupt, server_error};
+use super::{ExitError, end_at_interrupt, server_error};
 use crate::v2::{
     Context,
     client::{Client, Failure, Member},
@@ -12,7 +12,7 @@ use crate::v2::{
 };
 
 /// Checks the health of every member.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let forever = context.is_set("forever");
     if forever {
         end_at_interrupt();
@@ -38,7 +38,7 @@ pub fn run(context: &Context) -> Result<(), End> {
         if !forever {
             return match healthy == members.len() {
                 true => Ok(()),
-                false => Err(End::silent(code::NOT_HEALTHY)),
+                false => Err(ExitError::silent(code::NOT_HEALTHY)),
             };
         }
         say!("\nnext check after 10 second...\n");
@@ -54,7 +54,7 @@ fn is_healthy(client: &mut Client, member: &Member) -> bool {
         return false;
     }
     for url in &member.client_urls {
-        match ask(client, url) {
+        match check_health(client, url) {
             Err(why) => say!("failed to check the health of member {id} on {url}: {why}"),
             Ok(true) => {
                 say!("member {id} is healthy: got healthy result from {url}");
@@ -71,17 +71,17 @@ fn is_healthy(client: &mut Client, member: &Member) -> bool {
     false
 }
 
-fn ask(client: &mut Client, url: &str) -> Result<bool, Failure> {
+fn check_health(client: &mut Client, url: &str) -> Result<bool, Failure> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Said {
+    enum HealthBody {
         Word(String),
         Bool(bool),
     }
     #[derive(Deserialize)]
     struct Health {
         #[serde(alias = "Health")]
-        health: Option<Said>,
+        health: Option<HealthBody>,
     }
     let url = format!("{url}/health");
     let answer = client
@@ -89,8 +89,8 @@ fn ask(client: &mut Client, url: &str) -> Result<bool, Failure> {
         .map_err(|failure| Failure::Other(format!("Get {url:?}: {failure}")))?;
     let health: Health = go_json::read(&answer.body)?;
     Ok(match health.health {
-        Some(Said::Word(word)) => word == "true",
-        Some(Said::Bool(healthy)) => healthy,
+        Some(HealthBody::Word(word)) => word == "true",
+        Some(HealthBody::Bool(healthy)) => healthy,
         None => false,
     })
 }

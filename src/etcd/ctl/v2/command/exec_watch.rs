@@ -2,11 +2,11 @@
 
 use std::process::{Command, exit};
 
-use super::{End, bad_args, end_at_interrupt, server_error};
+use super::{ExitError, bad_args, end_at_interrupt, server_error};
 use crate::v2::{Context, client::Client, keys::Watch, response::Response};
 
 /// Runs a program at every change of a key.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let mut client = Client::new(context)?;
     let args = &context.args;
     // With a `--`, the key comes first; without, it is the last word.

@@ -1,10 +1,10 @@
 //! `ls`.
 
-use super::{End, server_error};
+use super::{ExitError, server_error};
 use crate::v2::{Context, client::Client, keys, response::Node, say};
 
 /// Lists a directory.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let mut client = Client::new(context)?;
     let key = context.args.first().map_or("/", String::as_str);
     let (sorted, recursive) = (context.is_set("sort"), context.is_set("recursive"));

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{End, plain};
+use super::{ExitError, plain};
 use crate::{
     urls,
     v2::{
         Context,
         client::{Client, Failure, Member, assert_status},
         code, go_json,
-        http::{Answer, Request},
+        http::{HttpResponse, Request},
         say,
     },
 };
@@ -17,7 +17,7 @@ use crate::{
 const JSON: &str = "application/json";
 
 /// `member list`.
-pub fn list(context: &Context) -> Result<(), End> {
+pub fn list(context: &Context) -> Result<(), ExitError> {
     if !context.args.is_empty() {
         return Err(plain("No arguments accepted"));
     }
@@ -70,20 +70,20 @@ fn with_urls(method: &'static str, path: String, urls: &[String]) -> Result<Requ
 }
 
 /// The server's error message.
-pub(super) fn message(answer: &Answer) -> Failure {
+pub(super) fn message(answer: &HttpResponse) -> Failure {
     #[derive(Default, Deserialize)]
     #[serde(default)]
-    struct Said {
+    struct ErrorBody {
         message: String,
     }
-    match go_json::read::<Said>(&answer.body) {
+    match go_json::read::<ErrorBody>(&answer.body) {
         Ok(said) => Failure::Other(said.message),
         Err(failure) => failure,
     }
 }
 
 /// `member add`.
-pub fn add(context: &Context) -> Result<(), End> {
+pub fn add(context: &Context) -> Result<(), ExitError> {
     let [name, url] = context.args.as_slice() else {
         return Err(plain("Provide a name and a single member peerURL"));
     };
@@ -124,7 +124,7 @@ fn add_member(client: &mut Client, url: &str) -> Result<Member, Failure> {
 }
 
 /// `member remove`.
-pub fn remove(context: &Context) -> Result<(), End> {
+pub fn remove(context: &Context) -> Result<(), ExitError> {
     let [id] = context.args.as_slice() else {
         return Err(plain("Provide a single member ID"));
     };
@@ -157,7 +157,7 @@ pub fn remove(context: &Context) -> Result<(), End> {
     let removed = client
         .ask(&request, false)
         .and_then(|answer| assert_status(&answer, &[204, 410]));
-    removed.map_err(|failure| End {
+    removed.map_err(|failure| ExitError {
         code: code::ERROR,
         text: format!("Received an error trying to remove member {id}: {failure}"),
     })?;
@@ -166,7 +166,7 @@ pub fn remove(context: &Context) -> Result<(), End> {
 }
 
 /// `member update`.
-pub fn update(context: &Context) -> Result<(), End> {
+pub fn update(context: &Context) -> Result<(), ExitError> {
     let [id, urls] = context.args.as_slice() else {
         return Err(plain(
             "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)",

@@ -1,13 +1,13 @@
 //! `mk`.
 
-use super::{End, client_and_key, server_error, value};
+use super::{ExitError, client_and_key, server_error, value};
 use crate::v2::{
     Context,
-    keys::{self, Before, Set},
+    keys::{self, PrevExist, Set},
 };
 
 /// Creates a key that doesn't exist yet.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let (value, ttl) = (value(context)?, context.int("ttl"));
     let done = if context.is_set("in-order") {
@@ -16,7 +16,7 @@ pub fn run(context: &Context) -> Result<(), End> {
         let set = Set {
             value,
             ttl,
-            before: Before::Nothing,
+            before: PrevExist::Nothing,
             ..Set::default()
         };
         keys::set(&mut client, key, &set)

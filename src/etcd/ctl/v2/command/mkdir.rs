@@ -1,27 +1,27 @@
 //! `mkdir` (create), `setdir` (create or update) and `updatedir` (update).
 
-use super::{End, client_and_key, server_error};
+use super::{ExitError, client_and_key, server_error};
 use crate::v2::{
     Context,
-    keys::{self, Before, Set},
+    keys::{self, PrevExist, Set},
 };
 
 /// `mkdir`.
-pub fn make(context: &Context) -> Result<(), End> {
-    write(context, Before::Nothing)
+pub fn make(context: &Context) -> Result<(), ExitError> {
+    write(context, PrevExist::Nothing)
 }
 
 /// `setdir`.
-pub fn set(context: &Context) -> Result<(), End> {
-    write(context, Before::Anything)
+pub fn set(context: &Context) -> Result<(), ExitError> {
+    write(context, PrevExist::Anything)
 }
 
 /// `updatedir`.
-pub fn update(context: &Context) -> Result<(), End> {
-    write(context, Before::Something)
+pub fn update(context: &Context) -> Result<(), ExitError> {
+    write(context, PrevExist::Something)
 }
 
-fn write(context: &Context, before: Before) -> Result<(), End> {
+fn write(context: &Context, before: PrevExist) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let set = Set {
         dir: true,

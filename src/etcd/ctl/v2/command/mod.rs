@@ -20,16 +20,16 @@ pub mod watch;
 use std::io::Read as _;
 
 use super::{
-    Context, End,
+    Context, ExitError,
     client::{Client, Failure},
     code,
 };
 
 /// What a command does.
-pub type Action = fn(&Context) -> Result<(), End>;
+pub type Action = fn(&Context) -> Result<(), ExitError>;
 
 /// Returns the client and the key argument. Client errors are reported before a missing key.
-fn client_and_key(context: &Context) -> Result<(Client, &str), End> {
+fn client_and_key(context: &Context) -> Result<(Client, &str), ExitError> {
     let client = Client::new(context)?;
     match context.args.first() {
         Some(key) => Ok((client, key)),
@@ -37,21 +37,21 @@ fn client_and_key(context: &Context) -> Result<(Client, &str), End> {
     }
 }
 
-fn bad_args(text: &str) -> End {
-    End::error(code::BAD_ARGS, &Failure::Other(text.to_owned()))
+fn bad_args(text: &str) -> ExitError {
+    ExitError::error(code::BAD_ARGS, &Failure::Other(text.to_owned()))
 }
 
-fn server_error(failure: Failure) -> End {
-    End::error(code::SERVER_ERROR, &failure)
+fn server_error(failure: Failure) -> ExitError {
+    ExitError::error(code::SERVER_ERROR, &failure)
 }
 
 /// A failure without a prefix, as the member and user commands print it.
-fn plain(failure: impl std::fmt::Display) -> End {
-    End::line(code::ERROR, failure)
+fn plain(failure: impl std::fmt::Display) -> ExitError {
+    ExitError::line(code::ERROR, failure)
 }
 
 /// The second word, or all of standard input.
-fn value(context: &Context) -> Result<String, End> {
+fn value(context: &Context) -> Result<String, ExitError> {
     if let Some(value) = context.args.get(1) {
         return Ok(value.clone());
     }

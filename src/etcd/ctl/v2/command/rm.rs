@@ -1,13 +1,13 @@
 //! `rm`.
 
-use super::{End, client_and_key, server_error};
+use super::{ExitError, client_and_key, server_error};
 use crate::v2::{
     Context,
     keys::{self, Delete},
 };
 
 /// Removes a key or a directory.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let delete = Delete {
         dir: context.is_set("dir"),
         recursive: context.is_set("recursive"),
@@ -18,7 +18,7 @@ pub fn run(context: &Context) -> Result<(), End> {
 }
 
 /// Removes, and shows what was there unless it was a directory.
-pub(super) fn remove(context: &Context, delete: &Delete) -> Result<(), End> {
+pub(super) fn remove(context: &Context, delete: &Delete) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let response = keys::delete(&mut client, key, delete).map_err(server_error)?;
     if !response.node.dir || context.output() != "simple" {

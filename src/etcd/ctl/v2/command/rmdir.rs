@@ -1,10 +1,10 @@
 //! `rmdir`.
 
-use super::{End, rm::remove};
+use super::{ExitError, rm::remove};
 use crate::v2::{Context, keys::Delete};
 
 /// Removes an empty directory or a key.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let delete = Delete {
         dir: true,
         ..Delete::default()

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    End,
+    ExitError,
     auth::{ask, client, request},
     plain,
 };
@@ -38,7 +38,7 @@ struct Role {
     revoke: Option<Permissions>,
 }
 
-fn client_and_name(context: &Context) -> Result<(Client, &str), End> {
+fn client_and_name(context: &Context) -> Result<(Client, &str), ExitError> {
     let [name] = context.args.as_slice() else {
         return Err(plain("Please provide a role name"));
     };
@@ -55,7 +55,7 @@ fn fetch(client: &mut Client, name: &str) -> Result<Role, Failure> {
 }
 
 /// `role add`.
-pub fn add(context: &Context) -> Result<(), End> {
+pub fn add(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     if fetch(&mut client, name).is_ok() {
         return Err(plain(format!("Role {name} already exists")));
@@ -72,7 +72,7 @@ pub fn add(context: &Context) -> Result<(), End> {
 }
 
 /// `role get`.
-pub fn get(context: &Context) -> Result<(), End> {
+pub fn get(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let role = fetch(&mut client, name).map_err(plain)?;
     say!("Role: {}\nKV Read:", role.role);
@@ -87,7 +87,7 @@ pub fn get(context: &Context) -> Result<(), End> {
 }
 
 /// `role list`.
-pub fn list(context: &Context) -> Result<(), End> {
+pub fn list(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     struct List {
         #[serde(default)]
@@ -109,7 +109,7 @@ pub fn list(context: &Context) -> Result<(), End> {
 }
 
 /// `role remove`.
-pub fn remove(context: &Context) -> Result<(), End> {
+pub fn remove(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let request = request("DELETE", &format!("roles/{name}"), None);
     ask(&mut client, &request, &[200, 201]).map_err(plain)?;
@@ -118,16 +118,16 @@ pub fn remove(context: &Context) -> Result<(), End> {
 }
 
 /// `role grant`.
-pub fn grant(context: &Context) -> Result<(), End> {
+pub fn grant(context: &Context) -> Result<(), ExitError> {
     change(context, true)
 }
 
 /// `role revoke`.
-pub fn revoke(context: &Context) -> Result<(), End> {
+pub fn revoke(context: &Context) -> Result<(), ExitError> {
     change(context, false)
 }
 
-fn change(context: &Context, grant: bool) -> Result<(), End> {
+fn change(context: &Context, grant: bool) -> Result<(), ExitError> {
     let path = context.text("path");
     if path.is_empty() {
         return Err(plain("No path specified; please use `--path`"));

@@ -1,13 +1,13 @@
 //! `set`.
 
-use super::{End, client_and_key, server_error, value};
+use super::{ExitError, client_and_key, server_error, value};
 use crate::v2::{
     Context,
     keys::{self, Set},
 };
 
 /// Sets the value of a key.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let set = Set {
         value: value(context)?,

@@ -1,18 +1,18 @@
 //! `update`.
 
-use super::{End, client_and_key, server_error, value};
+use super::{ExitError, client_and_key, server_error, value};
 use crate::v2::{
     Context,
-    keys::{self, Before, Set},
+    keys::{self, PrevExist, Set},
 };
 
 /// Updates an existing key.
-pub fn run(context: &Context) -> Result<(), End> {
+pub fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let set = Set {
         value: value(context)?,
         ttl: context.int("ttl"),
-        before: Before::Something,
+        before: PrevExist::Something,
         ..Set::default()
     };
     keys::set(&mut client, key, &set)

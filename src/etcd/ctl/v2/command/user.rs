@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    End,
+    ExitError,
     auth::{ask, client, request},
     plain,
 };
@@ -27,7 +27,7 @@ struct Change<'a> {
     revoke: &'a [String],
 }
 
-fn client_and_name(context: &Context) -> Result<(Client, &str), End> {
+fn client_and_name(context: &Context) -> Result<(Client, &str), ExitError> {
     let [name] = context.args.as_slice() else {
         return Err(plain("Please provide a username"));
     };
@@ -41,9 +41,9 @@ fn put(client: &mut Client, change: &Change<'_>, wanted: &[u16]) -> Result<(), F
 }
 
 /// `user add`.
-pub fn add(context: &Context) -> Result<(), End> {
+pub fn add(context: &Context) -> Result<(), ExitError> {
     let (mut client, word) = client_and_name(context)?;
-    let (name, password) = password::of(word, "New password: ")
+    let (name, password) = password::split_or_prompt(word, "New password: ")
         .map_err(|error| plain(format!("Error reading password: {error}")))?;
     let change = Change {
         user: &name,
@@ -56,7 +56,7 @@ pub fn add(context: &Context) -> Result<(), End> {
 }
 
 /// `user get`.
-pub fn get(context: &Context) -> Result<(), End> {
+pub fn get(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Role {
@@ -91,7 +91,7 @@ pub fn get(context: &Context) -> Result<(), End> {
 }
 
 /// `user list`.
-pub fn list(context: &Context) -> Result<(), End> {
+pub fn list(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     struct User {
         user: String,
@@ -114,7 +114,7 @@ pub fn list(context: &Context) -> Result<(), End> {
 }
 
 /// `user remove`.
-pub fn remove(context: &Context) -> Result<(), End> {
+pub fn remove(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let what = format!("users/{name}");
     ask(&mut client, &request("DELETE", &what, None), &[200, 201]).map_err(plain)?;
@@ -123,7 +123,7 @@ pub fn remove(context: &Context) -> Result<(), End> {
 }
 
 /// `user grant`.
-pub fn grant(context: &Context) -> Result<(), End> {
+pub fn grant(context: &Context) -> Result<(), ExitError> {
     change_roles(context, |name, roles| Change {
         user: name,
         grant: roles,
@@ -132,7 +132,7 @@ pub fn grant(context: &Context) -> Result<(), End> {
 }
 
 /// `user revoke`.
-pub fn revoke(context: &Context) -> Result<(), End> {
+pub fn revoke(context: &Context) -> Result<(), ExitError> {
     change_roles(context, |name, roles| Change {
         user: name,
         revoke: roles,
@@ -143,7 +143,7 @@ pub fn revoke(context: &Context) -> Result<(), End> {
 fn change_roles(
     context: &Context,
     change: impl for<'a> Fn(&'a str, &'a [String]) -> Change<'a>,
-) -> Result<(), End> {
+) -> Result<(), ExitError> {
     let roles = context.list("roles");
     if roles.is_empty() {
         return Err(plain("No roles specified; please use `--roles`"));
@@ -155,7 +155,7 @@ fn change_roles(
 }
 
 /// `user passwd`.
-pub fn passwd(context: &Context) -> Result<(), End> {
+pub fn passwd(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let password = password::ask("New password: ")
         .map_err(|error| plain(format!("Error reading password: {error}")))?;

@@ -1,8 +1,8 @@
 //! Differential tests against etcd 3.5.16: the same requests must produce the same responses,
 //! events, hashes and file.
 
-mod dice;
 mod member;
+mod rng;
 mod watches;
 
 use std::path::Path;
@@ -13,8 +13,8 @@ use wire::raftpb::{ConfChange, ConfChangeType, ConfState};
 
 use super::*;
 use crate::Member;
-use dice::{Dice, random_put, random_txn};
 use member::{Clients, Reference, binary, free_url};
+use rng::{Rng, random_put, random_txn};
 
 /// Checks our answer against the reference's, if it runs, and returns the encoded answer.
 /// `clear` removes what differs between clusters.
@@ -98,8 +98,8 @@ fn clear_txn(txn: &mut pb::TxnResponse) {
     only_revision(&mut txn.header);
 }
 
-async fn random_txn_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Clients>) -> Vec<u8> {
-    let txn = random_txn(dice, 2);
+async fn random_txn_step(rng: &mut Rng, bench: &Fixture, clients: Option<&mut Clients>) -> Vec<u8> {
+    let txn = random_txn(rng, 2);
     let what = format!("{txn:?}");
     let theirs = ask!(clients.kv.txn, txn);
     if let Err(refused) = crate::check_txn_request(&txn, 128) {
@@ -112,16 +112,16 @@ async fn random_txn_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Cl
     outcome(mine, theirs, clear_txn, &what)
 }
 
-async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Clients>) -> Vec<u8> {
-    match dice.roll(20) {
+async fn random_step(rng: &mut Rng, bench: &Fixture, clients: Option<&mut Clients>) -> Vec<u8> {
+    match rng.roll(20) {
         0..=7 => {
-            let request = random_put(dice);
+            let request = random_put(rng);
             compare!(bench, Put, put, request, clients.kv.put)
         }
         8..=10 => {
             let request = pb::DeleteRangeRequest {
-                prev_kv: dice.roll(2) == 0,
-                ..delete(&dice.key(), if dice.roll(2) == 0 { "" } else { "k99" })
+                prev_kv: rng.roll(2) == 0,
+                ..delete(&rng.key(), if rng.roll(2) == 0 { "" } else { "k99" })
             };
             compare!(
                 bench,
@@ -131,11 +131,11 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Client
                 clients.kv.delete_range
             )
         }
-        11..=15 => random_txn_step(dice, bench, clients).await,
+        11..=15 => random_txn_step(rng, bench, clients).await,
         16 => {
             let request = pb::LeaseGrantRequest {
                 ttl: 500,
-                id: 1 + dice.roll(5) as i64,
+                id: 1 + rng.roll(5) as i64,
             };
             compare!(
                 bench,
@@ -147,7 +147,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Client
         }
         17 => {
             let request = pb::LeaseRevokeRequest {
-                id: 1 + dice.roll(5) as i64,
+                id: 1 + rng.roll(5) as i64,
             };
             compare!(
                 bench,
@@ -158,7 +158,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Client
             )
         }
         18 => {
-            let revision = bench.store.revision() + 1 - dice.roll(40) as i64;
+            let revision = bench.store.revision() + 1 - rng.roll(40) as i64;
             let request = pb::CompactionRequest {
                 revision,
                 physical: true,
@@ -168,17 +168,17 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Client
             answer
         }
         _ => {
-            let revision = bench.store.revision() + 1 - dice.roll(30) as i64;
+            let revision = bench.store.revision() + 1 - rng.roll(30) as i64;
             let request = pb::RangeRequest {
                 revision,
-                limit: dice.roll(5) as i64,
-                sort_order: dice.roll(3) as i32,
-                sort_target: dice.roll(5) as i32,
-                keys_only: dice.roll(4) == 0,
-                count_only: dice.roll(6) == 0,
-                max_create_revision: (dice.roll(2) * 30) as i64,
-                min_mod_revision: (dice.roll(2) * 20) as i64,
-                ..range(&dice.key(), "\0")
+                limit: rng.roll(5) as i64,
+                sort_order: rng.roll(3) as i32,
+                sort_target: rng.roll(5) as i32,
+                keys_only: rng.roll(4) == 0,
+                count_only: rng.roll(6) == 0,
+                max_create_revision: (rng.roll(2) * 30) as i64,
+                min_mod_revision: (rng.roll(2) * 20) as i64,
+                ..range(&rng.key(), "\0")
             };
             let what = format!("{request:?}");
             let theirs = ask!(clients.kv.range, request);
@@ -197,9 +197,9 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Client
 }
 
 async fn compare_hashes(
-    bench: &Bench,
+    bench: &Fixture,
     clients: &mut Option<Clients>,
-    dice: &mut Dice,
+    rng: &mut Rng,
     seen: &mut Transcript,
 ) {
     let newest = bench.store.revision();
@@ -207,7 +207,7 @@ async fn compare_hashes(
     for revision in [
         0,
         oldest,
-        oldest + dice.roll((newest - oldest + 1) as u64) as i64,
+        oldest + rng.roll((newest - oldest + 1) as u64) as i64,
     ] {
         let (mine, _) = bench.store.hash_kv(revision).unwrap();
         let (hash, compacted) = (mine.hash, mine.compact_revision);
@@ -242,11 +242,11 @@ fn the_same_requests_give_the_same_answers_and_hashes() {
 fn same_answers(seed: u64) {
     runtime().block_on(async {
         let (_reference, mut clients) = start_if_live().await;
-        let bench = Bench::new();
-        let mut dice = Dice(seed);
+        let bench = Fixture::new();
+        let mut rng = Rng(seed);
         let (mut seen, mut answers) = (Transcript::default(), Vec::new());
         for n in 0..1000 {
-            answers.extend(random_step(&mut dice, &bench, clients.as_mut()).await);
+            answers.extend(random_step(&mut rng, &bench, clients.as_mut()).await);
             if n % 200 == 199 {
                 bench.store.commit().unwrap();
             }
@@ -256,7 +256,7 @@ fn same_answers(seed: u64) {
                     testkit::digest(&answers),
                 );
                 answers.clear();
-                compare_hashes(&bench, &mut clients, &mut dice, &mut seen).await;
+                compare_hashes(&bench, &mut clients, &mut rng, &mut seen).await;
             }
         }
         // The hash that a compaction leaves is not stored; a restart forgets it.
@@ -286,10 +286,10 @@ fn a_database_of_the_reference_opens_here_and_stays_as_it_is() {
     let mut reference = Reference::start();
     let (hash, kvs) = runtime().block_on(async {
         let mut clients = reference.connect().await;
-        let bench = Bench::new();
-        let mut dice = Dice(7);
+        let bench = Fixture::new();
+        let mut rng = Rng(7);
         for _ in 0..300 {
-            random_step(&mut dice, &bench, Some(&mut clients)).await;
+            random_step(&mut rng, &bench, Some(&mut clients)).await;
         }
         let everything = clients.kv.range(range("\0", "\0")).await.unwrap();
         (clients.hash_kv(0).await, everything.into_inner().kvs)
@@ -323,7 +323,7 @@ fn a_database_of_the_reference_opens_here_and_stays_as_it_is() {
 }
 
 /// The log of a new member until it serves, as the reference writes it.
-fn bootstrap(bench: &Bench, peer: &str, client: &str) {
+fn bootstrap(bench: &Fixture, peer: &str, client: &str) {
     let member = Member {
         id: crate::member_id(&[peer.to_owned()], "etcd-cluster", None),
         peer_urls: vec![peer.to_owned()],
@@ -376,11 +376,11 @@ fn the_whole_database_hashes_as_the_reference_hashes_it() {
     let mut reference = Reference::start();
     runtime().block_on(async {
         let mut clients = reference.connect().await;
-        let bench = Bench::new();
+        let bench = Fixture::new();
         bootstrap(&bench, &reference.peer, &reference.client);
-        let mut dice = Dice(99);
+        let mut rng = Rng(99);
         for n in 0..400 {
-            random_step(&mut dice, &bench, Some(&mut clients)).await;
+            random_step(&mut rng, &bench, Some(&mut clients)).await;
             if n % 40 == 0 {
                 let theirs = clients.maintenance.hash(pb::HashRequest {}).await;
                 let mine = bench.store.hash().unwrap().0;
@@ -393,12 +393,12 @@ fn the_whole_database_hashes_as_the_reference_hashes_it() {
 #[test]
 #[ignore = "needs upstream programs to open our files"]
 fn the_reference_restores_and_serves_a_database_made_here() {
-    let bench = Bench::new();
-    let mut dice = Dice(77);
+    let bench = Fixture::new();
+    let mut rng = Rng(77);
     for n in 0..2000 {
         // Some are refused, which is as good a history as any.
-        let _ = bench.apply(request_put(random_put(&mut dice)));
-        let txn = random_txn(&mut dice, 2);
+        let _ = bench.apply(request_put(random_put(&mut rng)));
+        let txn = random_txn(&mut rng, 2);
         if crate::check_txn_request(&txn, 128).is_ok() {
             let _ = bench.txn(txn);
         }

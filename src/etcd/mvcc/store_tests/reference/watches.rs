@@ -8,17 +8,17 @@ use wire::mvccpb::Event;
 use super::*;
 use crate::{Wake, WatchStream};
 
-struct Deaf;
+struct NoWake;
 
-impl Wake for Deaf {
+impl Wake for NoWake {
     fn wake(&self) {}
 }
 
 /// The events of a watch up to a revision, or at which revision it was cut off.
-type Seen = std::result::Result<Vec<Event>, i64>;
+type KeyRevision = std::result::Result<Vec<Event>, i64>;
 
-fn mine(bench: &Bench, request: &pb::WatchCreateRequest) -> Seen {
-    let stream: WatchStream = bench.store.watch_stream(Arc::new(Deaf));
+fn mine(bench: &Fixture, request: &pb::WatchCreateRequest) -> KeyRevision {
+    let stream: WatchStream = bench.store.watch_stream(Arc::new(NoWake));
     stream.create(request).unwrap();
     let mut events = Vec::new();
     loop {
@@ -37,7 +37,7 @@ fn mine(bench: &Bench, request: &pb::WatchCreateRequest) -> Seen {
 
 /// The reference tells nobody that a watch has caught up unless asked; a watch without
 /// history is waited for until it answers a request for progress.
-async fn theirs(clients: &mut Clients, request: pb::WatchCreateRequest) -> Seen {
+async fn theirs(clients: &mut Clients, request: pb::WatchCreateRequest) -> KeyRevision {
     use pb::watch_request::RequestUnion;
     let (sender, requests) = tokio::sync::mpsc::unbounded_channel();
     let send = |union| {
@@ -76,24 +76,24 @@ fn watches_of_the_past_show_the_same_events() {
     runtime().block_on(async {
         let (_reference, mut clients) = start_if_live().await;
         let mut answers = Transcript::default();
-        let bench = Bench::new();
-        let mut dice = Dice(31);
+        let bench = Fixture::new();
+        let mut rng = Rng(31);
         for _ in 0..600 {
-            random_step(&mut dice, &bench, clients.as_mut()).await;
+            random_step(&mut rng, &bench, clients.as_mut()).await;
         }
         let newest = bench.store.revision();
         for n in 0..60 {
-            let start = newest - dice.roll(50) as i64;
+            let start = newest - rng.roll(50) as i64;
             let request = pb::WatchCreateRequest {
-                key: dice.key().into(),
-                range_end: ["", "k99", "\0"][dice.roll(3) as usize].into(),
+                key: rng.key().into(),
+                range_end: ["", "k99", "\0"][rng.roll(3) as usize].into(),
                 start_revision: start.max(1),
-                filters: match dice.roll(4) {
+                filters: match rng.roll(4) {
                     0 => vec![0],
                     1 => vec![1],
                     _ => vec![],
                 },
-                prev_kv: dice.roll(2) == 0,
+                prev_kv: rng.roll(2) == 0,
                 ..Default::default()
             };
             let seen = mine(&bench, &request);

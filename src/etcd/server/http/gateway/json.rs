@@ -42,12 +42,12 @@ struct Writer<'a> {
 impl Writer<'_> {
     /// "proto: (line 1:8): …", as `protobuf-go/internal/encoding/json` has it.
     fn error(&self, node: &Node<'_>, words: &str) -> String {
-        let (line, column) = text::place(self.text, node.start);
+        let (line, column) = text::line_and_column(self.text, node.start);
         format!("proto: (line {line}:{column}): {words}")
     }
 
     fn unexpected(&self, node: &Node<'_>) -> String {
-        let (line, column) = text::place(self.text, node.start);
+        let (line, column) = text::line_and_column(self.text, node.start);
         let token = node.token();
         format!("proto: syntax error (line {line}:{column}): unexpected token {token}")
     }
@@ -357,7 +357,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_txn_travels_both_ways() {
+    fn a_txn_round_trips() {
         let text = json!({
             "compare": [{ "result": "EQUAL", "target": "VALUE", "key": "YQ==", "value": "Yg==" }],
             "success": [{ "requestRange": { "key": "YQ", "revision": -1, "limit": "9007199254740993" } }],
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_named() {
+    fn type_mismatches_are_reported() {
         let read = |text: &str| to_bytes(Schema::get(), ".etcdserverpb.RangeRequest", text);
         for (text, wanted) in [
             (

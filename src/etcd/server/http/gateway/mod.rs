@@ -99,12 +99,12 @@ pub struct Gateway {
 }
 
 /// A gRPC status that is not OK.
-struct Failed {
+struct GrpcError {
     code: Code,
     message: String,
 }
 
-impl Failed {
+impl GrpcError {
     fn invalid(message: impl Into<String>) -> Self {
         Self {
             code: Code::InvalidArgument,
@@ -113,7 +113,7 @@ impl Failed {
     }
 
     /// The status in the headers or trailers of a gRPC response, if it is not OK.
-    fn of(headers: &HeaderMap) -> Option<Self> {
+    fn from_headers(headers: &HeaderMap) -> Option<Self> {
         let status = tonic::Status::from_header_map(headers)?;
         (status.code() != Code::Ok).then(|| Self {
             code: status.code(),
@@ -181,14 +181,14 @@ impl Gateway {
     pub async fn handle(&self, request: Request) -> Response {
         let path = request.uri().path().replacen("/v3beta/", "/v3/", 1);
         let Some((_, name)) = ROUTES.iter().find(|(known, _)| *known == path) else {
-            return Failed {
+            return GrpcError {
                 code: Code::NotFound,
                 message: "Not Found".into(),
             }
             .response();
         };
         if request.method() != http::Method::POST {
-            return Failed {
+            return GrpcError {
                 code: Code::Unimplemented,
                 message: "Method Not Allowed".into(),
             }
@@ -196,7 +196,7 @@ impl Gateway {
         }
         let grpc_path = grpc_path(name);
         let Some(method) = Schema::get().method(&grpc_path) else {
-            return Failed {
+            return GrpcError {
                 code: Code::Unimplemented,
                 message: format!("unknown method {grpc_path}"),
             }
@@ -213,7 +213,7 @@ impl Gateway {
         method: &'static Method,
         path: &str,
         request: Request,
-    ) -> Result<Response, Failed> {
+    ) -> Result<Response, GrpcError> {
         let metadata = metadata(request.headers());
         let backlog = request.extensions().get().cloned().unwrap_or_default();
         let grpc = self.grpc.for_connection(backlog);
@@ -225,10 +225,10 @@ impl Gateway {
             .collect()
             .await;
         let body = body
-            .map_err(|error| Failed::invalid(error.to_string()))?
+            .map_err(|error| GrpcError::invalid(error.to_string()))?
             .to_bytes();
         let body = String::from_utf8_lossy(&body);
-        let messages = messages(&body, method.streams_in).map_err(Failed::invalid)?;
+        let messages = messages(&body, method.streams_in).map_err(GrpcError::invalid)?;
         if messages.is_empty() {
             // etcd sends an empty response to an empty request stream.
             let mut response = answer::status(StatusCode::OK);
@@ -239,12 +239,12 @@ impl Gateway {
         }
         let mut framed = BytesMut::new();
         for message in messages {
-            let bytes =
-                json::to_bytes(Schema::get(), &method.input, message).map_err(Failed::invalid)?;
+            let bytes = json::to_bytes(Schema::get(), &method.input, message)
+                .map_err(GrpcError::invalid)?;
             framed.put_u8(0);
             framed.put_u32(
                 u32::try_from(bytes.len())
-                    .map_err(|_| Failed::invalid("the message is too long"))?,
+                    .map_err(|_| GrpcError::invalid("the message is too long"))?,
             );
             framed.extend_from_slice(&bytes);
         }
@@ -255,11 +255,11 @@ impl Gateway {
             .header(header::CONTENT_TYPE, "application/grpc")
             .header(header::TE, "trailers")
             .body(Body::from(framed.freeze()))
-            .map_err(|error| Failed::invalid(error.to_string()))?;
+            .map_err(|error| GrpcError::invalid(error.to_string()))?;
         call_request.headers_mut().extend(metadata);
         let permit = Arc::clone(&self.streams).acquire_owned().await.ok();
         let (parts, body) = grpc.call(call_request).await.into_parts();
-        if let Some(failed) = Failed::of(&parts.headers) {
+        if let Some(failed) = GrpcError::from_headers(&parts.headers) {
             if method.streams_out {
                 return Ok(failed.stream_response());
             }
@@ -269,7 +269,7 @@ impl Gateway {
             }
             return Ok(response);
         }
-        let mut answers = Answers {
+        let mut answers = ResponseStream {
             body,
             buffer: BytesMut::new(),
             output: &method.output,
@@ -388,16 +388,16 @@ pub(crate) fn parse_for_all_routes(body: &str) -> Vec<String> {
 }
 
 /// The messages of a gRPC response.
-struct Answers {
+struct ResponseStream {
     body: Body,
     buffer: BytesMut,
     output: &'static str,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
-impl Answers {
+impl ResponseStream {
     /// Waits until the first message begins to arrive, or the stream ends.
-    async fn prefetch(&mut self) -> Result<(), Failed> {
+    async fn prefetch(&mut self) -> Result<(), GrpcError> {
         let Some(Ok(frame)) = self.body.frame().await else {
             return Ok(());
         };
@@ -406,13 +406,13 @@ impl Answers {
         }
         frame
             .trailers_ref()
-            .and_then(Failed::of)
+            .and_then(GrpcError::from_headers)
             .map_or(Ok(()), Err)
     }
 
     /// The next message; `None` if the stream ended successfully.
-    async fn next(&mut self) -> Result<Option<Json>, Failed> {
-        let internal = |message: String| Failed {
+    async fn next(&mut self) -> Result<Option<Json>, GrpcError> {
+        let internal = |message: String| GrpcError {
             code: Code::Internal,
             message,
         };
@@ -428,7 +428,8 @@ impl Answers {
                 Some(Ok(frame)) => match frame.into_data() {
                     Ok(data) => self.buffer.extend_from_slice(&data),
                     Err(frame) => {
-                        if let Some(failed) = frame.trailers_ref().and_then(Failed::of) {
+                        if let Some(failed) = frame.trailers_ref().and_then(GrpcError::from_headers)
+                        {
                             return Err(failed);
                         }
                     }

@@ -45,7 +45,7 @@ impl Node<'_> {
 }
 
 /// Line and column of an offset, both from 1; columns count characters.
-pub(super) fn place(text: &str, offset: usize) -> (usize, usize) {
+pub(super) fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     let before = &text[..offset];
     let line = before.matches('\n').count() + 1;
     let begin = before.rfind('\n').map_or(0, |at| at + 1);
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_json_is_told_in_gos_words() {
+    fn syntax_errors_match_go() {
         for (text, wanted) in [
             (
                 "nonsense",
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn values_know_their_places() {
+    fn values_record_their_positions() {
         let text = "{\"a\": [1,\n \"ü\\n\", true]}";
         let Kind::Object(fields) = read(text).expect("JSON").kind else {
             panic!("an object")
@@ -219,7 +219,7 @@ mod tests {
         let Kind::List(items) = &fields[0].1.kind else {
             panic!("a list")
         };
-        assert_eq!(place(text, items[1].start), (2, 2));
+        assert_eq!(line_and_column(text, items[1].start), (2, 2));
         assert_eq!(items[1].kind, Kind::String("\"ü\\n\"", "ü\n".into()));
         assert_eq!(items[2].token(), "true");
         assert_eq!(first_value(" 5 6"), Ok(Some((1, 2))));

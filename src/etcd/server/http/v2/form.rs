@@ -16,11 +16,11 @@ impl Form {
     /// Reads the query, and the body if it is a form.
     pub(super) async fn read(request: Request) -> (Parts, Result<Self, String>) {
         let (parts, body) = request.into_parts();
-        let form = Self::of(&parts, body).await;
+        let form = Self::from_parts(&parts, body).await;
         (parts, form)
     }
 
-    async fn of(parts: &Parts, body: Body) -> Result<Self, String> {
+    async fn from_parts(parts: &Parts, body: Body) -> Result<Self, String> {
         let mut fields = Vec::new();
         let mut wrong = None;
         let kind = parts

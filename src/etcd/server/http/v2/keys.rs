@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 use wire::etcdserverpb as pb;
 
 use super::{
-    V2Handler, X_ETCD_INDEX, X_RAFT_INDEX, X_RAFT_TERM, auth::Asked, form::Form, json,
+    V2Handler, X_ETCD_INDEX, X_RAFT_INDEX, X_RAFT_TERM, auth::AuthRequest, form::Form, json,
     refuse_method, set,
 };
 use crate::server::{EtcdError, Refused};
@@ -22,7 +22,7 @@ use crate::server::{EtcdError, Refused};
 /// An event as a client sees it; without nodes if it did not want them.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Shown {
+struct EventJson {
     action: Action,
     #[serde(skip_serializing_if = "Option::is_none")]
     node: Option<NodeView>,
@@ -30,8 +30,8 @@ struct Shown {
     prev_node: Option<NodeView>,
 }
 
-impl Shown {
-    fn of(event: &v2::Event) -> Self {
+impl EventJson {
+    fn new(event: &v2::Event) -> Self {
         let trimmed = |node: &NodeView| {
             let mut node = node.clone();
             node.trim_prefix(KEYS_PREFIX);
@@ -78,7 +78,7 @@ impl V2Handler {
             Err(error) => return refused(&error),
         };
         let key = String::from_utf8_lossy(key);
-        let asked = Asked::of_parts(&parts);
+        let asked = AuthRequest::from_parts(&parts);
         if !self.has_key_access(asked, &key, request.recursive).await {
             return no_auth();
         }
@@ -103,7 +103,7 @@ impl V2Handler {
             true => StatusCode::CREATED,
             false => StatusCode::OK,
         };
-        let mut shown = Shown::of(event);
+        let mut shown = EventJson::new(event);
         let writes = matches!(
             event.action,
             Action::Set | Action::CompareAndSwap | Action::Create | Action::Update
@@ -140,7 +140,7 @@ impl V2Handler {
                     event = next(&watcher, &notifier) => event?,
                     () = stopping.cancelled() => return None,
                 };
-                let line = Bytes::from(Shown::of(&event).to_line());
+                let line = Bytes::from(EventJson::new(&event).to_line());
                 let state = stream.then_some((watcher, notifier));
                 Some((Ok::<_, std::convert::Infallible>(line), state))
             }

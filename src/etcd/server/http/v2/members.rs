@@ -7,7 +7,7 @@ use mvcc::{Error as State, Member, v2};
 use serde::{Deserialize, Serialize};
 use wire::etcdserverpb as pb;
 
-use super::{V2Handler, auth::Asked, internal_error, json, refusal, refuse_method};
+use super::{V2Handler, auth::AuthRequest, internal_error, json, refusal, refuse_method};
 use crate::{
     answer,
     server::{Caller, EtcdError},
@@ -17,7 +17,7 @@ use crate::{
 const LIMIT: usize = 10 << 20;
 
 #[derive(Serialize)]
-struct Shown<'a> {
+struct MemberJson<'a> {
     id: String,
     name: &'a str,
     #[serde(rename = "peerURLs")]
@@ -26,8 +26,8 @@ struct Shown<'a> {
     client_urls: &'a [String],
 }
 
-impl<'a> Shown<'a> {
-    fn of(member: &'a Member) -> Self {
+impl<'a> MemberJson<'a> {
+    fn new(member: &'a Member) -> Self {
         Self {
             id: format!("{:x}", member.id),
             name: &member.name,
@@ -39,10 +39,10 @@ impl<'a> Shown<'a> {
 
 #[derive(Serialize)]
 struct List<'a> {
-    members: Vec<Shown<'a>>,
+    members: Vec<MemberJson<'a>>,
 }
 
-fn line(status: StatusCode, value: &impl Serialize) -> Response {
+fn json_line(status: StatusCode, value: &impl Serialize) -> Response {
     json(status, go::json::marshal(value) + "\n")
 }
 
@@ -66,7 +66,11 @@ impl V2Handler {
         if let Some(refused) = refuse_method(request.method(), &["GET", "POST", "DELETE", "PUT"]) {
             return refused;
         }
-        if request.method() != Method::GET && !self.has_root_access(Asked::of(&request)).await {
+        if request.method() != Method::GET
+            && !self
+                .has_root_access(AuthRequest::from_request(&request))
+                .await
+        {
             return refusal(StatusCode::UNAUTHORIZED, "Insufficient credentials");
         }
         let name = rest.strip_prefix('/').unwrap_or(rest);
@@ -88,14 +92,14 @@ impl V2Handler {
     fn show_members(&self, name: &str) -> Response {
         let members = self.server.membership();
         match name {
-            "" => line(
+            "" => json_line(
                 StatusCode::OK,
                 &List {
-                    members: members.members.values().map(Shown::of).collect(),
+                    members: members.members.values().map(MemberJson::new).collect(),
                 },
             ),
             "leader" => match members.members.get(&self.server.leader()) {
-                Some(leader) => line(StatusCode::OK, &Shown::of(leader)),
+                Some(leader) => json_line(StatusCode::OK, &MemberJson::new(leader)),
                 None => refusal(StatusCode::SERVICE_UNAVAILABLE, "During election"),
             },
             _ => refusal(StatusCode::NOT_FOUND, "Not found"),
@@ -121,7 +125,7 @@ impl V2Handler {
                     client_urls: member.client_ur_ls,
                     is_learner: false,
                 };
-                line(StatusCode::CREATED, &Shown::of(&member))
+                json_line(StatusCode::CREATED, &MemberJson::new(&member))
             }
             Err(error) => conflict(&error).unwrap_or_else(|| internal_error(&error)),
         }
@@ -193,7 +197,7 @@ fn no_such_member(id: &str) -> Response {
 /// The peer URLs that the body of a request names, sorted.
 async fn peer_urls(request: Request) -> Result<Vec<String>, Response> {
     #[derive(Deserialize)]
-    struct Asked {
+    struct PeerUrlsBody {
         #[serde(rename = "peerURLs", default)]
         peer_urls: Option<Vec<String>>,
     }
@@ -218,13 +222,13 @@ async fn peer_urls(request: Request) -> Result<Vec<String>, Response> {
         .await
         .map_err(|error| bad(error.to_string()))?
         .to_bytes();
-    let asked: Asked =
-        serde_json::from_slice(&body).map_err(|error| bad(go_words(&body, &error)))?;
+    let asked: PeerUrlsBody =
+        serde_json::from_slice(&body).map_err(|error| bad(go_message(&body, &error)))?;
     mvcc::check_member_urls(&asked.peer_urls.unwrap_or_default()).map_err(bad)
 }
 
 /// Go's message for truncated JSON; our own for other errors.
-fn go_words(body: &[u8], error: &serde_json::Error) -> String {
+fn go_message(body: &[u8], error: &serde_json::Error) -> String {
     if error.is_eof() || body.is_empty() {
         return "unexpected end of JSON input".to_owned();
     }

@@ -82,7 +82,7 @@ impl Driver {
             Err(error) => {
                 for (id, _) in batch {
                     let error = EtcdError::Storage(error.to_string());
-                    self.outlets.waiters.tell(id, Outcome::Dropped(error));
+                    self.outlets.waiters.notify(id, Outcome::Dropped(error));
                 }
             }
         }

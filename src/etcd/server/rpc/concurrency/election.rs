@@ -152,7 +152,7 @@ struct Ended;
 
 type Observer = mpsc::Sender<Result<LeaderResponse, Status>>;
 
-async fn tell(to: &Observer, header: ResponseHeader, kv: KeyValue) -> Result<(), Ended> {
+async fn send_leader(to: &Observer, header: ResponseHeader, kv: KeyValue) -> Result<(), Ended> {
     let response = LeaderResponse {
         header: Some(header),
         kv: Some(kv),
@@ -189,7 +189,7 @@ impl Caller {
                 None => self.first_put(&prefix, header.revision).await?,
             };
             let (key, since) = (kv.key.clone(), header.revision + 1);
-            tell(to, header, kv).await?;
+            send_leader(to, header, kv).await?;
             self.follow(key, since, to).await?;
         }
     }
@@ -227,7 +227,7 @@ impl Caller {
                     return Ok(());
                 }
                 if let Some(kv) = event.kv {
-                    tell(to, self.context.server.header_at(ready.revision), kv).await?;
+                    send_leader(to, self.context.server.header_at(ready.revision), kv).await?;
                 }
             }
         }

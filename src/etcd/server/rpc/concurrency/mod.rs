@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_are_named_as_the_reference_names_them() {
+    fn key_names_match_upstream() {
         let prefix = prefix(b"lock");
         assert_eq!(prefix, &b"lock/"[..]);
         assert_eq!(wire::request::prefix_end(&prefix), &b"lock0"[..]);

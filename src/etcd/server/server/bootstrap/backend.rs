@@ -23,7 +23,7 @@ impl Backend {
     /// Opens the database, creating it if it is missing or empty, and defragments it if the flags
     /// ask for that (`maybeDefragBackend`).
     pub(super) fn open(config: &Config, paths: &Paths) -> Result<Self, EtcdError> {
-        let mut opened = Self::open_as_it_is(config, paths)?;
+        let mut opened = Self::open_existing(config, paths)?;
         let threshold = config.bootstrap_defrag_threshold_bytes;
         if threshold == 0 {
             return Ok(opened);
@@ -51,7 +51,7 @@ impl Backend {
         Ok(opened)
     }
 
-    fn open_as_it_is(config: &Config, paths: &Paths) -> Result<Self, EtcdError> {
+    fn open_existing(config: &Config, paths: &Paths) -> Result<Self, EtcdError> {
         let begun = Instant::now();
         let mut options = bolt::Options {
             sync: !config.unsafe_no_fsync,
@@ -108,7 +108,7 @@ impl Backend {
             return Self::open(config, paths);
         };
         if index_of(&paths.db)? < snapshot {
-            take_over(paths, snapshotter, snapshot)?;
+            install_snapshot_db(paths, snapshotter, snapshot)?;
         }
         let opened = Self::open(config, paths)?;
         let (size, in_use) = (opened.db.size_bytes(), opened.db.in_use_bytes());
@@ -130,7 +130,11 @@ pub(crate) fn log_restored(store: &Store) {
 }
 
 /// Replaces the member's database with the one received with a raft snapshot.
-fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<(), EtcdError> {
+fn install_snapshot_db(
+    paths: &Paths,
+    snapshotter: &Snapshotter,
+    snapshot: u64,
+) -> Result<(), EtcdError> {
     let lost = |error: String| EtcdError::Panic {
         caller: "etcdserver/server.go:518",
         message: "failed to recover v3 backend from snapshot".into(),

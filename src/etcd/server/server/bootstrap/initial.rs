@@ -10,15 +10,15 @@ use super::super::{Config, EtcdError, Identity, PeerClient};
 use super::start_error;
 
 /// `--initial-cluster` as members.
-pub(super) struct Initial {
+pub(super) struct InitialCluster {
     pub(super) own: Member,
     pub(super) members: Vec<Member>,
 }
 
-impl Initial {
+impl InitialCluster {
     /// Checks what can be checked without a network (`VerifyBootstrap`,
     /// `VerifyJoinExisting`).
-    pub(super) fn of(config: &Config) -> Result<Self, EtcdError> {
+    pub(super) fn from_config(config: &Config) -> Result<Self, EtcdError> {
         let shown = || {
             let pairs: Vec<_> = config
                 .initial_cluster
@@ -67,7 +67,7 @@ impl Initial {
         if urls.iter().collect::<BTreeSet<_>>().len() < urls.len() {
             return Err(start_error(format!(
                 "initial cluster {} has duplicate url",
-                shown()
+                format_cluster()
             )));
         }
         if !same_urls(&own.peer_urls, &config.peer_urls) {
@@ -164,7 +164,7 @@ impl Initial {
                 "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs",
             ));
         };
-        let shown = shown(cluster_id, &existing);
+        let shown = format_cluster(cluster_id, &existing);
         let invalid =
             |why: String| start_error(format!("error validating peerURLs {shown}: {why}"));
         if existing.len() != self.members.len() {
@@ -197,7 +197,7 @@ impl Initial {
 }
 
 /// Formats a cluster as in etcd's error messages.
-fn shown(cluster_id: u64, members: &[Member]) -> String {
+fn format_cluster(cluster_id: u64, members: &[Member]) -> String {
     let members = members.iter().map(|member| {
         format!(
             "&{{ID:{:x} RaftAttributes:{{PeerURLs:[{}] IsLearner:{}}} Attributes:{{Name:{} \

@@ -13,7 +13,7 @@ use wire::{
 
 use super::{
     super::{Config, EtcdError, Identity, apply::Applied, cluster_log, snapshots, versions},
-    Backend, Boot, Paths, change_entry, memory_log, storage, wal_options,
+    Backend, Bootstrapped, Paths, change_entry, memory_log, storage, wal_options,
 };
 
 /// Recovers a member from an existing data directory.
@@ -21,7 +21,7 @@ pub(super) fn restart(
     config: &Config,
     paths: &Paths,
     snapshotter: Snapshotter,
-) -> Result<Boot, EtcdError> {
+) -> Result<Bootstrapped, EtcdError> {
     let known = wal::valid_snapshot_entries(&paths.wal).map_err(storage)?;
     let snapshot = match snapshotter.load_newest_available(&known) {
         Ok(snapshot) => Some(snapshot),
@@ -89,7 +89,7 @@ pub(super) fn restart(
         {
             hard_state.commit = hard_state.commit.max(applied.0);
         }
-        force_alone(
+        force_new_cluster(
             &mut wal,
             identity.member_id,
             snapshot.as_ref(),
@@ -129,7 +129,7 @@ pub(super) fn restart(
     versions::adopt(&backend.store)?;
     let metadata = snapshot.map(|snapshot| snapshot.metadata);
     let at = metadata.clone().unwrap_or_default();
-    Ok(Boot {
+    Ok(Bootstrapped {
         identity,
         backend,
         db_path: paths.db.clone(),
@@ -149,7 +149,7 @@ pub(super) fn restart(
 }
 
 /// `--force-new-cluster`: drops what is not committed and removes everyone else.
-fn force_alone(
+fn force_new_cluster(
     wal: &mut Wal,
     own: u64,
     snapshot: Option<&pb::Snapshot>,

@@ -6,14 +6,14 @@ use std::{path::Path, time::Duration};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::process::{Client, Plan, Whose};
+use super::process::{Client, Implementation, Plan};
 
 const WRITERS: usize = 3;
 
 /// A cheap, seeded sequence.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn roll(&mut self, below: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -86,10 +86,10 @@ async fn a_member_killed_again_and_again_loses_nothing() {
     .map(Into::into)
     .to_vec();
     let seed = 0x5eed;
-    let mut dice = Dice(seed);
+    let mut rng = Rng(seed);
     let mut known = [(0, 0); WRITERS];
     for round in 0..ROUNDS {
-        let member = plan.start(0, Whose::Ours);
+        let member = plan.start(0, Implementation::Ours);
         let client = plan.client(0);
         client.ready().await;
         let mut writers = JoinSet::new();
@@ -103,7 +103,7 @@ async fn a_member_killed_again_and_again_loses_nothing() {
             let client = client.clone();
             writers.spawn(async move { (at, count(client, key, found).await) });
         }
-        tokio::time::sleep(Duration::from_millis(5 + dice.roll(120))).await;
+        tokio::time::sleep(Duration::from_millis(5 + rng.roll(120))).await;
         member.kill();
         for (at, counted) in writers.join_all().await {
             known[at] = counted;
@@ -134,8 +134,10 @@ async fn a_cluster_whose_members_are_killed_loses_nothing() {
     .map(Into::into)
     .to_vec();
     let seed = 0xc105;
-    let mut dice = Dice(seed);
-    let mut members: Vec<_> = (0..3).map(|at| Some(plan.start(at, Whose::Ours))).collect();
+    let mut rng = Rng(seed);
+    let mut members: Vec<_> = (0..3)
+        .map(|at| Some(plan.start(at, Implementation::Ours)))
+        .collect();
     let clients: Vec<_> = (0..3).map(|at| plan.client(at)).collect();
     let mut acknowledged = 0;
     let mut sent = 0;
@@ -148,19 +150,19 @@ async fn a_cluster_whose_members_are_killed_loses_nothing() {
                 "seed {seed:#x}, round {round}: {found}, acknowledged was {acknowledged}, sent {sent}"
             );
         }
-        let victim = dice.roll(3) as usize;
+        let victim = rng.roll(3) as usize;
         let writer = plan.client((victim + 1) % 3);
         let from = value(&writer, "counter").await;
         let stop = CancellationToken::new();
         let counting = tokio::spawn(keep_counting(writer, from, stop.clone()));
-        tokio::time::sleep(Duration::from_millis(20 + dice.roll(200))).await;
+        tokio::time::sleep(Duration::from_millis(20 + rng.roll(200))).await;
         if let Some(member) = members[victim].take() {
             member.kill();
         }
         // The two that are left go on, with a new leader if necessary.
-        tokio::time::sleep(Duration::from_millis(dice.roll(900))).await;
+        tokio::time::sleep(Duration::from_millis(rng.roll(900))).await;
         check_db(&plan.dir(victim));
-        members[victim] = Some(plan.start(victim, Whose::Ours));
+        members[victim] = Some(plan.start(victim, Implementation::Ours));
         stop.cancel();
         (acknowledged, sent) = counting.await.unwrap();
     }

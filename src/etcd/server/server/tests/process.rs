@@ -28,7 +28,7 @@ fn member() {
 
 /// Which etcd implementation to run.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Whose {
+pub(crate) enum Implementation {
     Ours,
     Theirs,
 }
@@ -91,12 +91,12 @@ impl Plan {
     }
 
     /// Starts a member of the cluster as it is planned.
-    pub(crate) fn start(&self, at: usize, whose: Whose) -> Member {
+    pub(crate) fn start(&self, at: usize, whose: Implementation) -> Member {
         Member::start(self, self.args(at, self.ports.len()), at, whose)
     }
 
     /// Starts a member that was added to a cluster of those before it.
-    pub(crate) fn join(&self, at: usize, whose: Whose) -> Member {
+    pub(crate) fn join(&self, at: usize, whose: Implementation) -> Member {
         let mut args = self.args(at, at + 1);
         args.extend(["--initial-cluster-state".into(), "existing".into()]);
         Member::start(self, args, at, whose)
@@ -107,19 +107,19 @@ impl Plan {
 pub(crate) struct Member(Child);
 
 impl Member {
-    fn start(plan: &Plan, args: Vec<String>, at: usize, whose: Whose) -> Self {
+    fn start(plan: &Plan, args: Vec<String>, at: usize, whose: Implementation) -> Self {
         let log = File::options()
             .create(true)
             .append(true)
             .open(plan.home.join(format!("m{at}.log")))
             .unwrap();
         let mut command = match whose {
-            Whose::Theirs => {
+            Implementation::Theirs => {
                 let mut command = Command::new(reference("3.5/etcd"));
                 command.args(args);
                 command
             }
-            Whose::Ours => {
+            Implementation::Ours => {
                 let mut command = Command::new(std::env::current_exe().unwrap());
                 command.args(["--exact", "server::tests::process::member", "--nocapture"]);
                 let words: Vec<_> = std::iter::once("etcd".to_owned()).chain(args).collect();

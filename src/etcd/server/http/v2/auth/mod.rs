@@ -68,7 +68,7 @@ fn refused(status: StatusCode, text: impl Into<String>) -> Failure {
 }
 
 /// JSON with a line feed, as Go's encoder ends it.
-fn line(status: StatusCode, value: &impl serde::Serialize) -> Response {
+fn json_line(status: StatusCode, value: &impl serde::Serialize) -> Response {
     json(status, go::json::marshal(value) + "\n")
 }
 
@@ -113,15 +113,15 @@ fn basic(headers: &HeaderMap) -> Option<(String, String)> {
 
 /// The parts of a request that authorisation needs.
 #[derive(Clone, Copy)]
-pub(super) struct Asked<'a> {
+pub(super) struct AuthRequest<'a> {
     method: &'a Method,
     path: &'a str,
     headers: &'a HeaderMap,
     remote: Option<&'a Remote>,
 }
 
-impl<'a> Asked<'a> {
-    pub(super) fn of(request: &'a Request) -> Self {
+impl<'a> AuthRequest<'a> {
+    pub(super) fn from_request(request: &'a Request) -> Self {
         Self {
             method: request.method(),
             path: request.uri().path(),
@@ -130,7 +130,7 @@ impl<'a> Asked<'a> {
         }
     }
 
-    pub(super) fn of_parts(parts: &'a http::request::Parts) -> Self {
+    pub(super) fn from_parts(parts: &'a http::request::Parts) -> Self {
         Self {
             method: &parts.method,
             path: parts.uri.path(),
@@ -159,7 +159,7 @@ impl V2Handler {
     }
 
     /// Authenticates a user by basic auth.
-    async fn user_by_password(&self, asked: Asked<'_>) -> Option<store::User> {
+    async fn user_by_password(&self, asked: AuthRequest<'_>) -> Option<store::User> {
         let Some((name, password)) = basic(asked.headers) else {
             crate::warn!("v2http/client_auth.go:47", "malformed basic auth encoding");
             return None;
@@ -175,7 +175,7 @@ impl V2Handler {
     /// Authenticates a user by client certificate, if `--client-cert-auth` is set. etcd 3.5.16 also
     /// accepts the names of the CAs in the chain. We don't, because a CA's name would let its
     /// clients impersonate that user.
-    async fn user_by_certificate(&self, asked: Asked<'_>) -> Option<store::User> {
+    async fn user_by_certificate(&self, asked: AuthRequest<'_>) -> Option<store::User> {
         if !self.server.config().client_cert_auth {
             return None;
         }
@@ -192,7 +192,7 @@ impl V2Handler {
     }
 
     /// Whether a request may manage the cluster.
-    pub(super) async fn has_root_access(&self, asked: Asked<'_>) -> bool {
+    pub(super) async fn has_root_access(&self, asked: AuthRequest<'_>) -> bool {
         if !self.auth_store().is_enabled().await {
             return true;
         }
@@ -213,7 +213,7 @@ impl V2Handler {
     /// Whether a request may read or write a key, or its whole subtree.
     pub(super) async fn has_key_access(
         &self,
-        asked: Asked<'_>,
+        asked: AuthRequest<'_>,
         key: &str,
         recursive: bool,
     ) -> bool {
@@ -234,7 +234,7 @@ impl V2Handler {
         };
         for name in user.roles.iter().flatten() {
             let role = store.role(name, false).await;
-            if role.is_ok_and(|role| role.may(key, asked.writes(), recursive)) {
+            if role.is_ok_and(|role| role.allows(key, asked.writes(), recursive)) {
                 return true;
             }
         }
@@ -243,11 +243,11 @@ impl V2Handler {
         false
     }
 
-    async fn has_guest_access(&self, asked: Asked<'_>, key: &str) -> bool {
+    async fn has_guest_access(&self, asked: AuthRequest<'_>, key: &str) -> bool {
         let Ok(guest) = self.auth_store().role(store::GUEST, false).await else {
             return false;
         };
-        if guest.may(key, asked.writes(), false) {
+        if guest.allows(key, asked.writes(), false) {
             return true;
         }
         crate::warn!("v2http/client_auth.go:179", "invalid access for a guest role on key",
@@ -282,7 +282,10 @@ impl V2Handler {
         if let Some(refused) = refuse_method(request.method(), allowed) {
             return refused;
         }
-        if !self.has_root_access(Asked::of(&request)).await {
+        if !self
+            .has_root_access(AuthRequest::from_request(&request))
+            .await
+        {
             return no_auth();
         }
         let answered = match (pieces[0], name) {
@@ -303,13 +306,17 @@ impl V2Handler {
             return refused;
         }
         let reads = request.method() == Method::GET;
-        if !reads && !self.has_root_access(Asked::of(&request)).await {
+        if !reads
+            && !self
+                .has_root_access(AuthRequest::from_request(&request))
+                .await
+        {
             return no_auth();
         }
         let store = self.auth_store();
         let enabled = store.is_enabled().await;
         let answered = match *request.method() {
-            Method::GET => Ok(line(StatusCode::OK, &Enabled { enabled })),
+            Method::GET => Ok(json_line(StatusCode::OK, &Enabled { enabled })),
             Method::PUT => store.enable().await.map(|()| done()),
             _ => store.disable().await.map(|()| done()),
         };

@@ -5,7 +5,7 @@ use http::{Method, StatusCode};
 use serde::Serialize;
 
 use super::{
-    Failure, V2Handler, done, line, read_body, refusal,
+    Failure, V2Handler, done, json_line, read_body, refusal,
     store::{Permissions, Role},
 };
 
@@ -21,13 +21,13 @@ impl V2Handler {
         for name in store.roles().await? {
             roles.push(store.role(&name, false).await?);
         }
-        Ok(line(StatusCode::OK, &List { roles }))
+        Ok(json_line(StatusCode::OK, &List { roles }))
     }
 
     pub(super) async fn one_role(&self, request: Request, name: &str) -> Result<Response, Failure> {
         let store = self.auth_store();
         match *request.method() {
-            Method::GET => Ok(line(StatusCode::OK, &store.role(name, false).await?)),
+            Method::GET => Ok(json_line(StatusCode::OK, &store.role(name, false).await?)),
             Method::PUT => self.put_role(request, name).await,
             _ => store.delete_role(name).await.map(|()| done()),
         }
@@ -46,11 +46,11 @@ impl V2Handler {
         let store = self.auth_store();
         if none(&role.grant) && none(&role.revoke) {
             store.create_role(&role).await?;
-            return Ok(line(StatusCode::CREATED, &role));
+            return Ok(json_line(StatusCode::CREATED, &role));
         }
         if !role.permissions.is_empty() {
             return bad("Role JSON contains both permissions and grant/revoke");
         }
-        Ok(line(StatusCode::OK, &store.update_role(&role).await?))
+        Ok(json_line(StatusCode::OK, &store.update_role(&role).await?))
     }
 }

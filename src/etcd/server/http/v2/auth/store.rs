@@ -141,7 +141,7 @@ impl Role {
     }
 
     /// Whether the role grants access to a key, or to its whole subtree if `recursive`.
-    pub(super) fn may(&self, key: &str, writes: bool, recursive: bool) -> bool {
+    pub(super) fn allows(&self, key: &str, writes: bool, recursive: bool) -> bool {
         let paths = match writes {
             true => &self.permissions.kv.write,
             false => &self.permissions.kv.read,
@@ -465,7 +465,7 @@ impl AuthStore<'_> {
 
     pub(super) async fn create_role(&self, role: &Role) -> Result<(), Failure> {
         let name = &role.role;
-        not_root(name)?;
+        reject_root(name)?;
         self.write(&format!("/roles/{name}"), role, false)
             .await
             .map_err(|failure| match failure.is_existing() {
@@ -477,7 +477,7 @@ impl AuthStore<'_> {
     }
 
     pub(super) async fn update_role(&self, change: &Role) -> Result<Role, Failure> {
-        not_root(&change.role)?;
+        reject_root(&change.role)?;
         let old = self.role(&change.role, true).await?;
         let new = old.merged(change)?;
         if new == old {
@@ -491,7 +491,7 @@ impl AuthStore<'_> {
     }
 
     pub(super) async fn delete_role(&self, name: &str) -> Result<(), Failure> {
-        not_root(name)?;
+        reject_root(name)?;
         self.delete(&format!("/roles/{name}"))
             .await
             .map_err(|failure| match failure.is_missing() {
@@ -503,7 +503,7 @@ impl AuthStore<'_> {
     }
 }
 
-fn not_root(name: &str) -> Result<(), Failure> {
+fn reject_root(name: &str) -> Result<(), Failure> {
     match name {
         ROOT => Err(refused(
             StatusCode::FORBIDDEN,

@@ -5,13 +5,13 @@ use http::{Method, StatusCode};
 use serde::Serialize;
 
 use super::{
-    Failure, V2Handler, done, line, read_body, refusal,
+    Failure, V2Handler, done, json_line, read_body, refusal,
     store::{Role, User, is_empty},
 };
 
 /// A user with their roles' permissions.
 #[derive(Serialize)]
-struct Shown {
+struct UserJson {
     user: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     roles: Vec<Role>,
@@ -19,7 +19,7 @@ struct Shown {
 
 #[derive(Serialize)]
 struct List {
-    users: Option<Vec<Shown>>,
+    users: Option<Vec<UserJson>>,
 }
 
 impl V2Handler {
@@ -33,13 +33,13 @@ impl V2Handler {
                 // A role that is gone is left out here.
                 roles.extend(store.role(role, false).await.ok());
             }
-            users.push(Shown {
+            users.push(UserJson {
                 user: user.user,
                 roles,
             });
         }
         let users = (!users.is_empty()).then_some(users);
-        Ok(line(StatusCode::OK, &List { users }))
+        Ok(json_line(StatusCode::OK, &List { users }))
     }
 
     pub(super) async fn one_user(&self, request: Request, name: &str) -> Result<Response, Failure> {
@@ -58,7 +58,7 @@ impl V2Handler {
             roles.push(store.role(role, false).await?);
         }
         let user = user.user;
-        Ok(line(StatusCode::OK, &Shown { user, roles }))
+        Ok(json_line(StatusCode::OK, &UserJson { user, roles }))
     }
 
     async fn put_user(&self, request: Request, name: &str) -> Result<Response, Failure> {
@@ -87,6 +87,6 @@ impl V2Handler {
             password: String::new(),
             ..out
         };
-        Ok(line(status, &out))
+        Ok(json_line(status, &out))
     }
 }

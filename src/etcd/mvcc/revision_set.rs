@@ -5,11 +5,11 @@ use crate::revision::Rev;
 /// A set of revisions that is filled first and queried afterwards. A sorted vector avoids rehashing
 /// millions of entries while a lock is held.
 #[derive(Debug, Default)]
-pub(crate) struct Keep {
+pub(crate) struct RevisionSet {
     revs: Vec<Rev>,
 }
 
-impl Keep {
+impl RevisionSet {
     /// Adds a revision, which must not be in the set yet.
     pub(crate) fn push(&mut self, rev: Rev) {
         self.revs.push(rev);

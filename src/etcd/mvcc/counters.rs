@@ -29,7 +29,7 @@ impl Operations {
 
 /// The running totals.
 #[derive(Default)]
-pub(crate) struct Tally {
+pub(crate) struct OperationCounters {
     ranges: AtomicU64,
     puts: AtomicU64,
     put_bytes: AtomicU64,
@@ -37,7 +37,7 @@ pub(crate) struct Tally {
     txns: AtomicU64,
 }
 
-impl Tally {
+impl OperationCounters {
     /// Adds what one transaction has done.
     pub(crate) fn end(&self, done: Operations) {
         let all = done.ranges + done.puts + done.deletes;

@@ -5,11 +5,11 @@ use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request as Op;
 use wire::etcdserverpb as pb;
 
-use super::{Bench, delete, op, put, range, request_delete, request_put};
+use super::{Fixture, delete, op, put, range, request_delete, request_put};
 use crate::{AuthInfo, Operations};
 
 /// What is counted while something is done.
-fn counted(bench: &Bench, act: impl FnOnce()) -> Operations {
+fn counted(bench: &Fixture, act: impl FnOnce()) -> Operations {
     let before = bench.store.operations();
     act();
     let after = bench.store.operations();
@@ -57,7 +57,7 @@ fn txn(compare: Vec<pb::Compare>, success: Vec<Op>, failure: Vec<Op>) -> pb::Txn
 
 #[test]
 fn single_requests() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     let with_previous = pb::PutRequest {
         prev_kv: true,
@@ -98,7 +98,7 @@ fn single_requests() {
 
 #[test]
 fn transactions_within_transactions() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.put("a", "1");
     let get = |key| Op::RequestRange(range(key, ""));
     let set = |key| Op::RequestPut(put(key, "v"));
@@ -172,8 +172,8 @@ fn transactions_within_transactions() {
 }
 
 #[test]
-fn leases_take_their_keys_in_one_transaction() {
-    let bench = Bench::new();
+fn revoking_a_lease_counts_as_one_transaction() {
+    let bench = Fixture::new();
     bench.grant(7, 100, 0).unwrap();
     for key in ["a", "b"] {
         let put = pb::PutRequest {

@@ -47,7 +47,7 @@ pub(crate) struct Metrics {
 }
 
 /// Returns the metrics, registering them on first use.
-pub(crate) fn measures() -> &'static Metrics {
+pub(crate) fn member_metrics() -> &'static Metrics {
     static METRICS: OnceLock<Metrics> = OnceLock::new();
     METRICS.get_or_init(Metrics::new)
 }
@@ -210,7 +210,7 @@ impl Metrics {
     }
 
     /// Counts an applied entry, and what it did.
-    pub(crate) fn applied(&self, request: &InternalRaftRequest, outcome: &Outcome, took: Took) {
+    pub(crate) fn applied(&self, request: &InternalRaftRequest, outcome: &Outcome, took: Latency) {
         let (operation, success) = (operation(request), outcome.is_ok());
         self.applies
             .lock()
@@ -248,12 +248,12 @@ type Outcome = Result<Response, mvcc::Error>;
 
 /// How long an entry took, and the warning threshold (zero for none).
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Took {
+pub(crate) struct Latency {
     pub(crate) it: Duration,
     pub(crate) too_long: Duration,
 }
 
-impl Took {
+impl Latency {
     pub(crate) fn is_too_long(self) -> bool {
         !self.too_long.is_zero() && self.it > self.too_long
     }
@@ -339,7 +339,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_are_named_by_what_they_ask() {
+    fn entries_are_labelled_by_operation() {
         let request = InternalRaftRequest {
             txn: Some(TxnRequest::default()),
             ..Default::default()

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use wire::etcdserverpb as pb;
 
-use super::process::{Client, Plan, Whose};
+use super::process::{Client, Implementation, Plan};
 
 /// Writes of every kind.
 async fn write(client: &Client, round: usize) {
@@ -62,15 +62,20 @@ async fn leases(client: &Client) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs upstream programs to open our files"]
-async fn a_data_directory_goes_back_and_forth() {
+async fn both_implementations_open_each_others_data_directory() {
     for snapshot_count in ["10", "10000"] {
         let home = tempfile::tempdir().unwrap();
         let mut plan = Plan::new(home.path(), 1);
         plan.extra = vec!["--snapshot-count".into(), snapshot_count.into()];
         let mut known = None;
-        for (round, whose) in [Whose::Ours, Whose::Theirs, Whose::Ours, Whose::Theirs]
-            .into_iter()
-            .enumerate()
+        for (round, whose) in [
+            Implementation::Ours,
+            Implementation::Theirs,
+            Implementation::Ours,
+            Implementation::Theirs,
+        ]
+        .into_iter()
+        .enumerate()
         {
             let member = plan.start(0, whose);
             let client = plan.client(0);
@@ -111,7 +116,7 @@ async fn same_hashes(plan: &Plan, members: &[usize]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs upstream etcd as a cluster member"]
 async fn mixed_clusters_agree_and_catch_up_by_snapshot() {
-    use Whose::{Ours, Theirs};
+    use Implementation::{Ours, Theirs};
     for cast in [[Ours, Theirs, Theirs], [Ours, Ours, Theirs]] {
         let home = tempfile::tempdir().unwrap();
         let mut plan = Plan::new(home.path(), 3);
@@ -146,7 +151,7 @@ async fn mixed_clusters_agree_and_catch_up_by_snapshot() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs upstream etcd as a cluster member"]
 async fn members_join_clusters_of_the_other_kind() {
-    use Whose::{Ours, Theirs};
+    use Implementation::{Ours, Theirs};
     for (first, second, third) in [(Ours, Theirs, Ours), (Theirs, Ours, Theirs)] {
         let home = tempfile::tempdir().unwrap();
         let plan = Plan::new(home.path(), 3);
