@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use etcd_version::Minor;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
@@ -17,16 +18,29 @@ use crate::{Result, proto};
 pub const NO_FSYNC: &[&str] = &["--unsafe-no-fsync"];
 
 /// A `kubedrill` binary, or an `etcd` binary with `etcdctl` and `etcdutl` next to it.
-pub struct Program(pub PathBuf);
+pub struct Program {
+    pub path: PathBuf,
+    /// The release that a `kubedrill` binary follows.
+    pub minor: Minor,
+}
 
 impl Program {
+    pub fn new(path: &str) -> Self {
+        Self {
+            path: path.into(),
+            minor: Minor::default(),
+        }
+    }
+
     pub fn command(&self, tool: &str) -> Command {
-        let name = self.0.file_name().unwrap_or_default().to_string_lossy();
-        let mut command = Command::new(&self.0);
+        let name = self.path.file_name().unwrap_or_default().to_string_lossy();
+        let mut command = Command::new(&self.path);
         if name.starts_with("kubedrill") {
-            command.arg(tool);
+            command
+                .arg(tool)
+                .env(etcd_version::VARIABLE, self.minor.name());
         } else if tool != "etcd" {
-            command = Command::new(self.0.with_file_name(tool));
+            command = Command::new(self.path.with_file_name(tool));
         }
         command.stdout(Stdio::null()).stderr(Stdio::null());
         command

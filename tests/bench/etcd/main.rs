@@ -11,6 +11,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use cluster::Program;
+use etcd_version::Minor;
 use table::{LONG, SHORT, Target, Workload};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
@@ -18,6 +19,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>
 const USAGE: &str = "usage: cargo bench --bench etcd -- --against PATH [OPTION]...
   --against PATH   an etcd binary with etcdctl and etcdutl next to it, or a kubedrill binary
   --program PATH   our binary (default: the one that Cargo built)
+  --minor X.Y      the etcd release that a kubedrill binary follows (default 3.5)
   --only A,B       run only these workloads
   --all            also run the long workloads
   --rounds N       turns per program (default 5)
@@ -52,8 +54,8 @@ fn main() -> ExitCode {
 
 fn parse(args: &[String]) -> Result<Options> {
     let mut options = Options {
-        ours: Program(env!("CARGO_BIN_EXE_kubedrill").into()),
-        theirs: Program("".into()),
+        ours: Program::new(env!("CARGO_BIN_EXE_kubedrill")),
+        theirs: Program::new(""),
         workloads: SHORT.iter().collect(),
         rounds: 5,
         seconds: 1.0,
@@ -69,8 +71,12 @@ fn parse(args: &[String]) -> Result<Options> {
             )),
         };
         match flag.as_str() {
-            "--against" => options.theirs = Program(value()?.into()),
-            "--program" => options.ours = Program(value()?.into()),
+            "--against" => options.theirs.path = value()?.into(),
+            "--program" => options.ours.path = value()?.into(),
+            "--minor" => {
+                let minor = Minor::from_version(value()?).ok_or("--minor needs 3.5, 3.6 or 3.7")?;
+                (options.ours.minor, options.theirs.minor) = (minor, minor);
+            }
             "--only" => options.workloads = value()?.split(',').map(find).collect::<Result<_>>()?,
             "--all" => options.workloads = SHORT.iter().chain(LONG).collect(),
             "--rounds" => options.rounds = positive(value()?)?.ceil() as usize,
@@ -80,7 +86,7 @@ fn parse(args: &[String]) -> Result<Options> {
         }
     }
     for (flag, program) in [("--against", &options.theirs), ("--program", &options.ours)] {
-        if !program.0.is_file() {
+        if !program.path.is_file() {
             return Err(format!("{flag} must name an existing file").into());
         }
     }
@@ -122,7 +128,7 @@ fn run(options: &Options) -> Result<()> {
                 duration: Duration::from_secs_f64(seconds),
                 scale,
             })
-            .map_err(|error| format!("{name} with {}: {error}", program.0.display()))?;
+            .map_err(|error| format!("{name} with {}: {error}", program.path.display()))?;
             assert_eq!(figures.len(), rows.len(), "{name}");
             for (row, figure) in samples.iter_mut().zip(figures) {
                 row[turn % 2].push(figure);

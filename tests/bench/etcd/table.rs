@@ -28,7 +28,8 @@ pub const SHORT: &[Workload] = &[
     ("read", "1 member, point reads", |run| run.reads(1), READS),
     ("txn", "an API server's updates, synced", |run| run.transactions(), &[("transactions/s", AtLeast(1.5))]),
     ("lease", "10,000 leases", |run| run.leases(), &[("keep-alives/s", AtLeast(2.0)), ("grants/s", AtLeast(1.5))]),
-    ("watch", "1,000 watchers of a prefix", |run| run.watches(), WATCHES),
+    ("watch", "1,000 watchers under one writer", |run| run.watches(), WATCHES),
+    ("watch-16", "1,000 watchers under 16 writers", |run| run.watches_with_writers(16), BUSY_WATCHES),
     ("sigterm", "the leader gets SIGTERM", |run| run.failover(SIGTERM, 250), GAP),
     ("sigkill", "the leader is killed", |run| run.failover(SIGKILL, 50), GAP),
     ("memory", "100k puts over 1k keys", |run| run.memory(100_000, 1000), MEMORY),
@@ -78,6 +79,11 @@ const WATCHES: Rows = &[
     ("events/s", AtLeast(2.0)),
     ("puts/s of a single client meanwhile", AtLeast(1.5)),
     ("put to event p99 with 20 ms between puts, ms", AtMost(0.5)),
+];
+const BUSY_WATCHES: Rows = &[
+    ("events/s", AtLeast(2.0)),
+    ("puts/s meanwhile", AtLeast(1.5)),
+    ("put to event p99, ms", AtMost(0.5)),
 ];
 const GAP: Rows = &[("longest gap between puts, ms", AtMost(0.8))];
 const MEMORY: Rows = &[

@@ -176,25 +176,21 @@ impl Run<'_> {
 
     pub fn watches(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
-        let member = cluster.leader();
-        let mut watchers = member.connect(WATCH_STREAMS)?;
-        let create = message()
-            .bytes(1, proto::PREFIX)
-            .bytes(2, proto::PREFIX_END);
-        let mut created = [0; WATCH_STREAMS];
-        watchers.run(&mut |sender, response| {
-            if response.is_empty() {
-                sender.open(proto::WATCH);
-                for _ in 0..WATCHES_PER_STREAM {
-                    sender.send(&message().bytes(1, &create.0).0);
-                }
-            }
-            created[sender.number] += proto::int(response, 3);
-            created[sender.number] < WATCHES_PER_STREAM
-        })?;
-        let (_, mut paced) = fan_out(member, &mut watchers, 30, Duration::from_millis(20))?;
-        let (put_rate, events) = fan_out(member, &mut watchers, self.scaled(500), Duration::ZERO)?;
+        let (member, pause) = (cluster.leader(), Duration::from_millis(20));
+        let mut watchers = start_watchers(member)?;
+        let (_, mut paced) = fan_out(member, &mut watchers, 1, 30, pause)?;
+        let (put_rate, events) =
+            fan_out(member, &mut watchers, 1, self.scaled(500), Duration::ZERO)?;
         Ok(vec![events.rate(), put_rate, paced.latency_ms(0.99)])
+    }
+
+    pub fn watches_with_writers(&self, writers: usize) -> Figures {
+        let cluster = Cluster::start(self.program, 1, &[])?;
+        let (member, count) = (cluster.leader(), self.scaled(1000));
+        let mut watchers = start_watchers(member)?;
+        let (put_rate, mut events) =
+            fan_out(member, &mut watchers, writers, count, Duration::ZERO)?;
+        Ok(vec![events.rate(), put_rate, events.latency_ms(0.99)])
     }
 
     /// The longest gap between two puts through a follower, around a signal to the leader. The
@@ -312,15 +308,36 @@ impl Run<'_> {
     }
 }
 
-/// Makes `count` puts and waits for all their events. Returns the rate of the puts and the timings
-/// of the events.
+/// Opens the watch streams, each on its own connection, and waits until their watches exist.
+fn start_watchers(member: &Member) -> Result<Client> {
+    let mut watchers = member.connect(WATCH_STREAMS)?;
+    let create = message()
+        .bytes(1, proto::PREFIX)
+        .bytes(2, proto::PREFIX_END);
+    let mut created = [0; WATCH_STREAMS];
+    watchers.run(&mut |sender, response| {
+        if response.is_empty() {
+            sender.open(proto::WATCH);
+            for _ in 0..WATCHES_PER_STREAM {
+                sender.send(&message().bytes(1, &create.0).0);
+            }
+        }
+        created[sender.number] += proto::int(response, 3);
+        created[sender.number] < WATCHES_PER_STREAM
+    })?;
+    Ok(watchers)
+}
+
+/// Makes `count` puts over `writers` connections and waits for all their events. Returns the rate
+/// of the puts and the timings of the events.
 fn fan_out(
     member: &Member,
     watchers: &mut Client,
+    writers: usize,
     count: u64,
     pause: Duration,
 ) -> Result<(f64, Timings)> {
-    let (start, mut writer) = (Instant::now(), member.connect(1)?);
+    let (start, mut writer) = (Instant::now(), member.connect(writers)?);
     let writer = thread::spawn(move || {
         writer.load(&|n, _| n < count, &mut |sender, n, _| {
             thread::sleep(pause);
@@ -331,8 +348,9 @@ fn fan_out(
     let (mut received, mut latencies) = ([0; WATCH_STREAMS], Vec::new());
     let mut now = 0.0;
     watchers.run(&mut |sender, response| {
-        // At full speed only the number of events is used, and the clock would be a bottleneck.
-        if !pause.is_zero() {
+        // For one writer at full speed only the number of events is used. Each has a response of
+        // its own then, and the clock would be a bottleneck.
+        if writers > 1 || !pause.is_zero() {
             now = start.elapsed().as_secs_f64();
         }
         proto::each(response, 11, &mut |_, event| {
