@@ -85,7 +85,7 @@ impl Url {
 
     /// The host without its port and brackets.
     pub fn hostname(&self) -> &str {
-        split_host_port(&self.host).map_or(&self.host, |(host, _)| host)
+        split_host_port(&self.host).map_or(self.host.as_str(), |(host, _)| host)
     }
 
     /// Whether the scheme is `https`, or etcd's `unixs`.

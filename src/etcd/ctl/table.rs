@@ -31,7 +31,7 @@ pub fn render(header: &[&str], rows: &[Vec<String>]) -> String {
         out.push_str(&middle);
     }
     for row in &rows {
-        push_row(&mut out, row, &widths, to_the_right);
+        push_row(&mut out, row, &widths, align_right);
     }
     out + &bottom
 }

@@ -62,7 +62,7 @@ pub(crate) async fn run(flags: &FlagSet) -> Result<(), String> {
 fn validate(flags: &FlagSet, mut records: Vec<Record>) -> Result<Vec<Record>, String> {
     if records.is_empty() {
         for endpoint in flags.list("endpoints") {
-            let address = match split_scheme(&endpoint) {
+            let address = match split_scheme(endpoint.as_str()) {
                 (Some(_), rest) => rest.trim_end_matches('/'),
                 (None, address) => address,
             };

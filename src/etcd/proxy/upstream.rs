@@ -47,7 +47,7 @@ impl Settings {
         };
         let mut dialer = Dialer::tcp(address.trim_end_matches('/'), tls);
         dialer.timeout = Duration::from_secs(5);
-        if scheme.starts_with("unix") {
+        if scheme.is_some_and(|scheme| scheme.starts_with("unix")) {
             dialer.address = Address::Unix(address.into());
         }
         dialer

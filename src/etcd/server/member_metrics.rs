@@ -216,7 +216,7 @@ impl Metrics {
             .lock()
             .entry((operation, success))
             .or_insert_with(|| applies(operation, success))
-            .observe(took.it);
+            .observe(took.elapsed);
         if took.is_too_long() {
             self.slow_applies.inc();
         }
@@ -249,13 +249,13 @@ type Outcome = Result<Response, mvcc::Error>;
 /// How long an entry took, and the warning threshold (zero for none).
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Latency {
-    pub(crate) it: Duration,
-    pub(crate) too_long: Duration,
+    pub(crate) elapsed: Duration,
+    pub(crate) threshold: Duration,
 }
 
 impl Latency {
     pub(crate) fn is_too_long(self) -> bool {
-        !self.too_long.is_zero() && self.it > self.too_long
+        !self.threshold.is_zero() && self.elapsed > self.threshold
     }
 }
 

@@ -142,8 +142,8 @@ impl Plugin for Metrics {
                     .map_or_else(|failure| failure.rcode, |reply| reply.rcode),
             );
             let address = format!("dns://{}", next.server.address);
-            let (zone, kind) = (next.zone.to_string(), type_name(request.query.kind));
-            let (server, view, zone) = (("server", &*address), ("view", ""), ("zone", &*zone));
+            let kind = type_name(request.query.kind);
+            let (server, view, zone) = (("server", &*address), ("view", ""), ("zone", next.zone));
             let protocol = ("proto", request.protocol());
             let labels = [
                 ("family", "1"),
@@ -154,7 +154,7 @@ impl Plugin for Metrics {
                 zone,
             ];
             metrics::counter("coredns_dns_requests_total", "", &labels).inc();
-            let labels = [("rcode", &*rcode), server, view, zone];
+            let labels = [("rcode", rcode), server, view, zone];
             metrics::counter("coredns_dns_responses_total", "", &labels).inc();
             outcome
         })

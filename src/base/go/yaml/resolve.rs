@@ -157,7 +157,7 @@ fn is_timestamp(text: &str) -> bool {
         return false;
     };
     let year: i16 = text[..4].parse().unwrap_or(0);
-    let (Some(month), Some(day)) = (is_small_number(month, 12), is_small_number(day, 31)) else {
+    let (Some(month), Some(day)) = (parse_up_to(month, 12), parse_up_to(day, 31)) else {
         return false;
     };
     if month == 0 || day == 0 || jiff::civil::Date::new(year, month, day).is_err() {
@@ -174,7 +174,7 @@ fn is_timestamp(text: &str) -> bool {
             None => return false,
         }
     };
-    is_valid_clock(clock) && zone.is_none_or(zone_good)
+    is_valid_clock(clock) && zone.is_none_or(is_valid_zone)
 }
 
 fn is_valid_clock(clock: &str) -> bool {
@@ -183,9 +183,9 @@ fn is_valid_clock(clock: &str) -> bool {
     let [hour, minute, second] = parts[..] else {
         return false;
     };
-    is_small_number(hour, 23).is_some()
-        && is_small_number(minute, 59).is_some()
-        && is_small_number(second, 59).is_some()
+    parse_up_to(hour, 23).is_some()
+        && parse_up_to(minute, 59).is_some()
+        && parse_up_to(second, 59).is_some()
         && !fraction.is_empty()
         && fraction.bytes().all(|b| b.is_ascii_digit())
 }
@@ -198,13 +198,13 @@ fn is_valid_zone(zone: &str) -> bool {
             .is_some_and(|(h, m)| {
                 h.len() == 2
                     && m.len() == 2
-                    && is_small_number(h, 24).is_some()
-                    && is_small_number(m, 60).is_some()
+                    && parse_up_to(h, 24).is_some()
+                    && parse_up_to(m, 60).is_some()
             })
 }
 
 /// One or two digits no greater than `most`.
-fn is_small_number(text: &str, most: i8) -> Option<i8> {
+fn parse_up_to(text: &str, most: i8) -> Option<i8> {
     if text.is_empty() || text.len() > 2 || !text.bytes().all(|b| b.is_ascii_digit()) {
         return None;
     }

@@ -8,7 +8,7 @@ use crate::client::{Retry, RpcError};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::json::Object;
-use crate::print::{self, Confirmation, json};
+use crate::print::{self, Preformatted, json};
 
 /// The server's error when the root user lacks the root role.
 const NO_ROOT_ROLE: &str = "etcdserver: root user does not have root role";
@@ -87,7 +87,7 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
             .call(path, pb::AuthStatusRequest {}, Retry::Once)
             .await
             .map_err(failed)?;
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: format!(
                 "Authentication Status: {}\nAuthRevision: {}",
                 response.enabled, response.auth_revision

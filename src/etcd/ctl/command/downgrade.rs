@@ -9,7 +9,7 @@ use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::json::Object;
-use crate::print::{Confirmation, json};
+use crate::print::{Preformatted, json};
 
 /// `downgrade validate`.
 pub fn validate(invocation: &mut Invocation) -> Outcome {
@@ -47,7 +47,7 @@ fn ask(action: DowngradeAction, version: String, invocation: &mut Invocation) ->
             .await
             .map_err(failed)?;
         let (verb, version) = (action.as_str_name().to_lowercase(), &response.version);
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: format!("Downgrade {verb} success, cluster version {version}"),
             json: Object::default()
                 .option("header", response.header.as_ref(), json::header)

@@ -6,7 +6,7 @@ use super::{Session, block_on, lease_id};
 use crate::client::{Retry, RpcError, keep_alive};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
-use crate::print::{self, Confirmation, Format, TimeToLive, fields, json};
+use crate::print::{self, Format, Preformatted, TimeToLive, fields, json};
 use go::strconv;
 
 fn unreachable(error: RpcError) -> Exit {
@@ -47,7 +47,7 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
             )
             .await
             .map_err(|error| Exit::error(format!("failed to revoke lease ({error})")))?;
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: format!("lease {id:016x} revoked"),
             json: json::only_header(response.header.as_ref()),
             protobuf: None,

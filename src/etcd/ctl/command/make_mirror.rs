@@ -8,7 +8,7 @@ use wire::mvccpb::Event;
 use wire::mvccpb::event::EventType;
 
 use super::{Session, block_on, exclusive, failed, prefix_end};
-use crate::client::{self, Client, Retry, RpcError, Wanted, WatchEvent, Watcher, login};
+use crate::client::{self, Client, Retry, RpcError, TlsFlags, WatchEvent, Watcher, login};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::print;
@@ -59,7 +59,7 @@ fn open_destination(invocation: &Invocation, endpoint: String) -> Result<Client,
         &text("dest-password"),
         "Destination Password: ",
     )?;
-    let tls = Wanted {
+    let tls = TlsFlags {
         cert: text("dest-cert"),
         key: text("dest-key"),
         ca: text("dest-cacert"),

@@ -7,7 +7,7 @@ use super::{Session, block_on, failed};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::print::{self, Confirmation, Format, json};
+use crate::print::{self, Format, Preformatted, json};
 use go::{quote, strconv};
 
 /// `member list`.
@@ -64,7 +64,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
         } else {
             ""
         };
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: format!(
                 "Member {:16x} added{role} to cluster {:16x}",
                 added.id, header.cluster_id
@@ -190,7 +190,7 @@ fn confirm(
     protobuf: Vec<u8>,
 ) -> Outcome {
     let cluster = header.unwrap_or_default().cluster_id;
-    session.show(&Confirmation {
+    session.show(&Preformatted {
         text: format!("Member {id:16x} {change} cluster {cluster:16x}"),
         json: json::members(session.printer.style.hex, header.as_ref(), None, members),
         protobuf: Some(protobuf),

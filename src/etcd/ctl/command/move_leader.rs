@@ -7,7 +7,7 @@ use super::{block_on, configure, failed};
 use crate::client::{self, Client, Config, Retry};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::print::{Confirmation, json};
+use crate::print::{Preformatted, json};
 use go::strconv;
 
 /// The command: finds the leader among the endpoints and asks it.
@@ -49,7 +49,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             )
             .await
             .map_err(failed)?;
-            return printer.show(&Confirmation {
+            return printer.show(&Preformatted {
                 text: format!("Leadership transferred from {leader:x} to {target_id:x}"),
                 json: json::only_header(response.header.as_ref()),
                 protobuf: Some(response.encode_to_vec()),

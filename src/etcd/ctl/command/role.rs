@@ -10,7 +10,7 @@ use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::{FlagSet, Invocation};
 use crate::json::Object;
-use crate::print::{Confirmation, fields, json};
+use crate::print::{Preformatted, fields, json};
 
 /// The range end that means "unbounded".
 const OPEN: &[u8] = &[0];
@@ -87,7 +87,7 @@ pub async fn show(session: &Session, role: &str) -> Outcome {
                 .end()
         })
         .end();
-    session.show(&Confirmation {
+    session.show(&Preformatted {
         text: permissions(role, &response.perm),
         json,
         protobuf: Some(encoded),
@@ -149,7 +149,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "roles", &response.roles);
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: response.roles.join("\n"),
             json,
             protobuf: Some(bytes),

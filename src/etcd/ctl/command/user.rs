@@ -10,7 +10,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::{FlagSet, Invocation};
 use crate::json::{Object, list, string};
 use crate::password;
-use crate::print::{self, Confirmation, fields, json};
+use crate::print::{self, Preformatted, fields, json};
 
 /// `user add`.
 pub fn add(invocation: &mut Invocation) -> Outcome {
@@ -127,7 +127,7 @@ pub fn get(invocation: &mut Invocation) -> Outcome {
         }
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "roles", &response.roles);
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text,
             json,
             protobuf: Some(bytes),
@@ -162,7 +162,7 @@ pub fn list_all(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let bytes = response.encode_to_vec();
         let json = with_list(response.header.as_ref(), "users", &response.users);
-        session.show(&Confirmation {
+        session.show(&Preformatted {
             text: response.users.join("\n"),
             json,
             protobuf: Some(bytes),
@@ -247,8 +247,8 @@ pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
 }
 
 /// A response that only confirms success.
-pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Confirmation {
-    Confirmation {
+pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Preformatted {
+    Preformatted {
         text,
         json: json::only_header(header.as_ref()),
         protobuf: Some(bytes),

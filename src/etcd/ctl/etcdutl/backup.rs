@@ -2,7 +2,7 @@
 //! `etcd --force-new-cluster` (`etcdutl/backup_command.go` of 3.5.16). The backup is only renamed
 //! into place once it is complete.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};

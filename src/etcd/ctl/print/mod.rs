@@ -251,7 +251,7 @@ impl Show for TimeToLive<'_> {
 }
 
 /// A response whose simple format is a fixed message.
-pub struct Confirmation {
+pub struct Preformatted {
     /// The message; empty for an empty list.
     pub text: String,
     /// The response as JSON.
@@ -262,7 +262,7 @@ pub struct Confirmation {
     pub fields: Option<Vec<u8>>,
 }
 
-impl Show for Confirmation {
+impl Show for Preformatted {
     fn simple(&self, _: Style, out: &mut Vec<u8>) {
         out.extend_from_slice(self.text.as_bytes());
         if !self.text.is_empty() {

@@ -5,7 +5,7 @@ use raft::{RawNode, StateRole, eraftpb as lib};
 use wire::raftpb as pb;
 
 use crate::{
-    raft::{convert, memory::MemoryLog, screen},
+    raft::{convert, memory::MemoryLog, validate},
     transport::codec::{Decoder, Kind},
 };
 

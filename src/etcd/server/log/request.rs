@@ -33,14 +33,14 @@ pub(crate) fn applied(
     }
     let response = outcome.as_ref().ok().and_then(size);
     let response = response.map_or_else(String::new, |size| format!("size:{size}"));
-    let error = outcome.as_ref().err().map(inner_text);
+    let error = outcome.as_ref().err().map(internal_message);
     let request = entry(request);
     if took.is_too_long() {
         too_long(took, "", &request, &response, error.as_deref());
     }
     if failed {
         let mut fields = vec![
-            ("took", field(go::duration(took.it))),
+            ("took", field(go::duration(took.elapsed))),
             ("request", field(&request)),
             ("response", field(&response)),
         ];
@@ -122,10 +122,10 @@ pub(crate) fn read_txn(
 
 fn too_long(took: Latency, prefix: &str, request: &str, response: &str, error: Option<&str>) {
     let mut fields: Vec<(&str, Value)> = vec![
-        ("took", field(go::duration(took.it))),
+        ("took", field(go::duration(took.elapsed))),
         (
             "expected-duration",
-            field(go::duration(took.too_long.max(Duration::ZERO))),
+            field(go::duration(took.threshold.max(Duration::ZERO))),
         ),
         ("prefix", field(prefix)),
         ("request", field(request)),

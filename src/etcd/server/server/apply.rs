@@ -174,8 +174,8 @@ impl Applier {
             apply()
         };
         let took = Latency {
-            it: begun.elapsed(),
-            too_long: self.server.0.config.warning_apply_duration,
+            elapsed: begun.elapsed(),
+            threshold: self.server.0.config.warning_apply_duration,
         };
         if matches!(&applied.response, Ok(response) if *response != mvcc::Response::None) {
             log_change(&request, enabled);
@@ -222,7 +222,7 @@ impl Applier {
             .err()
             .filter(|error| error.is_fatal())
             .cloned();
-        self.server.0.waiters.respond(id, Outcome::Applied(result));
+        self.server.0.waiters.notify(id, Outcome::Applied(result));
         fatal.map_or(Ok(()), |error| Err(error.into()))
     }
 
@@ -237,7 +237,7 @@ impl Applier {
         let server = self.server.clone();
         rt::spawn(async move {
             server.clone().raise_nospace().await;
-            server.0.waiters.respond(id, Outcome::Applied(result));
+            server.0.waiters.notify(id, Outcome::Applied(result));
         });
         Ok(())
     }
@@ -252,7 +252,7 @@ impl Applier {
             self.server
                 .0
                 .waiters
-                .respond(change.id, Outcome::Changed(Err(error)));
+                .notify(change.id, Outcome::Changed(Err(error)));
             return Ok(());
         }
         let (reply, answer) = oneshot::channel();
@@ -276,7 +276,7 @@ impl Applier {
         self.server
             .0
             .waiters
-            .respond(change.id, Outcome::Changed(Ok(members)));
+            .notify(change.id, Outcome::Changed(Ok(members)));
         Ok(())
     }
 

@@ -62,8 +62,8 @@ impl Server {
 
     fn took(&self, begun: Instant) -> Latency {
         Latency {
-            it: begun.elapsed(),
-            too_long: self.0.config.warning_apply_duration,
+            elapsed: begun.elapsed(),
+            threshold: self.0.config.warning_apply_duration,
         }
     }
 

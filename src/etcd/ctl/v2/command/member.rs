@@ -3,15 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ExitError, plain};
-use crate::{
-    urls,
-    v2::{
-        Context,
-        client::{Client, Failure, Member, assert_status},
-        code, go_json,
-        http::{HttpResponse, Request},
-        say,
-    },
+use crate::v2::{
+    Context,
+    client::{Client, Failure, Member, assert_status},
+    code, go_json,
+    http::{HttpResponse, Request},
+    say,
 };
 
 const JSON: &str = "application/json";

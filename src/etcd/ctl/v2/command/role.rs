@@ -11,7 +11,7 @@ use crate::v2::{
     Context,
     client::canonical_path,
     client::{Client, Failure, assert_status},
-    code, go_json, say,
+    go_json, say,
 };
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

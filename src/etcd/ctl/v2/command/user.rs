@@ -11,7 +11,7 @@ use super::{
 use crate::v2::{
     Context,
     client::{Client, Failure},
-    code, go_json, password, say,
+    go_json, password, say,
 };
 
 /// A change of a user.

@@ -3,7 +3,7 @@
 use axum::{extract::Request, response::Response};
 use http::{Method, StatusCode, header};
 use http_body_util::{BodyExt, Limited};
-use mvcc::{Error as State, Member, v2};
+use mvcc::{Error as State, Member};
 use serde::{Deserialize, Serialize};
 use wire::etcdserverpb as pb;
 

@@ -67,7 +67,7 @@ impl InitialCluster {
         if urls.iter().collect::<BTreeSet<_>>().len() < urls.len() {
             return Err(start_error(format!(
                 "initial cluster {} has duplicate url",
-                format_cluster()
+                shown()
             )));
         }
         if !same_urls(&own.peer_urls, &config.peer_urls) {
