@@ -11,19 +11,18 @@ use component::token::Tokens;
 use http::HeaderMap;
 use kube_api::flags::Flags;
 use kube_api::object::{strings, text};
-use net::tls::{Certificate, Roots};
-use rustls::pki_types::UnixTime;
+use net::tls::Certificate;
 use serde_json::json;
-use sha2::{Digest, Sha256};
-use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::caches::Caches;
 use crate::config_file::{aggregate, read};
 use crate::reloading::Reloading;
 use crate::user::User;
 use crate::webhook::Webhook;
+use certificate::Verifier;
 
 mod bootstrap_token;
+mod certificate;
 pub mod impersonation;
 mod service_account;
 mod token_file;
@@ -32,8 +31,8 @@ const CREDENTIAL_ID: &str = "authentication.kubernetes.io/credential-id";
 
 /// The configured authentication methods.
 pub struct Authenticator {
-    clients: Option<Reloading<Roots>>,
-    front_proxy: Option<Reloading<Roots>>,
+    clients: Option<Reloading<Arc<Verifier>>>,
+    front_proxy: Option<Reloading<Arc<Verifier>>>,
     /// For the `--requestheader-*` lists.
     flags: Flags,
     static_tokens: HashMap<String, User>,
@@ -52,7 +51,7 @@ impl Authenticator {
     pub fn new(flags: &Flags, tokens: Tokens, caches: Arc<Caches>) -> Result<Self, String> {
         let roots = |name: &str| {
             let path = flags.get(name).map(PathBuf::from);
-            path.map(|path| Reloading::new(vec![path.clone()], move || Roots::load(&path)))
+            path.map(|path| Reloading::new(vec![path.clone()], move || Verifier::load(&path)))
                 .transpose()
         };
         let static_tokens = match flags.get("token-auth-file") {
@@ -96,7 +95,7 @@ impl Authenticator {
             match self
                 .clients
                 .as_ref()
-                .map(|roots| verify(roots, leaf, chain))
+                .map(|roots| roots.current().verify(leaf, chain))
             {
                 Some(Ok(Some(user))) => return Some(user.with_implied_group()),
                 Some(Err(error)) => errors.push(error),
@@ -181,7 +180,7 @@ impl Authenticator {
                 .flat_map(|name| values(headers, &name))
         };
         let name = named("requestheader-username-headers").find(|name| !name.is_empty())?;
-        let proxy = verify(roots, leaf, chain).ok()??;
+        let proxy = roots.current().verify(leaf, chain).ok()??;
         let allowed = self.flags.all("requestheader-allowed-names");
         let prefixes = self.flags.all("requestheader-extra-headers-prefix");
         (allowed.is_empty() || allowed.contains(&proxy.name)).then(|| User {
@@ -246,53 +245,4 @@ fn extra(headers: &HeaderMap, prefix: &str) -> BTreeMap<String, Vec<String>> {
         .keys()
         .filter_map(|name| entry(name.as_str()))
         .collect()
-}
-
-/// The user of a client certificate; `None` if it is valid but has no common name.
-fn verify(
-    roots: &Reloading<Roots>,
-    leaf: &Certificate,
-    chain: &[Certificate],
-) -> Result<Option<User>, String> {
-    roots
-        .current()
-        .verify_client(leaf, chain, UnixTime::now())
-        .map_err(|error| {
-            use rustls::CertificateError::{
-                BadSignature, ExpiredContext, NotValidYetContext, UnknownIssuer,
-            };
-            use rustls::Error::InvalidCertificate;
-            match error {
-                InvalidCertificate(ExpiredContext { .. } | NotValidYetContext { .. }) => {
-                    "x509: certificate has expired or is not yet valid".to_owned()
-                }
-                InvalidCertificate(BadSignature | UnknownIssuer) => {
-                    "x509: certificate signed by unknown authority".to_owned()
-                }
-                other => other.to_string(),
-            }
-        })?;
-    Ok(subject(leaf))
-}
-
-fn subject(certificate: &Certificate) -> Option<User> {
-    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
-    let subject = parsed.subject();
-    let groups = subject
-        .iter_organization()
-        .filter_map(|group| group.as_str().ok());
-    let digest: String = Sha256::digest(certificate)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
-    Some(User {
-        name: subject.iter_common_name().last()?.as_str().ok()?.to_owned(),
-        uid: String::new(),
-        groups: groups.map(str::to_owned).collect(),
-        extra: [(
-            CREDENTIAL_ID.to_owned(),
-            vec![format!("X509SHA256={digest}")],
-        )]
-        .into(),
-    })
 }
