@@ -8,7 +8,7 @@
 use std::{
     collections::BTreeMap,
     fs::File,
-    io::{self, Seek},
+    io::{self, Read, Seek},
     path::Path,
     sync::Arc,
 };
@@ -43,13 +43,17 @@ pub struct Member {
 /// # Errors
 /// The files are invalid, or changed while being read. A retry tells the two apart.
 pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String> {
-    let before = newest_transaction(&db)?;
-    let copied = db.metadata().map_err(to_message)?.len() <= MAX_COPY_BYTES;
-    let looked_at = if copied { copy(&db) } else { db.try_clone() };
+    let (before, used_bytes) = newest_transaction(&db)?;
+    let copied = used_bytes <= MAX_COPY_BYTES;
+    let source = if copied {
+        copy(&db, used_bytes)
+    } else {
+        db.try_clone()
+    };
     if copied {
         expect_unchanged(&db, before)?;
     }
-    let store = open(looked_at.map_err(to_message)?)?;
+    let store = open(source.map_err(to_message)?)?;
     let (metadata, committed) = log_after(wal, store.consistent_index())?;
     for entry in &committed {
         apply(&store, entry)?;
@@ -70,17 +74,18 @@ pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String>
 /// Databases up to this size are copied first, which fits between a busy member's commits.
 const MAX_COPY_BYTES: u64 = 256 << 20;
 
-fn copy(db: &File) -> io::Result<File> {
+/// etcd allocates far more than it uses, so only the start of the file is copied.
+fn copy(db: &File, used_bytes: u64) -> io::Result<File> {
     let mut copy = tempfile::tempfile()?;
     let mut from = db;
     from.rewind()?;
-    io::copy(&mut from, &mut copy)?;
+    io::copy(&mut from.take(used_bytes), &mut copy)?;
     Ok(copy)
 }
 
 /// A member that commits reuses pages that its last but one transaction used.
 fn expect_unchanged(db: &File, transaction: u64) -> Result<(), String> {
-    if newest_transaction(db)? == transaction {
+    if newest_transaction(db)?.0 == transaction {
         return Ok(());
     }
     Err("etcd wrote to it while it was being read".into())
@@ -90,9 +95,11 @@ fn to_message(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-fn newest_transaction(db: &File) -> Result<u64, String> {
+/// Its ID, and how many bytes of the file it uses.
+fn newest_transaction(db: &File) -> Result<(u64, u64), String> {
     let db = keyspace::open(db.try_clone().map_err(to_message)?).map_err(to_message)?;
-    Ok(db.begin_read().map_err(to_message)?.id())
+    let tx = db.begin_read().map_err(to_message)?;
+    Ok((tx.id(), tx.size_bytes()))
 }
 
 fn open(db: File) -> Result<Store, String> {

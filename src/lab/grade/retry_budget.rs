@@ -9,8 +9,9 @@ use std::{
 /// edited, yet a dead cluster is reported quickly however many checks need it.
 const TOTAL_BUDGET: Duration = Duration::from_secs(5);
 
-/// The pause between attempts.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// The pause between attempts starts short and doubles, so that a wrong answer costs little CPU time.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(50);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The remaining budget. Successful waits are free, because a cluster starts piece by piece.
 #[derive(Debug)]
@@ -34,15 +35,20 @@ impl RetryBudget {
         mut look: impl AsyncFnMut() -> Result<T, E>,
     ) -> Result<T, E> {
         let begun = Instant::now();
+        let mut pause = FIRST_RETRY_DELAY;
         loop {
             let seen = look().await;
-            if seen.is_ok() || begun.elapsed() + RETRY_DELAY > at_most.min(self.remaining()) {
+            let left = at_most
+                .min(self.remaining())
+                .saturating_sub(begun.elapsed());
+            if seen.is_ok() || left < FIRST_RETRY_DELAY {
                 if seen.is_err() {
                     self.take(begun.elapsed());
                 }
                 return seen;
             }
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(pause.min(left)).await;
+            pause = MAX_RETRY_DELAY.min(pause * 2);
         }
     }
 

@@ -8,9 +8,9 @@ use std::{
 
 use bolt::{Meta, ReadTx};
 use lab_format::{Cluster, Table, defaults, kube_names::require_etcd_keys};
+use ring::digest;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use sha2::{Digest, Sha256};
 
 use crate::{
     keyspace::{self, Keyspace},
@@ -207,7 +207,7 @@ fn declared_bytes(file: &File) -> Option<u64> {
 
 /// Whether the 32 bytes after the first `length` are their SHA-256.
 fn is_checksum_valid(file: &File, length: u64) -> io::Result<bool> {
-    let mut hash = Sha256::new();
+    let mut hash = digest::Context::new(&digest::SHA256);
     let mut at = 0;
     let mut buffer = vec![0; 1 << 16];
     while at < length {
@@ -218,7 +218,7 @@ fn is_checksum_valid(file: &File, length: u64) -> io::Result<bool> {
     }
     let mut stored = [0; CHECKSUM_BYTES as usize];
     file.read_exact_at(&mut stored, length)?;
-    Ok(hash.finalize()[..] == stored)
+    Ok(hash.finish().as_ref() == stored)
 }
 
 /// Guesses the type of a file that is not a database.
