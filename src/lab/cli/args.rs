@@ -219,10 +219,16 @@ pub struct Start {
     /// grading
     #[arg(long)]
     pub discard: bool,
+    /// Internal: stop after the setup, and keep the files until this process is terminated
+    #[arg(long, hide = true)]
+    pub make_template: bool,
+    /// Internal: boot a copy of the template in this home directory
+    #[arg(long, hide = true)]
+    pub copy_from: Option<PathBuf>,
     #[command(flatten)]
     pub limits: Limits,
     #[command(flatten)]
-    pub engine: BinaryOverrides,
+    pub binaries: BinaryOverrides,
 }
 
 #[derive(Debug, Group)]
@@ -258,7 +264,7 @@ pub struct Exam {
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
-    pub engine: BinaryOverrides,
+    pub binaries: BinaryOverrides,
 }
 
 #[derive(Debug, Group)]
@@ -325,7 +331,7 @@ pub struct Play {
     #[arg(long)]
     pub seed: Option<u64>,
     #[command(flatten)]
-    pub engine: BinaryOverrides,
+    pub binaries: BinaryOverrides,
 }
 
 /// The default for `verify --jobs`. Four runs keep a processor busy, and eight are no faster. More
@@ -363,7 +369,7 @@ pub struct Verify {
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
-    pub engine: BinaryOverrides,
+    pub binaries: BinaryOverrides,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -415,7 +421,7 @@ pub struct Grade {
     #[arg(long, value_name = "MIB", default_value_t = 4096)]
     pub disk_limit: u64,
     #[command(flatten)]
-    pub engine: BinaryOverrides,
+    pub binaries: BinaryOverrides,
 }
 
 /// Shard number `index` of `count`, starting at 1.

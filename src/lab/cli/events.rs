@@ -1,6 +1,6 @@
 //! Shows the engine's events on standard error.
 
-use engine::{Event, NodeChange, OnEvent, StartStep};
+use engine::{Event, NodeChange, OnEvent};
 
 use crate::{page::Page, progress_line::ProgressLine};
 
@@ -8,22 +8,10 @@ use crate::{page::Page, progress_line::ProgressLine};
 pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
     let line = ProgressLine::on_stderr(doing);
     work(&|event| match event {
-        Event::Starting(step) => line.set_step(&step_name(step)),
+        Event::Starting(step) => line.set_step(&step.to_string()),
         Event::Checking(name) => line.set_step(&name),
         other => print_event(other),
     })
-}
-
-fn step_name(step: StartStep) -> String {
-    match step {
-        StartStep::Nodes => "the nodes".into(),
-        StartStep::Cluster => "the cluster".into(),
-        StartStep::Setup { number, total } => {
-            format!("step {number} of {total} of the lab's setup")
-        }
-        StartStep::Baseline => "recording the original state".into(),
-        StartStep::Faults => "final preparations".into(),
-    }
 }
 
 /// Prints an event, unless it only reports progress.

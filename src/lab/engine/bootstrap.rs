@@ -2,6 +2,7 @@
 
 use std::{
     io::{Seek, Write},
+    iter::once,
     net::Ipv4Addr,
     process::Stdio,
     sync::mpsc::{self, RecvTimeoutError},
@@ -10,75 +11,124 @@ use std::{
 };
 
 use grade::runner::Topology;
-use lab_format::{
-    Lab,
-    model::{Network, Setup},
-};
+use lab_format::model::{Cluster, Network, Setup};
 use sandbox::{Exec, Sandbox};
 
-use crate::{Error, Event, OnEvent, limits, provision};
+use crate::{
+    Error, Event, OnEvent, limits,
+    provision::{self, Step, addons},
+};
 
-/// Waits until the external etcd members, the API servers and the nodes are up, and installs the
-/// add-ons.
-pub fn await_cluster(sandbox: &Sandbox, topology: &Topology, lab: &Lab) -> Result<(), Error> {
-    if let Some(first) = topology.members.first().filter(|_| lab.cluster.etcd > 0) {
-        let members = Exec::bash(provision::AWAIT_ETCD);
-        finish(sandbox, first, "starting etcd", &members)?;
-    }
-    let Some(control_plane) = &topology.control_plane else {
-        return Ok(());
-    };
-    let addresses = |names: &[String]| -> Vec<Ipv4Addr> {
-        let known = names.iter().filter_map(|name| topology.addresses.get(name));
-        known.copied().collect()
-    };
-    let cluster = lab.cluster;
-    let control_planes = addresses(&cluster.control_plane_names());
-    let external = match cluster.etcd {
-        0 => vec![],
-        _ => addresses(&topology.members),
-    };
-    let apis: Vec<String> = control_planes.iter().map(Ipv4Addr::to_string).collect();
-    let nodes = cluster.control_planes + cluster.workers;
-    let uploads = provision::uploads(cluster.kubernetes.0, &control_planes, &external);
-    let bootstrap = Exec {
-        env: vec![
-            ("NODES".into(), nodes.to_string()),
-            ("APIS".into(), apis.join(" ")),
-            ("UPLOADS".into(), uploads),
-            (
-                "HAS_NETWORK".into(),
-                (cluster.network == Network::Ptp).to_string(),
-            ),
-            (
-                "CONTROL_PLANES".into(),
-                cluster.control_plane_names().join(" "),
-            ),
-        ],
-        ..Exec::bash(provision::BOOTSTRAP)
-    };
-    finish(sandbox, control_plane, "starting the cluster", &bootstrap)?;
-    let workers = addresses(&cluster.worker_names());
-    let node_ips: Vec<String> = control_planes
-        .iter()
-        .chain(&workers)
-        .map(Ipv4Addr::to_string)
-        .collect();
-    for step in provision::addons::steps(cluster, control_planes[0]) {
-        let exec = Exec {
-            env: vec![("NODE_IPS".into(), node_ips.join(" "))],
-            ..Exec::bash(&step.script)
+const RETRY: &str = include_str!("bootstrap/retry.sh");
+
+/// A lab's nodes while they start.
+pub struct Starting<'a> {
+    pub sandbox: &'a Sandbox,
+    pub topology: &'a Topology,
+    pub cluster: Cluster,
+}
+
+impl Starting<'_> {
+    /// After the first boot: waits until etcd, the API servers and the nodes are up, and installs
+    /// the add-ons.
+    pub fn initialize(&self) -> Result<(), Error> {
+        self.await_etcd()?;
+        let cluster = self.cluster;
+        let apis = self.addresses(&cluster.control_plane_names());
+        let Some(api) = apis.first() else {
+            return Ok(());
         };
-        within(
-            sandbox,
-            control_plane,
-            &step.name,
-            &exec,
-            &step.input,
-            SECONDS,
-        )?;
+        let external = match cluster.etcd {
+            0 => vec![],
+            _ => self.addresses(&self.topology.members),
+        };
+        let bootstrap = Step {
+            name: "starting the cluster".into(),
+            script: include_str!("bootstrap/bootstrap.sh"),
+            input: provision::uploads(cluster.kubernetes.0, &apis, &external),
+        };
+        let steps = once(bootstrap).chain(addons::install(cluster, *api));
+        self.run(steps.chain(addons::wait(cluster)))
     }
-    Ok(())
+
+    /// Stops the kubelets and resets the statuses of all Pods, so that the nodes can be copied.
+    pub fn suspend(&self) -> Result<(), Error> {
+        for node in self.kubernetes_nodes() {
+            let stop = Exec::new(["systemctl", "stop", "kubelet"]);
+            run_builtin_step(self.sandbox, &node, "stopping the kubelet", &stop)?;
+        }
+        self.run([Step {
+            name: "preparing the cluster to be copied".into(),
+            script: include_str!("bootstrap/suspend.sh"),
+            input: String::new(),
+        }])
+    }
+
+    /// After booting a copy: waits until all that worked before [`Self::suspend`] works again.
+    pub fn resume(&self) -> Result<(), Error> {
+        self.await_etcd()?;
+        let resume = Step {
+            name: "starting a copy of the cluster".into(),
+            script: include_str!("bootstrap/resume.sh"),
+            input: String::new(),
+        };
+        self.run(once(resume).chain(addons::wait(self.cluster)))
+    }
+
+    fn await_etcd(&self) -> Result<(), Error> {
+        let first = self.topology.members.first();
+        let Some(first) = first.filter(|_| self.cluster.etcd > 0) else {
+            return Ok(());
+        };
+        let script = [RETRY, include_str!("bootstrap/await-etcd.sh")].concat();
+        run_builtin_step(self.sandbox, first, "starting etcd", &Exec::bash(&script))
+    }
+
+    fn kubernetes_nodes(&self) -> Vec<String> {
+        let cluster = self.cluster;
+        [cluster.control_plane_names(), cluster.worker_names()].concat()
+    }
+
+    fn addresses(&self, names: &[String]) -> Vec<Ipv4Addr> {
+        let addresses = names.iter().map(|name| self.topology.addresses.get(name));
+        addresses.flatten().copied().collect()
+    }
+
+    /// Runs the steps on the first control plane, if there is one.
+    fn run(&self, steps: impl IntoIterator<Item = Step>) -> Result<(), Error> {
+        let Some(node) = &self.topology.control_plane else {
+            return Ok(());
+        };
+        let addresses = |names: &[String]| {
+            let addresses = self.addresses(names);
+            let texts: Vec<String> = addresses.iter().map(Ipv4Addr::to_string).collect();
+            texts.join(" ")
+        };
+        let (control_planes, nodes) = (self.cluster.control_plane_names(), self.kubernetes_nodes());
+        let has_network = self.cluster.network == Network::Ptp;
+        let env = vec![
+            ("NODES".into(), nodes.join(" ")),
+            ("NODE_IPS".into(), addresses(&nodes)),
+            ("CONTROL_PLANES".into(), control_planes.join(" ")),
+            ("OTHER_APIS".into(), addresses(&control_planes[1..])),
+            ("HAS_NETWORK".into(), has_network.to_string()),
+        ];
+        steps.into_iter().try_for_each(|step| {
+            let script = [RETRY, include_str!("bootstrap/cluster.sh"), step.script].concat();
+            let exec = Exec {
+                env: env.clone(),
+                ..Exec::bash(&script)
+            };
+            run_step(
+                self.sandbox,
+                node,
+                &step.name,
+                &exec,
+                &step.input,
+                TIMEOUT_SECONDS,
+            )
+        })
+    }
 }
 
 /// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
@@ -114,7 +164,7 @@ pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) -> Result
 ///
 /// # Errors
 /// It failed or timed out.
-pub fn set_up(
+pub fn run_setup(
     sandbox: &Sandbox,
     setup: &Setup,
     step: &str,
@@ -124,7 +174,7 @@ pub fn set_up(
         env,
         ..Exec::bash(&setup.run)
     };
-    within(sandbox, &setup.node, step, &exec, "", setup.seconds)?;
+    run_step(sandbox, &setup.node, step, &exec, "", setup.seconds)?;
     if let Some(until) = &setup.until {
         let wait = Exec::new([
             "kubectl",
@@ -135,24 +185,27 @@ pub fn set_up(
             &until.object,
         ]);
         let step = format!("waiting for {} after {step}", until.object);
-        finish(sandbox, &setup.node, &step, &wait)?;
+        run_builtin_step(sandbox, &setup.node, &step, &wait)?;
     }
     Ok(())
 }
 
 /// Runs one of kubedrill's own setup commands, with the default timeout.
-fn finish(sandbox: &Sandbox, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
-    within(sandbox, node, step, exec, "", SECONDS)
+fn run_builtin_step(sandbox: &Sandbox, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
+    run_step(sandbox, node, step, exec, "", TIMEOUT_SECONDS)
 }
 
 /// The default timeout: more than any built-in step takes on a busy machine.
-const SECONDS: u32 = 600;
+const TIMEOUT_SECONDS: u32 = 600;
+
+const MIN_PAUSE: Duration = Duration::from_millis(2);
+const MAX_PAUSE: Duration = Duration::from_millis(50);
 
 /// How much of a failed step's output is shown.
 const QUOTED_BYTES: u64 = 16 << 10;
 
 /// Runs a setup command, and kills it after `seconds`.
-fn within(
+fn run_step(
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -160,43 +213,44 @@ fn within(
     input: &str,
     seconds: u32,
 ) -> Result<(), Error> {
-    let trouble = |source| Error::Io {
+    let io_error = |source| Error::Io {
         what: "run a command on",
         path: node.into(),
         source,
     };
     // Use a file, because a background process could keep a pipe open forever.
-    let mut printed = tempfile::tempfile().map_err(trouble)?;
-    let mut stdin = tempfile::tempfile().map_err(trouble)?;
+    let mut printed = tempfile::tempfile().map_err(io_error)?;
+    let mut stdin = tempfile::tempfile().map_err(io_error)?;
     stdin
         .write_all(input.as_bytes())
         .and_then(|()| stdin.rewind())
-        .map_err(trouble)?;
+        .map_err(io_error)?;
     let mut child = sandbox
         .command(node, exec)?
         .stdin(stdin)
-        .stdout(printed.try_clone().map_err(trouble)?)
-        .stderr(printed.try_clone().map_err(trouble)?)
+        .stdout(printed.try_clone().map_err(io_error)?)
+        .stderr(printed.try_clone().map_err(io_error)?)
         .spawn()
-        .map_err(trouble)?;
-    let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
+        .map_err(io_error)?;
+    let begun = Instant::now();
     let status = loop {
-        match child.try_wait().map_err(trouble)? {
+        match child.try_wait().map_err(io_error)? {
             Some(status) => break Some(status),
-            None if Instant::now() > deadline => {
+            None if begun.elapsed() > Duration::from_secs(u64::from(seconds)) => {
                 // Killing it kills the process in the node.
                 let _ = child.kill();
                 let _ = child.wait();
                 break None;
             }
-            None => thread::sleep(Duration::from_millis(2)),
+            // Long steps are polled less often.
+            None => thread::sleep((begun.elapsed() / 64).clamp(MIN_PAUSE, MAX_PAUSE)),
         }
     };
     tracing::debug!(node, step, ?status, "a setup command ended");
     if status.is_some_and(|status| status.success()) {
         return Ok(());
     }
-    let output = limits::tail(&mut printed, QUOTED_BYTES).map_err(trouble)?;
+    let output = limits::tail(&mut printed, QUOTED_BYTES).map_err(io_error)?;
     let output = output.trim().to_owned();
     let (step, node) = (step.to_owned(), node.to_owned());
     Err(match status {

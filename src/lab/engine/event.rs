@@ -1,5 +1,7 @@
 //! What the engine reports while a caller waits.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 /// Receives events, possibly on another thread than the caller's.
@@ -32,6 +34,20 @@ pub enum StartStep {
     /// The grader records the original state.
     Baseline,
     Faults,
+}
+
+impl fmt::Display for StartStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nodes => f.write_str("the nodes"),
+            Self::Cluster => f.write_str("the cluster"),
+            Self::Setup { number, total } => {
+                write!(f, "step {number} of {total} of the lab's setup")
+            }
+            Self::Baseline => f.write_str("recording the original state"),
+            Self::Faults => f.write_str("final preparations"),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

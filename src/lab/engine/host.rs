@@ -35,7 +35,7 @@ impl Home {
     ///
     /// # Errors
     /// The environment doesn't determine a directory.
-    pub fn of_sessions() -> Result<Self, session::Error> {
+    pub fn for_sessions() -> Result<Self, session::Error> {
         // Runs started by `verify` and `grade` live in a temporary directory.
         let is_run = env::var_os(PARENT).is_some();
         Ok(Self {
@@ -45,7 +45,7 @@ impl Home {
     }
 
     /// Where `verify` and `grade` keep the labs that they run.
-    pub fn of_runs() -> Self {
+    pub fn for_runs() -> Self {
         Self {
             path: env::temp_dir(),
             variable: TEMPORARY,
@@ -58,9 +58,9 @@ const TEMPORARY: &str = "TMPDIR";
 /// The directory that holds this user's sessions and results.
 ///
 /// # Errors
-/// As for [`Home::of_sessions`].
+/// As for [`Home::for_sessions`].
 pub fn home() -> Result<PathBuf, session::Error> {
-    Ok(Home::of_sessions()?.path)
+    Ok(Home::for_sessions()?.path)
 }
 
 impl fmt::Display for Home {
@@ -113,7 +113,7 @@ pub struct Requirements {
 
 impl Requirements {
     /// Measured values plus some headroom. Each etcd member preallocates two WAL files of 64 MB.
-    pub fn of(cluster: Cluster) -> Self {
+    pub fn for_cluster(cluster: Cluster) -> Self {
         let nodes = cluster.node_names().len() as u64;
         let members = cluster.member_names().len() as u64;
         Self {
@@ -144,7 +144,7 @@ impl Home {
     ///
     /// # Errors
     /// It isn't writable, or is mounted `noexec`.
-    pub fn fits(&self) -> Result<(), HostError> {
+    pub fn check_usable(&self) -> Result<(), HostError> {
         let flags = AccessFlags::W_OK | AccessFlags::X_OK;
         if let Err(errno) = access(existing(&self.path), flags) {
             return Err(HostError::Unwritable {
@@ -163,7 +163,7 @@ impl Home {
     ///
     /// # Errors
     /// Names the first resource that falls short.
-    pub fn has_room(&self, needs: Requirements) -> Result<(), HostError> {
+    pub fn check_room(&self, needs: Requirements) -> Result<(), HostError> {
         if let Some(found) = file_system(&self.path) {
             let free = free_bytes(&found);
             if free < needs.bytes {
@@ -196,7 +196,7 @@ impl Home {
     ///
     /// # Errors
     /// Not even the first one fits.
-    pub fn side_by_side(
+    pub fn max_parallel_labs(
         &self,
         all: impl IntoIterator<Item = Requirements>,
         limit: usize,
@@ -207,7 +207,7 @@ impl Home {
             sum.bytes += needs.bytes;
             sum.files += needs.files;
             sum.memory_bytes += needs.memory_bytes;
-            match self.has_room(sum) {
+            match self.check_room(sum) {
                 Err(lack) if fitting == 0 => return Err(lack),
                 Err(_) => break,
                 Ok(()) => fitting += 1,
@@ -220,7 +220,7 @@ impl Home {
     ///
     /// # Errors
     /// The file system is full.
-    pub fn is_not_full(&self) -> Result<(), HostError> {
+    pub fn check_not_full(&self) -> Result<(), HostError> {
         match file_system(&self.path) {
             Some(found) if free_bytes(&found) < FULL_BYTES => {
                 Err(HostError::Full { home: self.clone() })
@@ -265,14 +265,14 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_is_not_there_yet_is_judged_by_its_parent() {
+    fn a_missing_directory_is_checked_through_its_parent() {
         let dir = tempfile::tempdir().expect("a directory");
         let later = dir.path().join("a/b");
         assert_eq!(existing(&later), dir.path());
-        assert_eq!(home(&later).fits(), Ok(()));
-        assert_eq!(home(&later).is_not_full(), Ok(()));
+        assert_eq!(home(&later).check_usable(), Ok(()));
+        assert_eq!(home(&later).check_not_full(), Ok(()));
         // Not even root can execute there.
-        let lack = home(Path::new("/proc/sys/kubedrill")).fits();
+        let lack = home(Path::new("/proc/sys/kubedrill")).check_usable();
         let lack = lack.expect_err("no place").to_string();
         assert!(
             lack.ends_with("set KUBEDRILL_HOME to another directory"),
@@ -281,10 +281,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_short_is_named_with_numbers() {
+    fn shortages_are_reported_with_numbers() {
         let nothing = Requirements::default();
         let home = home(Path::new("/"));
-        assert_eq!(home.has_room(nothing), Ok(()));
+        assert_eq!(home.check_room(nothing), Ok(()));
         let (bytes, files, memory_bytes) = (u64::MAX, u64::MAX, u64::MAX);
         for (needs, word) in [
             (Requirements { bytes, ..nothing }, "MiB left"),
@@ -298,7 +298,7 @@ mod tests {
             ),
         ] {
             // File systems that allocate inodes on demand never run out.
-            let lack = home.has_room(needs).err().map(|lack| lack.to_string());
+            let lack = home.check_room(needs).err().map(|lack| lack.to_string());
             let endless = word == "more files" && lack.is_none();
             assert!(
                 endless || lack.as_ref().is_some_and(|lack| lack.contains(word)),
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_labs_run_side_by_side_as_there_is_room_for() {
+    fn parallel_labs_are_limited_by_memory_and_disk() {
         let home = home(Path::new("/"));
         let all = |bytes: [u64; 3]| {
             bytes.map(|bytes| Requirements {
@@ -316,10 +316,10 @@ mod tests {
                 ..Requirements::default()
             })
         };
-        assert_eq!(home.side_by_side(all([1, 1, 1]), 2), Ok(2));
-        assert_eq!(home.side_by_side(all([1, u64::MAX / 2, 1]), 3), Ok(1));
-        assert_eq!(home.side_by_side([], 8), Ok(1));
-        assert!(home.side_by_side(all([u64::MAX, 0, 0]), 3).is_err());
+        assert_eq!(home.max_parallel_labs(all([1, 1, 1]), 2), Ok(2));
+        assert_eq!(home.max_parallel_labs(all([1, u64::MAX / 2, 1]), 3), Ok(1));
+        assert_eq!(home.max_parallel_labs([], 8), Ok(1));
+        assert!(home.max_parallel_labs(all([u64::MAX, 0, 0]), 3).is_err());
     }
 
     #[test]

@@ -12,6 +12,7 @@ use std::{
 };
 
 use grade::{Report, verdict::escape_controls};
+use lab_format::Lab;
 use serde::de::DeserializeOwned;
 
 use crate::{
@@ -26,8 +27,8 @@ const TRANSCRIPT_BYTES: u64 = 1 << 20;
 
 /// The result of a run.
 #[derive(Debug)]
-pub struct Run {
-    pub report: Report,
+pub struct Run<T> {
+    pub report: T,
     /// All output except the grade.
     pub transcript: String,
     pub took: Duration,
@@ -70,20 +71,22 @@ impl Drop for TemporaryHome {
     }
 }
 
-/// Starts the lab in `dir` with the variables in `given`, runs `script` on its first node within
-/// `limits`, grades it and deletes it.
+/// Starts the lab, or a copy of its `template`. Then runs `script` on
+/// its first node within `limits`, grades it and deletes it.
 ///
 /// # Errors
 /// The run produced no grade.
 pub fn run(
-    dir: &Path,
-    seed: u64,
-    given: &BTreeMap<String, String>,
+    lab: &Lab,
+    template: Option<&Session>,
     script: &[u8],
     limits: &Limits,
-    engine: &BinaryOverrides,
-) -> Result<Run, Error> {
-    let mut args: Vec<OsString> = vec!["start".into(), dir.into(), "--discard".into()];
+    overrides: &BinaryOverrides,
+) -> Result<Run<Report>, Error> {
+    let mut args = start_args(&lab.dir, &lab.given);
+    if let Some(template) = template {
+        args.extend(["--copy-from".into(), template.home().into()]);
+    }
     for (flag, limit) in [
         ("--time-limit", limits.time_limit),
         ("--output-limit", limits.output_limit),
@@ -92,24 +95,41 @@ pub fn run(
     ] {
         args.extend([flag.into(), limit.to_string().into()]);
     }
+    run_program(&args, lab.seed, script, overrides)
+}
+
+pub(crate) fn start_args(dir: &Path, given: &BTreeMap<String, String>) -> Vec<OsString> {
+    let mut args = vec!["start".into(), dir.into(), "--discard".into()];
     for (name, value) in given {
         args.extend(["--set".into(), format!("{name}={value}").into()]);
     }
-    let ran = run_program(&args, seed, script, engine)?;
-    Ok(Run {
-        report: ran.grade,
-        transcript: ran.transcript,
-        took: ran.took,
-    })
+    args
 }
 
-/// The result of a command that prints a grade.
-#[derive(Debug)]
-pub struct Ran<T> {
-    pub grade: T,
-    /// All output except the grade.
-    pub transcript: String,
-    pub took: Duration,
+/// A kubedrill command that keeps its sessions in `home`, and ends with the calling thread.
+pub(crate) fn command(
+    args: &[OsString],
+    seed: u64,
+    overrides: &BinaryOverrides,
+    home: &TemporaryHome,
+) -> Command {
+    // This is the running binary even if a new build has replaced the file.
+    let mut command = Command::new("/proc/self/exe");
+    command
+        .args(args)
+        .args(["--again", "--format", "json", "--seed", &seed.to_string()])
+        .env("KUBEDRILL_HOME", home.path())
+        .env(host::PARENT, std::process::id().to_string());
+    for (name, path) in &overrides.binaries {
+        command.arg(format!("--{name}")).arg(path);
+    }
+    tracing::debug!(?command, "starting an isolated run");
+    command
+}
+
+/// The end of a run's output.
+pub(crate) fn transcript(log: &mut File) -> io::Result<String> {
+    limits::tail(log, TRANSCRIPT_BYTES)
 }
 
 /// Runs a kubedrill command in a temporary home directory with `script` as its standard input, and
@@ -121,8 +141,8 @@ pub fn run_program<T: DeserializeOwned>(
     args: &[OsString],
     seed: u64,
     script: &[u8],
-    engine: &BinaryOverrides,
-) -> Result<Ran<T>, Error> {
+    overrides: &BinaryOverrides,
+) -> Result<Run<T>, Error> {
     let io = |what: &'static str| {
         move |source: io::Error| Error::Io {
             what,
@@ -135,31 +155,21 @@ pub fn run_program<T: DeserializeOwned>(
     let mut input = tempfile::tempfile().map_err(io("write the script of"))?;
     input.write_all(script).map_err(io("write the script of"))?;
     input.rewind().map_err(io("write the script of"))?;
-    let mut talk = tempfile::tempfile().map_err(io("capture the output of"))?;
-    let stderr: File = talk.try_clone().map_err(io("capture the output of"))?;
-    // This is the running binary even if a new build has replaced the file.
-    let mut command = Command::new("/proc/self/exe");
-    command
-        .args(args)
-        .args(["--again", "--format", "json", "--seed", &seed.to_string()])
-        .env("KUBEDRILL_HOME", home.path())
-        .env(host::PARENT, std::process::id().to_string())
+    let mut log = tempfile::tempfile().map_err(io("capture the output of"))?;
+    let output = command(args, seed, overrides, &home)
         .stdin(input)
         .stdout(Stdio::piped())
-        .stderr(stderr);
-    for (name, path) in &engine.binaries {
-        command.arg(format!("--{name}")).arg(path);
-    }
-    tracing::debug!(?command, "starting an isolated run");
-    let output = command.output().map_err(io("start"))?;
-    let transcript = limits::tail(&mut talk, TRANSCRIPT_BYTES).map_err(io("read the output of"))?;
+        .stderr(log.try_clone().map_err(io("capture the output of"))?)
+        .output()
+        .map_err(io("start"))?;
+    let transcript = transcript(&mut log).map_err(io("read the output of"))?;
     let graded = output
         .status
         .code()
         .is_some_and(|code| code <= i32::from(status::COULD_NOT_CHECK));
     match serde_json::from_slice(&output.stdout) {
-        Ok(grade) if graded => Ok(Ran {
-            grade,
+        Ok(report) if graded => Ok(Run {
+            report,
             transcript,
             took: begun.elapsed(),
         }),
@@ -172,7 +182,7 @@ pub fn run_program<T: DeserializeOwned>(
 }
 
 /// Quotes a run's output, with control characters escaped.
-fn quoted(transcript: &str) -> String {
+pub(crate) fn quoted(transcript: &str) -> String {
     let lines = transcript.trim().lines();
     let lines: Vec<_> = lines
         .map(|line| format!("  | {}", escape_controls(line)))

@@ -21,6 +21,7 @@ mod running_lab;
 pub mod script;
 pub mod session;
 pub mod submissions;
+pub mod template;
 pub mod tools;
 pub mod view;
 

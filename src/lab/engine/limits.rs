@@ -49,7 +49,7 @@ pub enum Exceeded {
 
 impl Exceeded {
     /// Whether the nodes must be stopped at once, without grading.
-    pub fn ends_the_nodes(self) -> bool {
+    pub fn stops_nodes(self) -> bool {
         matches!(self, Self::Memory(_) | Self::Disk(_) | Self::Stopped)
     }
 }
@@ -69,8 +69,8 @@ impl fmt::Display for Exceeded {
 }
 
 /// How often the limits are polled. Disk usage is slower to measure and has its own interval.
-const PAUSE: Duration = Duration::from_millis(50);
-const FILES_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for remaining output after the script exits. Its background processes may keep
 /// the pipe open forever.
@@ -110,8 +110,8 @@ pub fn run(
     let _ = ended.recv_timeout(DRAIN_TIMEOUT);
     // A fast script can exceed a limit and exit between two polls.
     let exceeded = exceeded
-        .or_else(|| files_over(limits, files))
-        .or_else(|| output_over(limits, printed.load(Ordering::Relaxed)));
+        .or_else(|| disk_exceeded(limits, files))
+        .or_else(|| output_exceeded(limits, printed.load(Ordering::Relaxed)));
     Ok((status, exceeded))
 }
 
@@ -129,9 +129,9 @@ fn watch(
         if let Some(status) = child.try_wait()? {
             return Ok((status, None));
         }
-        let mut exceeded = over(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
-        if exceeded.is_none() && files_seen.elapsed() > FILES_PAUSE {
-            exceeded = files_over(limits, files);
+        let mut exceeded = exceeded_limit(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
+        if exceeded.is_none() && files_seen.elapsed() > DISK_POLL_INTERVAL {
+            exceeded = disk_exceeded(limits, files);
             files_seen = Instant::now();
         }
         if is_stopped() {
@@ -141,7 +141,7 @@ fn watch(
             child.kill()?;
             return Ok((child.wait()?, exceeded));
         }
-        thread::sleep(PAUSE);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -161,11 +161,11 @@ fn mib(limit: u64) -> u64 {
     limit.saturating_mul(1 << 20)
 }
 
-fn over(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceeded> {
+fn exceeded_limit(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceeded> {
     if limits.time_limit > 0 && ran >= Duration::from_secs(limits.time_limit) {
         return Some(Exceeded::Time(limits.time_limit));
     }
-    if let Some(exceeded) = output_over(limits, printed) {
+    if let Some(exceeded) = output_exceeded(limits, printed) {
         return Some(exceeded);
     }
     if limits.memory_limit > 0 && memory_bytes() > mib(limits.memory_limit) {
@@ -174,12 +174,12 @@ fn over(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceeded> {
     None
 }
 
-fn output_over(limits: &Limits, printed: u64) -> Option<Exceeded> {
+fn output_exceeded(limits: &Limits, printed: u64) -> Option<Exceeded> {
     let limit = limits.output_limit;
     (limit > 0 && printed > mib(limit)).then_some(Exceeded::Output(limit))
 }
 
-fn files_over(limits: &Limits, files: &Path) -> Option<Exceeded> {
+fn disk_exceeded(limits: &Limits, files: &Path) -> Option<Exceeded> {
     let limit = limits.disk_limit;
     let is_over = limit > 0 && disk_bytes(files, mib(limit)) > mib(limit);
     is_over.then_some(Exceeded::Disk(limit))

@@ -78,7 +78,7 @@ pub enum Kind {
     Exam,
 }
 
-fn shelf(home: &Path, kind: Kind) -> PathBuf {
+fn directory(home: &Path, kind: Kind) -> PathBuf {
     let name = match kind {
         Kind::Lab => "labs",
         Kind::Exam => "exams",
@@ -97,7 +97,7 @@ fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
             format!("{name}.{hash:.12}.json")
         }
     };
-    Some(shelf(home, kind).join(name))
+    Some(directory(home, kind).join(name))
 }
 
 fn read(path: &Path) -> Option<History> {
@@ -113,7 +113,7 @@ fn read(path: &Path) -> Option<History> {
 /// The file can't be written. The stored result is unchanged.
 pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Result<()> {
     let path = file(home, kind, source).ok_or(io::ErrorKind::InvalidFilename)?;
-    fs::create_dir_all(shelf(home, kind))?;
+    fs::create_dir_all(directory(home, kind))?;
     let lock = state_file::open_options()
         .create(true)
         .truncate(false)
@@ -145,7 +145,7 @@ pub fn best(home: &Path, kind: Kind, source: &Path) -> Option<Best> {
 
 /// The files of results that can't be read, which the next result will replace.
 pub fn damaged(home: &Path) -> Vec<PathBuf> {
-    let dirs = [Kind::Lab, Kind::Exam].map(|kind| fs::read_dir(shelf(home, kind)));
+    let dirs = [Kind::Lab, Kind::Exam].map(|kind| fs::read_dir(directory(home, kind)));
     let paths = dirs.into_iter().flatten().flatten().flatten();
     let is_result = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "json");
     paths
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_stays() {
+    fn the_best_result_is_kept() {
         for (results, earned, points, solved) in [
             (vec![(300, 10, false), (100, 10, false)], 300, 10, false),
             (vec![(300, 10, false), (1000, 10, true)], 1000, 10, true),

@@ -10,18 +10,19 @@ use std::{
 };
 
 use grade::{Baseline, Report, runner::Topology};
-use lab_format::{Lab, state_file};
+use lab_format::{Lab, model::Cluster, state_file};
 use sandbox::{Exec, Sandbox, SandboxSpec};
 use time::OffsetDateTime;
 
 use crate::{
     Error, Event, OnEvent, StartStep,
-    bootstrap::{await_api, await_cluster, set_up},
+    bootstrap::{Starting, await_api, run_setup},
     faults,
     host::{self, Home, PARENT, Requirements},
     progress::{self, Attempt, Best, Kind},
     provision,
     session::{BinaryOverrides, Grade, Lock, Record, Session},
+    template::{self, Template},
     tools,
     view::Progress,
 };
@@ -41,6 +42,8 @@ pub struct RunningLab {
     worked_before: Duration,
     baseline: Baseline,
     topology: Topology,
+    /// What the next `reset` copies. The first one starts preparing it.
+    template: Option<Template>,
     _lock: Lock,
 }
 
@@ -56,12 +59,12 @@ pub fn can_run(lab: &Lab) -> Result<(), Error> {
     if lab.cluster.users && !sandbox::maps_users() {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
-    let missing = tools::missed_by(tools::scripts(lab));
+    let missing = tools::missing_for(tools::scripts(lab));
     if !missing.programs.is_empty() {
         let what = format!("the lab {}", lab.id);
         return Err(Error::NoTools { what, missing });
     }
-    Ok(Home::of_sessions()?.fits()?)
+    Ok(Home::for_sessions()?.check_usable()?)
 }
 
 impl RunningLab {
@@ -72,88 +75,66 @@ impl RunningLab {
     pub fn prepare(
         lab: Lab,
         session: Session,
-        engine: BinaryOverrides,
+        overrides: BinaryOverrides,
+        on_event: OnEvent<'_>,
+    ) -> Result<Self, Error> {
+        Self::prepare_from(None, lab, session, overrides, on_event)
+    }
+
+    /// Like [`Self::prepare`], but if there is a `template`, boots a copy of that session instead of
+    /// running the setup.
+    ///
+    /// # Errors
+    /// As for [`Self::prepare`], or the template belongs to another lab or other values.
+    pub fn prepare_from(
+        template: Option<&Session>,
+        lab: Lab,
+        session: Session,
+        overrides: BinaryOverrides,
         on_event: OnEvent<'_>,
     ) -> Result<Self, Error> {
         can_run(&lab)?;
-        let home = Home::of_sessions()?;
-        let lock = session.lock()?;
-        session.clear()?;
-        let left = session.clone();
-        let prepared = home
-            .has_room(Requirements::of(lab.cluster))
-            .map_err(Error::from)
-            .and_then(|()| Self::build(lab, session, engine, lock, on_event));
-        prepared.map_err(|error| {
-            let full = home.is_not_full();
-            // Don't leave a half-built lab behind. The original error is the one to report.
-            let _ = left.remove();
-            full.map_or_else(Error::from, |()| error)
-        })
-    }
-
-    fn build(
-        lab: Lab,
-        session: Session,
-        engine: BinaryOverrides,
-        lock: Lock,
-        on_event: OnEvent<'_>,
-    ) -> Result<Self, Error> {
-        let begun = Instant::now();
-        let mut record = Record {
-            lab_dir: lab.dir.clone(),
-            lab: lab.id.clone(),
-            lab_sha256: lab.sha256.clone(),
-            title: lab.title.clone(),
-            seed: lab.seed,
-            given: lab.given.clone(),
-            started_at: jiff_now(),
-            engine,
-            ready: false,
-            tasks: lab.tasks.iter().map(|task| task.id.clone()).collect(),
-            hints: BTreeMap::new(),
-            grade: None,
-            worked_seconds: 0,
-            solved_after: BTreeMap::new(),
-        };
-        session.create(&record)?;
-        let spec = provision::nodes(&lab, &session, &record.engine, OffsetDateTime::now_utc())?;
-        save(&session.grader_dir().join("sandbox.json"), &spec)?;
-        let topology = topology(&spec, &lab);
-        let reach = |step| {
-            tracing::debug!(lab = %lab.id, lab.seed, ?step, elapsed = ?begun.elapsed(), "starting");
-            on_event(Event::Starting(step));
-        };
-        reach(StartStep::Nodes);
-        let sandbox = boot(&spec, &session)?;
-        reach(StartStep::Cluster);
-        await_cluster(&sandbox, &topology, &lab)?;
-        let ready_after = begun.elapsed();
-        for (at, setup) in lab.setup.iter().enumerate() {
-            let (number, total) = (at + 1, lab.setup.len());
-            reach(StartStep::Setup { number, total });
-            let step = format!("step {number} of {total} of the lab's setup");
-            set_up(&sandbox, setup, &step, environment(&lab))?;
-        }
-        reach(StartStep::Baseline);
-        let baseline = grade::record_baseline(&sandbox, &session.grader_dir(), &topology)?;
-        save(&session.grader_dir().join("facts.json"), &baseline)?;
-        reach(StartStep::Faults);
-        let now = OffsetDateTime::now_utc().unix_timestamp();
-        faults::inject(&sandbox, &lab.faults, now)?;
-        record.ready = true;
-        session.save(&record)?;
-        Ok(Self {
-            lab,
-            session,
-            sandbox,
-            ready_after,
-            took: begun.elapsed(),
-            since: Instant::now(),
-            worked_before: Duration::ZERO,
-            baseline,
-            topology,
-            _lock: lock,
+        in_empty_session(&session.clone(), lab.cluster, |lock| {
+            let begun = Instant::now();
+            let mut record = Record::new(&lab, overrides);
+            session.create(&record)?;
+            let spec = match template {
+                Some(template) => template::copy(template, &session, &record)?,
+                None => {
+                    provision::nodes(&lab, &session, &record.overrides, OffsetDateTime::now_utc())?
+                }
+            };
+            let reach = |step| {
+                tracing::debug!(lab = %lab.id, lab.seed, ?step, elapsed = ?begun.elapsed(), "starting");
+                on_event(Event::Starting(step));
+            };
+            let (sandbox, topology) =
+                start_cluster(&lab, &session, &spec, template.is_some(), &reach)?;
+            let ready_after = begun.elapsed();
+            if template.is_none() {
+                run_setup_steps(&sandbox, &lab, &reach)?;
+            }
+            reach(StartStep::Baseline);
+            let baseline = grade::record_baseline(&sandbox, &session.grader_dir(), &topology)?;
+            save(&session.baseline_path(), &baseline)?;
+            reach(StartStep::Faults);
+            let now = OffsetDateTime::now_utc().unix_timestamp();
+            faults::inject(&sandbox, &lab.faults, now)?;
+            record.ready = true;
+            session.save(&record)?;
+            Ok(Self {
+                lab,
+                session,
+                sandbox,
+                ready_after,
+                took: begun.elapsed(),
+                since: Instant::now(),
+                worked_before: Duration::ZERO,
+                baseline,
+                topology,
+                template: None,
+                _lock: lock,
+            })
         })
     }
 
@@ -163,9 +144,9 @@ impl RunningLab {
     /// There is no such run, it never finished starting, or it can't be booted.
     pub fn resume(session: Session, on_event: OnEvent<'_>) -> Result<Self, Error> {
         sandbox::preflight()?;
-        let home = Home::of_sessions()?;
-        home.fits()?;
-        home.is_not_full()?;
+        let home = Home::for_sessions()?;
+        home.check_usable()?;
+        home.check_not_full()?;
         let begun = Instant::now();
         let record = session.load()?;
         let lock = session.lock()?;
@@ -177,9 +158,9 @@ impl RunningLab {
             return Err(Error::Usage(message));
         }
         session.require_no_links()?;
-        let mut spec: SandboxSpec = load(&session.grader_dir().join("sandbox.json"))?;
+        let mut spec: SandboxSpec = load(&session.spec_path())?;
         provision::rebind(&mut spec, &session);
-        let baseline: Baseline = load(&session.grader_dir().join("facts.json"))?;
+        let baseline: Baseline = load(&session.baseline_path())?;
         let topology = topology(&spec, &lab);
         // If the supervisor was killed, its sandbox may still be shutting down.
         if let Some(leftover) = Sandbox::attach(&session.sandbox_dir())? {
@@ -200,6 +181,7 @@ impl RunningLab {
             worked_before: Duration::from_secs(record.worked_seconds),
             baseline,
             topology,
+            template: None,
             _lock: lock,
         })
     }
@@ -209,7 +191,7 @@ impl RunningLab {
     /// # Errors
     /// The grader can't run, or the disk is full, which would make the grade misleading.
     pub fn check(&self, on_event: OnEvent<'_>) -> Result<Report, Error> {
-        Home::of_sessions()?.is_not_full()?;
+        Home::for_sessions()?.check_not_full()?;
         let record = self.session.load()?;
         let costs = self
             .lab
@@ -267,7 +249,7 @@ impl RunningLab {
             points: report.points,
             earned_hundredths: report.earned_hundredths,
             solved,
-            at: jiff_now(),
+            at: jiff::Timestamp::now().to_string(),
         };
         let attempt = Attempt {
             started_at: record.started_at.clone(),
@@ -308,12 +290,79 @@ impl RunningLab {
     ///
     /// # Errors
     /// As for [`Self::prepare`].
-    pub fn reset(self, on_event: OnEvent<'_>) -> Result<Self, Error> {
+    pub fn reset(mut self, on_event: OnEvent<'_>) -> Result<Self, Error> {
         let (session, record) = (self.session.clone(), self.session.load()?);
         let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
+        // The lab's author may have edited it meanwhile.
+        let template = self
+            .template
+            .take()
+            .filter(|_| lab.sha256 == self.lab.sha256);
         drop(self);
-        Self::prepare(lab, session, record.engine, on_event)
+        let source = template.as_ref().and_then(Template::session_if_ready);
+        let mut next =
+            Self::prepare_from(source, lab, session, record.overrides.clone(), on_event)?;
+        next.template = template.or_else(|| Template::spawn(&next.lab, &record.overrides));
+        Ok(next)
     }
+}
+
+/// Locks and empties the session and calls `build`. Removes the session if that fails.
+pub(crate) fn in_empty_session<T>(
+    session: &Session,
+    cluster: Cluster,
+    build: impl FnOnce(Lock) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let home = Home::for_sessions()?;
+    let lock = session.lock()?;
+    session.clear()?;
+    let room = home.check_room(Requirements::for_cluster(cluster));
+    let built = room.map_err(Error::from).and_then(|()| build(lock));
+    built.map_err(|error| {
+        let full = home.check_not_full();
+        // The original error is the one to report.
+        let _ = session.remove();
+        full.map_or_else(Error::from, |()| error)
+    })
+}
+
+/// Boots the nodes of a new session, and waits for their cluster.
+pub(crate) fn start_cluster(
+    lab: &Lab,
+    session: &Session,
+    spec: &SandboxSpec,
+    is_copy: bool,
+    reach: &dyn Fn(StartStep),
+) -> Result<(Sandbox, Topology), Error> {
+    save(&session.spec_path(), spec)?;
+    let topology = topology(spec, lab);
+    reach(StartStep::Nodes);
+    let sandbox = boot(spec, session)?;
+    reach(StartStep::Cluster);
+    let starting = Starting {
+        sandbox: &sandbox,
+        topology: &topology,
+        cluster: lab.cluster,
+    };
+    match is_copy {
+        true => starting.resume()?,
+        false => starting.initialize()?,
+    }
+    Ok((sandbox, topology))
+}
+
+pub(crate) fn run_setup_steps(
+    sandbox: &Sandbox,
+    lab: &Lab,
+    reach: &dyn Fn(StartStep),
+) -> Result<(), Error> {
+    for (at, setup) in lab.setup.iter().enumerate() {
+        let (number, total) = (at + 1, lab.setup.len());
+        let step = StartStep::Setup { number, total };
+        reach(step);
+        run_setup(sandbox, setup, &step.to_string(), environment(lab))?;
+    }
+    Ok(())
 }
 
 impl Drop for RunningLab {
@@ -398,10 +447,6 @@ fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
     }
 }
 
-fn jiff_now() -> String {
-    jiff::Timestamp::now().to_string()
-}
-
 fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
     let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
     fs::write(path, text).map_err(|source| Error::Io {
@@ -411,7 +456,7 @@ fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
     })
 }
 
-fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
+pub(crate) fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
     let text = state_file::read(path, state_file::MAX_STATE_BYTES).map_err(|source| Error::Io {
         what: "read",
         path: path.into(),

@@ -25,7 +25,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use lab_format::{Name, state_file};
+use lab_format::{Lab, Name, state_file};
 
 const LOCK: &str = "lock";
 const SESSIONS: &str = "sessions";
@@ -52,7 +52,8 @@ pub struct Record {
     pub given: BTreeMap<String, String>,
     /// RFC 3339, UTC.
     pub started_at: String,
-    pub engine: BinaryOverrides,
+    #[serde(alias = "engine")]
+    pub overrides: BinaryOverrides,
     /// Whether the setup finished. If not, the session starts over.
     pub ready: bool,
     /// The included tasks. An exam may include only some of a lab's tasks.
@@ -69,6 +70,28 @@ pub struct Record {
     /// The tasks solved at the latest grading, each with `worked_seconds` when it first passed.
     #[serde(default)]
     pub solved_after: BTreeMap<String, u64>,
+}
+
+impl Record {
+    /// The record of a run that starts now.
+    pub fn new(lab: &Lab, overrides: BinaryOverrides) -> Self {
+        Self {
+            lab_dir: lab.dir.clone(),
+            lab: lab.id.clone(),
+            lab_sha256: lab.sha256.clone(),
+            title: lab.title.clone(),
+            seed: lab.seed,
+            given: lab.given.clone(),
+            started_at: jiff::Timestamp::now().to_string(),
+            overrides,
+            ready: false,
+            tasks: lab.tasks.iter().map(|task| task.id.clone()).collect(),
+            hints: BTreeMap::new(),
+            grade: None,
+            worked_seconds: 0,
+            solved_after: BTreeMap::new(),
+        }
+    }
 }
 
 /// The saved summary of a grade.
@@ -126,7 +149,7 @@ pub enum Error {
     Random(String),
 }
 
-fn not_made(path: &Path) -> impl FnOnce(io::Error) -> Error {
+fn create_error(path: &Path) -> impl FnOnce(io::Error) -> Error {
     let path = path.to_owned();
     move |source| Error::NotMade { path, source }
 }
@@ -250,7 +273,7 @@ impl Session {
     pub fn create(&self, record: &Record) -> Result<(), Error> {
         self.claim()?;
         for dir in [&self.lab_dir(), &self.grader_dir()] {
-            fs::create_dir_all(dir).map_err(not_made(dir))?;
+            fs::create_dir_all(dir).map_err(create_error(dir))?;
         }
         let grader = self.grader_dir();
         fs::set_permissions(&grader, fs::Permissions::from_mode(0o700))
@@ -260,6 +283,11 @@ impl Session {
 
     pub fn dir(&self) -> &Path {
         &self.dir
+    }
+
+    /// kubedrill's home directory, which contains this session.
+    pub fn home(&self) -> &Path {
+        &self.home
     }
 
     /// The user's image store, which all sessions share.
@@ -285,6 +313,16 @@ impl Session {
     /// The grader's files, which no node can see.
     pub fn grader_dir(&self) -> PathBuf {
         self.dir.join("grader")
+    }
+
+    /// The saved specification of the nodes.
+    pub(crate) fn spec_path(&self) -> PathBuf {
+        self.grader_dir().join("sandbox.json")
+    }
+
+    /// The state that the grader recorded before the lab opened.
+    pub(crate) fn baseline_path(&self) -> PathBuf {
+        self.grader_dir().join("facts.json")
     }
 
     fn record_path(&self) -> PathBuf {

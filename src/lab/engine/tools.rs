@@ -18,7 +18,7 @@ const TOOLS: [(&[&str], &str); 6] = [
 /// uses them.
 const FOR_LEARNERS: usize = 3;
 
-fn is_there(program: &str) -> bool {
+fn is_installed(program: &str) -> bool {
     ["/usr/bin", "/usr/sbin", "/usr/local/bin", "/bin", "/sbin"]
         .iter()
         .any(|dir| Path::new(dir).join(program).exists())
@@ -32,10 +32,12 @@ pub struct Missing {
 }
 
 impl Missing {
-    fn of(tools: impl Iterator<Item = &'static (&'static [&'static str], &'static str)>) -> Self {
+    fn among(
+        tools: impl Iterator<Item = &'static (&'static [&'static str], &'static str)>,
+    ) -> Self {
         let mut missing = Self::default();
         for (programs, package) in tools {
-            if !programs.iter().any(|program| is_there(program)) {
+            if !programs.iter().any(|program| is_installed(program)) {
                 missing.programs.push(programs[0]);
                 missing.packages.push(package);
             }
@@ -58,21 +60,21 @@ impl Missing {
 }
 
 /// The missing tools that every student needs.
-pub fn missed_by_learners() -> Missing {
-    Missing::of(TOOLS[..FOR_LEARNERS].iter())
+pub fn missing_for_learners() -> Missing {
+    Missing::among(TOOLS[..FOR_LEARNERS].iter())
 }
 
 /// The missing tools that every lab requires.
-pub fn missed_by_labs() -> Missing {
-    missed_by(["bash"])
+pub fn missing_for_labs() -> Missing {
+    missing_for(["bash"])
 }
 
 /// The missing tools that these scripts use.
-pub fn missed_by<'a>(scripts: impl IntoIterator<Item = &'a str>) -> Missing {
+pub fn missing_for<'a>(scripts: impl IntoIterator<Item = &'a str>) -> Missing {
     let used: Vec<&str> = scripts.into_iter().flat_map(words).collect();
     let is_used = |program: &&str| used.contains(program);
     // Skip the editors, which scripts don't need.
-    Missing::of(
+    Missing::among(
         TOOLS[1..]
             .iter()
             .filter(|(programs, _)| programs.iter().any(is_used)),
@@ -124,9 +126,9 @@ mod tests {
             (&["no-such-less"], "less"),
         ];
         assert_eq!(
-            Missing::of(TOOLS.iter()).advice(),
+            Missing::among(TOOLS.iter()).advice(),
             "no-such-ss and no-such-less (Debian and Ubuntu: `sudo apt install iproute2 less`)"
         );
-        assert_eq!(Missing::of(TOOLS[1..2].iter()), Missing::default());
+        assert_eq!(Missing::among(TOOLS[1..2].iter()), Missing::default());
     }
 }

@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unsolved_view_gives_nothing_away() {
+    fn the_view_of_an_unsolved_lab_has_no_answers() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/etcd-backup-restore");
         let lab = grade::load(&dir, 1).unwrap();
         let view = LabView::with_grade(&lab, &grade::limit_exceeded(&lab, "unsolved"));

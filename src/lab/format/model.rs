@@ -43,6 +43,8 @@ pub struct Lab {
     pub given: BTreeMap<String, String>,
     /// Steps that run in order before the lab opens.
     pub setup: Vec<Setup>,
+    /// Whether runs with the same values may boot from a copy of the state after the setup.
+    pub reuse_setup: bool,
     /// The faults of this run, injected after the setup.
     pub faults: Vec<Fault>,
     /// Never empty.

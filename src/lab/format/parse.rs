@@ -62,6 +62,10 @@ struct Head {
     #[serde(default = "defaults::number::<{ defaults::LAB_MINUTES }>")]
     #[schemars(range(min = 1, max = 600))]
     minutes: u32,
+    /// Whether `verify`, `grade` and `reset` may run the setup once and boot copies of the result.
+    /// A copy has the nodes' files and the API's objects, but all processes and containers start anew.
+    #[serde(default)]
+    reuse_setup: bool,
     /// The CKA competencies that the lab covers, as `domain/topic`.
     #[serde(default)]
     competencies: Vec<String>,
@@ -183,6 +187,7 @@ impl Format {
             intro: file.lab.intro,
             review: file.lab.review,
             minutes: file.lab.minutes,
+            reuse_setup: file.lab.reuse_setup,
             competencies: file.lab.competencies,
             cluster: file.cluster,
             etcd: file.lab.etcd.into(),

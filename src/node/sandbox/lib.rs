@@ -19,10 +19,10 @@ mod netlink;
 mod node;
 mod paths;
 mod process;
-mod remove;
 mod spec;
 mod sys;
 mod terminal_filter;
+mod tree;
 mod userns;
 mod window;
 
@@ -30,15 +30,14 @@ pub mod container;
 pub mod guest;
 
 use std::ffi::OsString;
-use std::path::Path;
 use std::process::ExitCode;
 
 pub use cgroup::probe_cgroups;
 pub use error::{Error, Preflight, Result};
 pub use features::{check_kernel_features, print_missing_features};
 pub use lifecycle::{
-    Boot, Holder, NetworkView, NodeProcess, NodeState, Sandbox, maps_users, preflight,
-    remove_session,
+    Boot, Holder, NetworkView, NodeProcess, NodeState, Sandbox, copy_session, maps_users,
+    preflight, remove_as_owner, remove_session,
 };
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use node::EnableUnit;
@@ -64,8 +63,9 @@ pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
 fn run_enter(args: &[OsString]) -> ExitCode {
     let outcome = match args.get(1).and_then(|word| word.to_str()) {
         Some("try") => return lifecycle::trial(),
-        Some("remove") if args.len() == 3 => {
-            return remove::remove_inside(Path::new(&args[2]));
+        Some("remove") if args.len() == 3 => return tree::run_as_root(args[2].as_ref(), None),
+        Some("copy") if args.len() == 4 => {
+            return tree::run_as_root(args[2].as_ref(), Some(args[3].as_ref()));
         }
         Some("network") => enter::enter_network(&args[2..]),
         Some("exec") => enter::exec_request(&args[2..]),

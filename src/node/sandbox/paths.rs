@@ -11,3 +11,6 @@ pub const SHUTDOWN_MARKER: &str = "/run/kubedrill/shutdown";
 
 /// The lab's secret, which only root can read. Without it, any user or Pod could log in as root.
 pub const SSH_KEY: &str = "/run/kubedrill/ssh.key";
+
+/// Relative to `/usr`: the file that marks a node's programs as linked into its PATH.
+pub(crate) const LINKED_MARKER: &str = "local/lib/.linked";

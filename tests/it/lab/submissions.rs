@@ -366,7 +366,7 @@ fn links_and_special_files_are_skipped_without_affecting_other_grades() {
     ];
     let flags = cases.map(|(file, _)| format!("--submission={file}"));
     let (results, _) = grade(&home, "labs/small --submission=dir/right.sh");
-    let trouble = results[0]["trouble"].as_str().expect("a text");
+    let trouble = results[0]["error"].as_str().expect("a text");
     assert!(trouble.starts_with("dir is a symbolic link"), "{results}");
     assert!(results[0]["report"].is_null() && results[0]["provenance"]["sha256"].is_string());
     let (results, _) = grade(&home, &format!("labs/small {}", flags.join(" ")));

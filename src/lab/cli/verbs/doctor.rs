@@ -59,9 +59,9 @@ pub fn run() -> Result<u8, Error> {
     }
     let (mark, words) = limits();
     say(mark, "limits", words);
-    let home = Home::of_sessions()?;
-    let needs = Requirements::of(Cluster::default());
-    match home.fits().and_then(|()| home.has_room(needs)) {
+    let home = Home::for_sessions()?;
+    let needs = Requirements::for_cluster(Cluster::default());
+    match home.check_usable().and_then(|()| home.check_room(needs)) {
         Ok(()) => say(
             CheckResult::Ok,
             "space",
@@ -69,8 +69,8 @@ pub fn run() -> Result<u8, Error> {
         ),
         Err(lack) => say(CheckResult::Missing, "space", &lack.to_string()),
     }
-    let bash = tools::missed_by_labs();
-    let missing = tools::missed_by_learners();
+    let bash = tools::missing_for_labs();
+    let missing = tools::missing_for_learners();
     if !bash.programs.is_empty() {
         let words = format!("labs require {}", bash.advice());
         say(CheckResult::Missing, "tools", &words);

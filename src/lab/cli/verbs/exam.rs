@@ -66,8 +66,8 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         return Err(Error::Usage(message));
     }
     let pack = grade::load_pack(&find::pack(&args.pack)?)?;
-    let home = Home::of_sessions()?;
-    home.fits()?;
+    let home = Home::for_sessions()?;
+    home.check_usable()?;
     let room = Session::for_exam(&home.path, &pack.id);
     let interactive = io::stdin().is_terminal();
     if room.is_running() {
@@ -85,7 +85,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
                 pack,
                 seed_or_random(args.seed)?,
                 given,
-                args.engine.overrides(),
+                args.binaries.overrides(),
             )?
         }
     };
@@ -288,7 +288,7 @@ impl Candidate {
             let _ = child.wait();
         }
         if let Some(clock) = &control.clock {
-            self.exam.keep_confirmations(clock);
+            self.exam.save_confirmations(clock);
         }
         result
     }
@@ -419,7 +419,7 @@ fn print_report(exam_report: &ExamReport, format: Format, page: Page) -> Result<
 /// exist any more.
 fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     let name = Name::from_file_stem(Path::new(&args.pack))?;
-    let mut exam_report = exam::kept_report(&host::home()?, &name)?;
+    let mut exam_report = exam::saved_report(&host::home()?, &name)?;
     let page = Page::for_stdout();
     if lab.is_empty() {
         print_report(&exam_report, args.format, page)?;

@@ -16,7 +16,7 @@ use engine::{
     limits::{self, Exceeded},
     reboot,
     session::{self, Session, seed_or_random},
-    tools,
+    template, tools,
     view::{LabView, Progress},
 };
 use grade::Report;
@@ -47,7 +47,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
             )
         })
     })?;
-    let missing = tools::missed_by_learners();
+    let missing = tools::missing_for_learners();
     if interactive && !missing.programs.is_empty() {
         let advice = missing.advice();
         eprintln!("Nodes use the tools on this machine, which is missing {advice}.");
@@ -59,8 +59,18 @@ pub fn run(args: Start) -> Result<u8, Error> {
         let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
         let lab = grade::load_with(&dir, seed, &given)?;
+        let overrides = args.binaries.overrides();
+        if args.make_template {
+            println!("{}", template::make(&lab, &session, overrides)?);
+            // The signal handler deletes the session and exits.
+            loop {
+                std::thread::park();
+            }
+        }
+        let template = args.copy_from.as_ref();
+        let template = template.map(|home| Session::at(home, &session.name));
         with_progress("starting", |on_event| {
-            RunningLab::prepare(lab, session.clone(), args.engine.overrides(), on_event)
+            RunningLab::prepare_from(template.as_ref(), lab, session.clone(), overrides, on_event)
         })?
     };
     if !interactive {
@@ -318,7 +328,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
             let message = "another terminal stopped the lab; nothing was graded";
             return Err(Error::Usage(message.into()));
         }
-        Some(exceeded) if exceeded.ends_the_nodes() => {
+        Some(exceeded) if exceeded.stops_nodes() => {
             running_lab.sandbox.stop()?;
             eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
             grade::limit_exceeded(&running_lab.lab, &exceeded.to_string())

@@ -32,7 +32,7 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
             memory_limit: args.memory_limit,
             disk_limit: args.disk_limit,
         },
-        overrides: args.engine.overrides(),
+        overrides: args.binaries.overrides(),
     };
     let graded = submissions::run(&request, &|event| match event {
         BatchEvent::Reused { submission, file } => {
@@ -60,7 +60,7 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
 
 fn summary(graded: &Graded) -> String {
     match &graded.report {
-        None => format!("no grade: {}", graded.trouble),
+        None => format!("no grade: {}", graded.error),
         Some(report) => {
             let mut text = format!(
                 "{} of {} points",
@@ -174,9 +174,9 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
             suite.add_test_case(case);
         };
         if one.report.is_none() {
-            let mut trouble = TestCaseStatus::non_success(NonSuccessKind::Error);
-            trouble.set_message(&*one.trouble);
-            add("the lab", trouble);
+            let mut error = TestCaseStatus::non_success(NonSuccessKind::Error);
+            error.set_message(&*one.error);
+            add("the lab", error);
         }
         for task in tasks {
             let judged = if task.solved() {
@@ -214,7 +214,7 @@ fn annotations(graded: &Graded) -> String {
     };
     let about = origin(graded) + &fingerprint(graded);
     let Some(report) = &graded.report else {
-        let text = format!("{}\n{}", graded.trouble, about.trim_end());
+        let text = format!("{}\n{}", graded.error, about.trim_end());
         return line("warning", "no grade", &text);
     };
     let lost = report.tasks.iter().filter(|task| !task.solved());
@@ -292,7 +292,7 @@ mod tests {
                 tasks,
                 remark: String::new(),
             }),
-            trouble: String::new(),
+            error: String::new(),
             output: String::new(),
         }
     }

@@ -47,7 +47,7 @@ fn request(args: &Verify) -> Result<ProofRequest, Error> {
         repeat: args.repeat,
         seed: seed_or_random(args.seed)?,
         jobs: args.jobs,
-        overrides: args.engine.overrides(),
+        overrides: args.binaries.overrides(),
         ..ProofRequest::default()
     };
     for wanted in &args.labs {

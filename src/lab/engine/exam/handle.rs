@@ -160,7 +160,7 @@ impl ExamHandle {
             }
             ExamCommand::Skip => Leave::Skip,
             ExamCommand::Goto(lab) => self.find(lab.as_deref())?,
-            ExamCommand::Finish if can_ask => return Ok(CommandOutcome::Asks(self.what_is_open())),
+            ExamCommand::Finish if can_ask => return Ok(CommandOutcome::Asks(self.open_items())),
             ExamCommand::Finish => Leave::Finish,
         };
         Ok(CommandOutcome::Leaves(leave))
@@ -171,7 +171,7 @@ impl ExamHandle {
     }
 
     /// The confirmation prompt for `finish`, which says what is left to do.
-    fn what_is_open(&self) -> String {
+    fn open_items(&self) -> String {
         let mut parts = Vec::new();
         for (count, what) in [
             (self.count(LabState::Skipped), "skipped"),
@@ -253,7 +253,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_end_of_an_exam_is_asked_for_while_something_is_open() {
+    fn finishing_with_open_labs_needs_confirmation() {
         let question =
             "1 lab was skipped, 2 labs were not started, 10 minutes are left. End the exam?";
         let said = clock(&MANY, 600)
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn next_says_once_that_it_is_for_good() {
+    fn next_warns_once_that_it_is_final() {
         let clock = clock(&MANY, 600);
         // The question is repeated until the student has confirmed once.
         for _ in 0..2 {
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn one_goes_to_what_is_open_by_number_or_name() {
+    fn goto_takes_the_number_or_name_of_an_open_lab() {
         for (wanted, at) in [
             (Some("2"), Some(1)),
             (Some("lab-skipped"), Some(1)),
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_minute_that_has_begun_counts() {
+    fn minutes_are_rounded_up() {
         for (millis, text) in [
             (0, "0 s"),
             (59_900, "59 s"),

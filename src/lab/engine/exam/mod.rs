@@ -13,7 +13,7 @@ pub use handle::{
     CommandOutcome, ExamCommand, ExamHandle, ExamView, LabEntry, LabState, Leave, minutes,
 };
 use lab_format::{Name, Pack, pack::Overrides};
-pub use state::{ExamState, kept_report};
+pub use state::{ExamState, saved_report};
 
 use crate::{
     Error, OnEvent, RunningLab,
@@ -42,12 +42,12 @@ impl ExamRun {
         given: Overrides,
         overrides: BinaryOverrides,
     ) -> Result<Self, Error> {
-        let home = Home::of_sessions()?;
+        let home = Home::for_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
         let lock = session.lock()?;
-        let needs = needs(&pack)?;
+        let needs = requirements(&pack)?;
         session.clear()?;
-        needs.into_iter().try_for_each(|one| home.has_room(one))?;
+        needs.into_iter().try_for_each(|one| home.check_room(one))?;
         let state = ExamState::new(&pack, seed, given, overrides);
         state.save(&session)?;
         Ok(Self {
@@ -72,7 +72,7 @@ impl ExamRun {
                 pack.id
             )));
         }
-        let session = Session::for_exam(&Home::of_sessions()?.path, &pack.id);
+        let session = Session::for_exam(&Home::for_sessions()?.path, &pack.id);
         Ok(Self {
             _lock: session.lock()?,
             pack,
@@ -112,7 +112,7 @@ impl ExamRun {
         let given = self.state.given.get(lab).cloned().unwrap_or_default();
         let mut loaded = grade::load_with(&item.dir, self.state.seed, &given)?;
         loaded.tasks.retain(|task| item.tasks.contains(&task.id));
-        RunningLab::prepare(loaded, session, self.state.engine.clone(), on_event)
+        RunningLab::prepare(loaded, session, self.state.overrides.clone(), on_event)
     }
 
     /// Notes that the student is about to work on `lab`, which must be graded from then on.
@@ -136,7 +136,7 @@ impl ExamRun {
     }
 
     /// Remembers what the student confirmed in a lab, so that they aren't asked again.
-    pub fn keep_confirmations(&mut self, clock: &ExamHandle) {
+    pub fn save_confirmations(&mut self, clock: &ExamHandle) {
         self.state.warned = clock.is_warned();
     }
 
@@ -185,7 +185,7 @@ impl ExamRun {
         let items = self.pack.items.iter();
         let reports = items.map(|item| self.state.reports.get(&item.lab).cloned());
         let paper = ExamReport::new(&self.pack, self.seed(), used.as_secs(), reports.collect());
-        let file = state::keep_report(&Home::of_sessions()?.path, &paper)?;
+        let file = state::save_report(&Home::for_sessions()?.path, &paper)?;
         Ok((paper, file))
     }
 
@@ -210,7 +210,7 @@ impl ExamRun {
 }
 
 /// The resources that each lab of the exam needs. Fails if one can't run on this machine.
-fn needs(pack: &Pack) -> Result<Vec<Requirements>, Error> {
+fn requirements(pack: &Pack) -> Result<Vec<Requirements>, Error> {
     let (mut needs, mut without_users) = (Vec::new(), Vec::new());
     for item in &pack.items {
         let lab = grade::load(&item.dir, 0)?;
@@ -218,7 +218,7 @@ fn needs(pack: &Pack) -> Result<Vec<Requirements>, Error> {
             Err(Error::NoUsers(_)) => without_users.push(format!("`{}`", lab.id)),
             other => other?,
         }
-        needs.push(Requirements::of(lab.cluster));
+        needs.push(Requirements::for_cluster(lab.cluster));
     }
     if without_users.is_empty() {
         return Ok(needs);

@@ -36,7 +36,8 @@ pub struct ExamState {
     pub started_at: String,
     /// Variables set with `--set`.
     pub given: Overrides,
-    pub engine: BinaryOverrides,
+    #[serde(alias = "engine")]
+    pub overrides: BinaryOverrides,
     /// The unfinished labs, the current one first.
     pub queue: Vec<Name>,
     /// The lab that has been entered but not graded since. Stays set after an interruption.
@@ -57,7 +58,7 @@ pub fn report_file(at: &Path, pack: &Name) -> PathBuf {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn keep_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
+pub fn save_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
     let path = report_file(at, &paper.pack);
     let text =
         serde_json::to_vec_pretty(paper).map_err(|error| Error::Failed(error.to_string()))?;
@@ -76,7 +77,7 @@ pub fn keep_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
 ///
 /// # Errors
 /// There is none, or it is damaged.
-pub fn kept_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
+pub fn saved_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
     let path = report_file(at, pack);
     let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
         Ok(text) => text,
@@ -99,14 +100,14 @@ fn file(room: &Session) -> PathBuf {
 }
 
 impl ExamState {
-    pub fn new(pack: &Pack, seed: u64, given: Overrides, engine: BinaryOverrides) -> Self {
+    pub fn new(pack: &Pack, seed: u64, given: Overrides, overrides: BinaryOverrides) -> Self {
         Self {
             title: pack.title.clone(),
             provenance: Provenance::new(&pack.file, &pack.sha256),
             seed,
             started_at: jiff::Timestamp::now().to_string(),
             given,
-            engine,
+            overrides,
             queue: pack.items.iter().map(|item| item.lab.clone()).collect(),
             open: None,
             warned: false,

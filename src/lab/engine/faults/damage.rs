@@ -13,10 +13,10 @@ const KEYS: &[u8] = b"key";
 ///
 /// # Errors
 /// The file contains nothing to corrupt.
-pub(super) fn of(file: &str, bytes: &[u8]) -> Result<Contents, FaultError> {
+pub(super) fn patch(file: &str, bytes: &[u8]) -> Result<Contents, FaultError> {
     let found = match file.ends_with(".wal") {
-        true => record(bytes),
-        false => page(bytes),
+        true => patch_wal_record(bytes),
+        false => patch_db_page(bytes),
     };
     found.map_err(|reason| FaultError::Damage {
         file: file.to_owned(),
@@ -25,7 +25,7 @@ pub(super) fn of(file: &str, bytes: &[u8]) -> Result<Contents, FaultError> {
 }
 
 /// A record's last byte is part of its data, so the checksum covers it.
-fn record(segment: &[u8]) -> Result<Contents, String> {
+fn patch_wal_record(segment: &[u8]) -> Result<Contents, String> {
     let records = wal::records(segment);
     let middle = records
         .get(records.len() / 2)
@@ -37,7 +37,7 @@ fn record(segment: &[u8]) -> Result<Contents, String> {
     })
 }
 
-fn page(database: &[u8]) -> Result<Contents, String> {
+fn patch_db_page(database: &[u8]) -> Result<Contents, String> {
     let disk = Arc::new(Copy(database.into()));
     let db = Db::open_with(disk, reading()).map_err(|error| error.to_string())?;
     let way = surgery::locate_in(&db, &[KEYS], b"").map_err(|error| error.to_string())?;
@@ -93,7 +93,7 @@ mod tests {
         let Contents::Patch {
             offset,
             bytes: patch,
-        } = of(file, bytes).unwrap()
+        } = patch(file, bytes).unwrap()
         else {
             panic!("the file stays the file that it is");
         };
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_the_keys_is_no_page_any_more() {
+    fn a_damaged_key_page_is_invalid() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("db");
         let db = Db::open(&path, Options::default()).unwrap();
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_has_another_checksum() {
+    fn a_damaged_record_fails_its_checksum() {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("wal");
         let (_, from) = (
@@ -143,10 +143,10 @@ mod tests {
     }
 
     #[test]
-    fn what_holds_nothing_is_not_damaged() {
-        let zeros = of("/x/0.wal", &[0; 64]).unwrap_err().to_string();
+    fn an_empty_file_cannot_be_damaged() {
+        let zeros = patch("/x/0.wal", &[0; 64]).unwrap_err().to_string();
         assert_eq!(zeros, "/x/0.wal can't be damaged: it has no records");
-        let text = of("/x/db", b"no database").unwrap_err().to_string();
+        let text = patch("/x/db", b"no database").unwrap_err().to_string();
         assert!(text.starts_with("/x/db can't be damaged: "), "{text}");
     }
 }

@@ -38,7 +38,7 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
         } => {
             let text = utf8(bytes(0), file)?;
             match text.matches(find.as_str()).count() {
-                0 => Err(no_text(file, find)),
+                0 => Err(not_utf8_error(file, find)),
                 count if count.saturating_mul(becomes.len()) > MAX_FILE_BYTES => {
                     Err(FaultError::TooLarge(file.clone()))
                 }
@@ -51,7 +51,7 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
         }
         FaultKind::Flipped { file, at } => flipped(bytes(0), at.as_bytes())
             .map(|all| whole([all]))
-            .ok_or_else(|| no_text(file, at)),
+            .ok_or_else(|| not_utf8_error(file, at)),
         FaultKind::Expired { certificate } => {
             let valid = Validity {
                 from: now - 366 * DAY,
@@ -69,7 +69,7 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
                 .map_err(wrong_certificate(certificate))?;
             reissue(certificate, bytes(0), &other.cert, &other.key, valid)
         }
-        FaultKind::Damaged { file } => damage::of(file, bytes(0)).map(|patch| vec![patch]),
+        FaultKind::Damaged { file } => damage::patch(file, bytes(0)).map(|patch| vec![patch]),
         FaultKind::Line {
             port,
             file,
@@ -86,7 +86,7 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
             Ok(whole([conf, relay::unit("peer-link"), behind]))
         }
         FaultKind::Taken { address, by } => {
-            Ok(whole([relay::leading_nowhere(address), relay::unit(by)]))
+            Ok(whole([relay::dead_end_link(address), relay::unit(by)]))
         }
         FaultKind::Killed { .. } | FaultKind::Lost { .. } | FaultKind::Exhausted { .. } => {
             Ok(Vec::new())
@@ -128,7 +128,7 @@ fn flipped(bytes: &[u8], wanted: &[u8]) -> Option<Vec<u8>> {
     Some(all)
 }
 
-fn no_text(file: &str, text: &str) -> FaultError {
+fn not_utf8_error(file: &str, text: &str) -> FaultError {
     FaultError::NoText {
         file: file.to_owned(),
         text: text.to_owned(),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_broken_as_told() {
+    fn file_faults_change_what_they_specify() {
         let file = || "/x".to_owned();
         let half = FaultKind::Truncated {
             file: file(),

@@ -30,9 +30,9 @@ const TIMEOUT: Duration = Duration::from_secs(45);
 pub fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         tracing::debug!(number = number + 1, fault.node, "injecting a fault");
-        let before = running(sandbox, fault)?;
+        let before = running_pids(sandbox, fault)?;
         signal(sandbox, fault, "-STOP")
-            .and_then(|()| one(sandbox, fault, now))
+            .and_then(|()| inject_one(sandbox, fault, now))
             .and_then(|()| signal(sandbox, fault, "-KILL"))
             .map_err(|reason| {
                 Error::Failed(format!(
@@ -46,7 +46,7 @@ pub fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error
     Ok(())
 }
 
-fn one(sandbox: &Sandbox, fault: &Fault, now: i64) -> Result<(), String> {
+fn inject_one(sandbox: &Sandbox, fault: &Fault, now: i64) -> Result<(), String> {
     let files = plan::files(&fault.kind);
     let mut read = Vec::new();
     for path in &files.reads {
@@ -130,7 +130,7 @@ fn run(
 }
 
 /// The PIDs of the processes named by the fault's `ends`.
-fn running(sandbox: &Sandbox, fault: &Fault) -> Result<HashSet<i32>, Error> {
+fn running_pids(sandbox: &Sandbox, fault: &Fault) -> Result<HashSet<i32>, Error> {
     if fault.ends.is_empty() {
         return Ok(HashSet::new());
     }
@@ -144,7 +144,7 @@ fn running(sandbox: &Sandbox, fault: &Fault) -> Result<HashSet<i32>, Error> {
 
 fn await_end(sandbox: &Sandbox, fault: &Fault, before: &HashSet<i32>) -> Result<(), Error> {
     let begun = Instant::now();
-    while running(sandbox, fault)?
+    while running_pids(sandbox, fault)?
         .intersection(before)
         .next()
         .is_some()

@@ -58,7 +58,7 @@ pub struct Files {
 }
 
 /// The path, without extension, of the CA that signs a certificate in kubeadm's layout.
-fn authority_of(certificate: &str) -> &'static str {
+fn ca_path(certificate: &str) -> &'static str {
     if certificate.ends_with("/apiserver-etcd-client.crt") || certificate.contains("/pki/etcd/") {
         "/etc/kubernetes/pki/etcd/ca"
     } else if certificate.contains("front-proxy") {
@@ -68,7 +68,7 @@ fn authority_of(certificate: &str) -> &'static str {
     }
 }
 
-fn key_of(certificate: &str) -> String {
+fn key_path(certificate: &str) -> String {
     let stem = certificate.strip_suffix(".crt").unwrap_or(certificate);
     format!("{stem}.key")
 }
@@ -97,14 +97,14 @@ pub fn files(kind: &FaultKind) -> Files {
             writes: relay::written(by).to_vec(),
         },
         FaultKind::Expired { certificate } | FaultKind::Foreign { certificate } => {
-            let authority = authority_of(certificate);
+            let authority = ca_path(certificate);
             Files {
                 reads: vec![
                     certificate.clone(),
                     format!("{authority}.crt"),
                     format!("{authority}.key"),
                 ],
-                writes: vec![(certificate.clone(), 0o644), (key_of(certificate), 0o600)],
+                writes: vec![(certificate.clone(), 0o644), (key_path(certificate), 0o600)],
             }
         }
         FaultKind::Killed { .. } | FaultKind::Lost { .. } | FaultKind::Exhausted { .. } => Files {
@@ -125,7 +125,7 @@ pub fn step(kind: &FaultKind, kills: &str) -> Option<Step> {
         FaultKind::Lost { directory } => step(include_str!("lost.sh"), &[directory]),
         FaultKind::Exhausted { key } => step(include_str!("exhausted.sh"), &[key]),
         FaultKind::Line { file, cut, .. } => {
-            let served = relay::unit_of(file).unwrap_or_default();
+            let served = relay::unit_name(file).unwrap_or_default();
             let cut = if *cut { "cut" } else { "" };
             step(relay::SCRIPT, &["peer-link.service", kills, served, cut])
         }

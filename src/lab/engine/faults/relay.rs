@@ -15,13 +15,13 @@ pub(super) fn written(name: &str) -> [(String, u32); 2] {
 }
 
 /// The unit's name, if `file` is a unit file.
-pub(super) fn unit_of(file: &str) -> Option<&str> {
+pub(super) fn unit_name(file: &str) -> Option<&str> {
     file.strip_prefix(UNITS)
 }
 
 /// The permission bits of a unit file or a manifest.
 pub(super) fn mode(file: &str) -> u32 {
-    match unit_of(file) {
+    match unit_name(file) {
         Some(_) => 0o644,
         None => 0o600,
     }
@@ -46,7 +46,7 @@ pub(super) fn line(listen: &str, port: u16, hold_ms: u32) -> String {
 }
 
 /// The configuration of a leftover relay. It forwards to the discard port.
-pub(super) fn leading_nowhere(address: &str) -> String {
+pub(super) fn dead_end_link(address: &str) -> String {
     format!("listen={address}\nto=127.0.0.1:9\n")
 }
 
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_listens_moves_behind_the_relay() {
+    fn the_listener_moves_behind_the_relay() {
         let unit = "ExecStart=/usr/local/bin/etcd --name=a --listen-peer-urls=https://10.0.0.1:2380 \
                     --initial-advertise-peer-urls=https://10.0.0.1:2380\nRestart=always\n";
         let (moved, listen) = behind(unit, 2380).unwrap();

@@ -19,6 +19,13 @@ pub struct Scenario {
     pub given: BTreeMap<String, String>,
 }
 
+impl Scenario {
+    /// Whether it must get full marks.
+    pub fn is_solution(&self) -> bool {
+        matches!(&self.expectation, Expectation::Loses(tasks) if tasks.is_empty())
+    }
+}
+
 /// The expected result of a scenario.
 #[derive(Debug, Clone)]
 pub enum Expectation {
@@ -45,7 +52,7 @@ pub fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
             .iter()
             .flat_map(|step| {
                 let reason = |command: &str| {
-                    let mechanical = read_only::leaves_all_as_it_is(command).map(str::to_owned);
+                    let mechanical = read_only::read_only_reason(command).map(str::to_owned);
                     step.optional().or(mechanical)
                 };
                 step.commands.iter().map(move |one| (one, reason(one)))
@@ -62,7 +69,7 @@ pub fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
                 0 => String::new(),
                 _ => format!(" ({})", alike + 1),
             };
-            let file = named(solution);
+            let file = scenario_name(solution);
             let name = format!("{file}{LEFT_OUT}{shown}{nth}");
             if let Some(why) = optional {
                 aside.push(Optional {
@@ -123,14 +130,14 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
         given: BTreeMap::new(),
     }];
     scenarios.extend(lab.solutions.iter().map(|solution| Scenario {
-        name: named(solution),
+        name: scenario_name(solution),
         script: solution.text.clone(),
         expectation: Expectation::Loses(Vec::new()),
         says: String::new(),
         given: solution.given.clone(),
     }));
     scenarios.extend(lab.wrong.iter().map(|wrong| Scenario {
-        name: named(&wrong.script),
+        name: scenario_name(&wrong.script),
         script: wrong.script.text.clone(),
         expectation: Expectation::Loses(wrong.loses.clone()),
         says: wrong.says.clone(),
@@ -140,7 +147,7 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
 }
 
 /// A scenario's name: the script, its changes, and its fixed variables.
-fn named(script: &Script) -> String {
+fn scenario_name(script: &Script) -> String {
     let mut name = script.file.clone();
     if script.changed {
         name += &format!(" but {}", script.title);

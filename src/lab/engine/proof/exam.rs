@@ -8,7 +8,7 @@ use lab_format::Lab;
 use super::result::{CaseResult, seconds, verdicts};
 use crate::{
     Error,
-    isolated_run::{self, Ran},
+    isolated_run::{self, Run},
     session::BinaryOverrides,
 };
 
@@ -22,7 +22,7 @@ pub(super) struct Exam {
 ///
 /// # Errors
 /// One of them is unreadable or invalid.
-pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
+pub(super) fn load(file: &Path, seed: u64) -> Result<Exam, Error> {
     let pack = grade::load_pack(file)?;
     let mut labs = Vec::new();
     for item in &pack.items {
@@ -32,7 +32,7 @@ pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
 }
 
 /// Takes the exam twice: untouched and solved.
-pub(super) fn prove(exam: &Exam, seed: u64, engine: &BinaryOverrides) -> [CaseResult; 2] {
+pub(super) fn prove(exam: &Exam, seed: u64, overrides: &BinaryOverrides) -> [CaseResult; 2] {
     let untouched = "next\n".repeat(exam.labs.len());
     let mut solved = String::new();
     let mut values = Vec::new();
@@ -48,38 +48,38 @@ pub(super) fn prove(exam: &Exam, seed: u64, engine: &BinaryOverrides) -> [CaseRe
         solved += "\nnext\n";
     }
     [
-        one(exam, "untouched", seed, &untouched, &[], engine, 0),
-        one(exam, "solved", seed, &solved, &values, engine, 100),
+        prove_case(exam, "untouched", seed, &untouched, &[], overrides, 0),
+        prove_case(exam, "solved", seed, &solved, &values, overrides, 100),
     ]
 }
 
-fn one(
+fn prove_case(
     exam: &Exam,
     scenario: &str,
     seed: u64,
     script: &str,
     values: &[String],
-    engine: &BinaryOverrides,
+    overrides: &BinaryOverrides,
     percent: u32,
 ) -> CaseResult {
     let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
-    let mut proof = CaseResult::open(&exam.pack.id, provenance, scenario, 1, seed);
+    let mut proof = CaseResult::new(&exam.pack.id, provenance, scenario, 1, seed);
     let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
     for value in values {
         args.extend(["--set".into(), value.into()]);
     }
-    let ran: Result<Ran<ExamReport>, Error> =
-        isolated_run::run_program(&args, seed, script.as_bytes(), engine);
-    match ran {
-        Ok(ran) => {
-            proof.seconds = seconds(ran.took);
-            proof.score = format!("{} of 100", points(ran.grade.earned_hundredths));
-            let reports = ran.grade.items.iter();
+    let run: Result<Run<ExamReport>, Error> =
+        isolated_run::run_program(&args, seed, script.as_bytes(), overrides);
+    match run {
+        Ok(run) => {
+            proof.seconds = seconds(run.took);
+            proof.score = format!("{} of 100", points(run.report.earned_hundredths));
+            let reports = run.report.items.iter();
             let reports = reports.filter_map(|item| item.report.as_ref());
             proof.verdicts = reports.map(verdicts).collect();
-            proof.why = objection(&ran.grade, percent);
+            proof.why = mismatch(&run.report, percent);
             proof.holds = proof.why.is_empty();
-            proof.transcript = ran.transcript;
+            proof.transcript = run.transcript;
         }
         Err(error) => proof.why = error.to_string(),
     }
@@ -87,8 +87,8 @@ fn one(
 }
 
 /// Why the grade is not `percent`; empty if it is.
-fn objection(paper: &ExamReport, percent: u32) -> String {
-    for item in &paper.items {
+fn mismatch(report: &ExamReport, percent: u32) -> String {
+    for item in &report.items {
         match &item.report {
             None => return format!("the lab `{}` was not started", item.lab),
             Some(report) if report.is_inconclusive() => {

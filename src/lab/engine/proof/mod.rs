@@ -5,7 +5,12 @@ mod exam;
 mod read_only;
 mod result;
 
-use std::{cmp::Reverse, collections::VecDeque, path::PathBuf, sync::Mutex};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, VecDeque},
+    path::PathBuf,
+    sync::{Arc, Mutex, OnceLock},
+};
 
 use cases::{Expectation, Scenario, UNTOUCHED};
 pub use cases::{LEFT_OUT, Optional};
@@ -20,6 +25,7 @@ use crate::{
     isolated_run,
     limits::Limits,
     session::BinaryOverrides,
+    template::{MIN_RUNS, Template},
     tools,
 };
 
@@ -82,8 +88,15 @@ pub struct Proofs {
     pub optional: Vec<Optional>,
 }
 
-/// A case, with its lab and the number of its repeat.
-type Work = VecDeque<(Lab, Scenario, u32)>;
+/// A case that is waiting to run.
+struct Job {
+    /// With the case's values.
+    lab: Lab,
+    scenario: Scenario,
+    repeat: u32,
+    /// Shared by the cases that boot from copies of one template. The first to run prepares it.
+    template: Option<Arc<OnceLock<Option<Template>>>>,
+}
 
 /// Runs the cases, each in its own cluster.
 ///
@@ -91,25 +104,27 @@ type Work = VecDeque<(Lab, Scenario, u32)>;
 /// A file is invalid, or this machine can't run the cases. A case that fails is a result.
 pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs, Error> {
     sandbox::preflight()?;
-    let home = Home::of_runs();
-    home.fits()?;
+    let home = Home::for_runs();
+    home.check_usable()?;
     let exams = request
         .packs
         .iter()
-        .map(|pack| exam::exam(pack, request.seed));
+        .map(|pack| exam::load(pack, request.seed));
     let exams = exams.collect::<Result<Vec<_>, _>>()?;
     let (work, optional) = plan(request)?;
-    let missing = tools::missed_by(work.iter().map(|(_, scenario, _)| scenario.script.as_str()));
+    let missing = tools::missing_for(work.iter().map(|job| job.scenario.script.as_str()));
     if !missing.programs.is_empty() {
         let what = "a script in these labs".to_owned();
         return Err(Error::NoTools { what, missing });
     }
-    let with_users = work.iter().find(|(lab, ..)| lab.cluster.users);
-    if let Some((lab, ..)) = with_users.filter(|_| !sandbox::maps_users()) {
+    let with_users = work.iter().find(|job| job.lab.cluster.users);
+    if let Some(Job { lab, .. }) = with_users.filter(|_| !sandbox::maps_users()) {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
-    let needs = work.iter().map(|(lab, ..)| Requirements::of(lab.cluster));
-    let jobs = home.side_by_side(needs, request.jobs)?;
+    let needs = work
+        .iter()
+        .map(|job| Requirements::for_cluster(job.lab.cluster));
+    let jobs = home.max_parallel_labs(needs, request.jobs)?;
     let cases = work.len() + 2 * exams.len();
     on_event(ProofEvent::Planned { cases, jobs });
     let mut results = run_all(work, jobs, &request.overrides, on_event);
@@ -124,8 +139,8 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
     Ok(Proofs { results, optional })
 }
 
-fn plan(request: &ProofRequest) -> Result<(Work, Vec<Optional>), Error> {
-    let (mut work, mut optional) = (Work::new(), Vec::new());
+fn plan(request: &ProofRequest) -> Result<(VecDeque<Job>, Vec<Optional>), Error> {
+    let (mut work, mut optional) = (Vec::new(), Vec::new());
     for dir in &request.labs {
         for repeat in 1..=request.repeat.max(1) {
             // Each repeat gets different values, which must not affect the verdicts.
@@ -138,19 +153,46 @@ fn plan(request: &ProofRequest) -> Result<(Work, Vec<Optional>), Error> {
                 }
                 Coverage::All | Coverage::WithIncomplete => {}
             }
-            work.extend(scenarios.into_iter().map(|one| (lab.clone(), one, repeat)));
+            scenarios.retain(|scenario| scenario.name.contains(&request.only));
+            work.extend(jobs(&lab, scenarios, repeat)?);
         }
     }
-    work.retain(|(_, scenario, _)| scenario.name.contains(&request.only));
     optional.retain(|one| one.scenario.contains(&request.only));
     // Start the slowest labs first, so that they don't hold up the end.
-    work.make_contiguous()
-        .sort_by_key(|(lab, ..)| Reverse((lab.cluster.node_names().len(), lab.minutes)));
-    Ok((work, optional))
+    work.sort_by_key(|job| Reverse((job.lab.cluster.node_names().len(), job.lab.minutes)));
+    Ok((work.into(), optional))
+}
+
+/// Groups a lab's cases by their values, and gives each group a template if that pays off.
+fn jobs(lab: &Lab, scenarios: Vec<Scenario>, repeat: u32) -> Result<Vec<Job>, Error> {
+    let mut groups = BTreeMap::<_, Vec<Scenario>>::new();
+    for scenario in scenarios {
+        groups
+            .entry(scenario.given.clone())
+            .or_default()
+            .push(scenario);
+    }
+    let mut jobs = Vec::new();
+    for (given, group) in groups {
+        let lab = match given.is_empty() {
+            true => lab.clone(),
+            false => grade::load_with(&lab.dir, lab.seed, &given)?,
+        };
+        let template = (group.len() > MIN_RUNS).then(Arc::default);
+        // Learners start from scratch, so one solution is always proven that way.
+        let from_scratch = group.iter().position(Scenario::is_solution);
+        jobs.extend(group.into_iter().enumerate().map(|(at, scenario)| Job {
+            lab: lab.clone(),
+            scenario,
+            repeat,
+            template: template.clone().filter(|_| Some(at) != from_scratch),
+        }));
+    }
+    Ok(jobs)
 }
 
 fn run_all(
-    work: Work,
+    work: VecDeque<Job>,
     jobs: usize,
     overrides: &BinaryOverrides,
     on_event: OnProofEvent<'_>,
@@ -162,10 +204,10 @@ fn run_all(
             scope.spawn(|| {
                 loop {
                     let next = work.lock().ok().and_then(|mut work| work.pop_front());
-                    let Some((lab, scenario, repeat)) = next else {
+                    let Some(job) = next else {
                         return;
                     };
-                    let proof = prove(&lab, &scenario, repeat, overrides);
+                    let proof = prove(&job, overrides);
                     on_event(ProofEvent::Finished(&proof));
                     if let Ok(mut proofs) = proofs.lock() {
                         proofs.push(proof);
@@ -177,9 +219,10 @@ fn run_all(
     proofs.into_inner().unwrap_or_default()
 }
 
-fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &BinaryOverrides) -> CaseResult {
+fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
+    let (lab, scenario, repeat) = (&job.lab, &job.scenario, job.repeat);
     let provenance = Provenance::new(&lab.dir, &lab.sha256);
-    let mut proof = CaseResult::open(&lab.id, provenance, &scenario.name, repeat, lab.seed);
+    let mut proof = CaseResult::new(&lab.id, provenance, &scenario.name, repeat, lab.seed);
     let limits = Limits {
         time_limit: match scenario.expectation {
             Expectation::Loses(_) => TIME_LIMIT,
@@ -189,7 +232,16 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &BinaryOverrides) 
         ..Limits::default()
     };
     let script = scenario.script.as_bytes();
-    match isolated_run::run(&lab.dir, lab.seed, &scenario.given, script, &limits, engine) {
+    let shared = job.template.as_deref();
+    let template = shared.and_then(|shared| {
+        shared
+            .get_or_init(|| Template::spawn(lab, overrides))
+            .as_ref()
+    });
+    let run = template
+        .map_or(Ok(None), Template::session)
+        .and_then(|template| isolated_run::run(lab, template, script, &limits, overrides));
+    match run {
         Ok(run) => {
             proof.seconds = seconds(run.took);
             proof.score = format!(
@@ -198,7 +250,7 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &BinaryOverrides) 
                 run.report.points
             );
             proof.verdicts = verdicts(&run.report);
-            proof.why = objection(scenario, &run.report);
+            proof.why = mismatch(scenario, &run.report);
             proof.holds = proof.why.is_empty();
             proof.transcript = run.transcript;
         }
@@ -208,7 +260,7 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &BinaryOverrides) 
 }
 
 /// How the report differs from the expected result; empty if it matches.
-fn objection(scenario: &Scenario, report: &Report) -> String {
+fn mismatch(scenario: &Scenario, report: &Report) -> String {
     let loses = match &scenario.expectation {
         Expectation::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
         Expectation::Loses(tasks) => tasks,
@@ -220,27 +272,31 @@ fn objection(scenario: &Scenario, report: &Report) -> String {
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);
         if task.is_inconclusive() {
-            return format!("`{}` could not be checked: {}", task.id, words(report));
+            return format!("`{}` could not be checked: {}", task.id, findings(report));
         }
         if must_lose && !task.failed() {
             return format!("`{}` should fail, but passed", task.id);
         }
         if !must_lose && !task.solved() {
-            return format!("`{}` should pass, but failed: {}", task.id, words(report));
+            return format!(
+                "`{}` should pass, but failed: {}",
+                task.id,
+                findings(report)
+            );
         }
     }
-    if !scenario.says.is_empty() && !words(report).contains(&scenario.says) {
+    if !scenario.says.is_empty() && !findings(report).contains(&scenario.says) {
         return format!(
             "the report does not contain {:?}; it says: {}",
             scenario.says,
-            words(report)
+            findings(report)
         );
     }
     String::new()
 }
 
 /// The findings of all checks that didn't pass.
-fn words(report: &Report) -> String {
+fn findings(report: &Report) -> String {
     let findings: Vec<String> = report.tasks.iter().flat_map(TaskReport::findings).collect();
     findings.join("; ")
 }

@@ -1,6 +1,6 @@
 //! Recognises shell commands without side effects, for `verify --incomplete`.
 
-const LOOKS: &str = "it only looks";
+const READS: &str = "it only looks";
 const WAITS: &str = "it only waits";
 
 /// Programs that change nothing, whatever their arguments.
@@ -52,19 +52,19 @@ const KEYWORDS: &[&str] = &[
 
 /// Why omitting `command` can't affect the grade: it only looks, or it only waits. `None` if any
 /// part of it may have side effects, including in a loop, in a pipeline or over ssh.
-pub fn leaves_all_as_it_is(command: &str) -> Option<&'static str> {
-    match of_parts(command)? {
+pub fn read_only_reason(command: &str) -> Option<&'static str> {
+    match classify_parts(command)? {
         Part::Nothing => None,
-        Part::Looks => Some(LOOKS),
+        Part::Looks => Some(READS),
         Part::Waits => Some(WAITS),
     }
 }
 
 /// The highest [`Part`] among the simple commands; `None` if one may have side effects.
-fn of_parts(command: &str) -> Option<Part> {
+fn classify_parts(command: &str) -> Option<Part> {
     let mut most = Part::Nothing;
     for piece in pieces(command) {
-        most = most.max(of_piece(&piece)?);
+        most = most.max(classify_piece(&piece)?);
     }
     Some(most)
 }
@@ -146,7 +146,7 @@ fn pieces(command: &str) -> Vec<Piece> {
 }
 
 /// Classifies a simple command; `None` if it may have side effects.
-fn of_piece(piece: &Piece) -> Option<Part> {
+fn classify_piece(piece: &Piece) -> Option<Part> {
     if piece.writes_a_file() {
         return None;
     }
@@ -172,7 +172,7 @@ fn of_piece(piece: &Piece) -> Option<Part> {
         return Some(Part::Nothing);
     };
     if let ["ssh", "-n", _node, ..] = &words[prefixes..] {
-        return of_ssh(&piece.text);
+        return classify_ssh(&piece.text);
     }
     // What is left of a quoted substitution.
     if first
@@ -181,14 +181,14 @@ fn of_piece(piece: &Piece) -> Option<Part> {
     {
         return Some(Part::Nothing);
     }
-    of_program(first, rest)
+    classify_program(first, rest)
 }
 
 /// Classifies the remote command of `ssh -n NODE COMMAND`.
-fn of_ssh(part: &str) -> Option<Part> {
+fn classify_ssh(part: &str) -> Option<Part> {
     let at_node = part.split_once("-n")?.1.trim_start();
     let there = at_node.split_once(char::is_whitespace)?.1.trim();
-    match of_parts(there.trim_matches(['"', '\'']))? {
+    match classify_parts(there.trim_matches(['"', '\'']))? {
         // No recognisable command, so assume side effects.
         Part::Nothing => None,
         more => Some(more),
@@ -259,11 +259,11 @@ fn verbs<'a>(program: &str, rest: &[&'a str]) -> Vec<&'a str> {
     verbs
 }
 
-fn of_program(first: &str, rest: &[&str]) -> Option<Part> {
+fn classify_program(first: &str, rest: &[&str]) -> Option<Part> {
     let has = |flags: &[&str]| rest.iter().any(|word| flags.contains(word));
     let looks = match first {
         "sleep" => return Some(Part::Waits),
-        "kubectl" | "k" => return of_kubectl(rest),
+        "kubectl" | "k" => return classify_kubectl(rest),
         // Labs with several members wrap etcdctl in a shell function named `etcd`.
         "etcd" | "etcdctl" | "etcdutl" => {
             let verbs = verbs("etcdctl", rest);
@@ -331,7 +331,7 @@ fn of_program(first: &str, rest: &[&str]) -> Option<Part> {
     looks.then_some(Part::Looks)
 }
 
-fn of_kubectl(rest: &[&str]) -> Option<Part> {
+fn classify_kubectl(rest: &[&str]) -> Option<Part> {
     // A dry run changes nothing.
     if rest
         .iter()
@@ -362,8 +362,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_only_looks_or_waits_is_known() {
-        let looks = Some(LOOKS);
+    fn read_only_and_waiting_commands_are_recognised() {
+        let looks = Some(READS);
         let waits = Some(WAITS);
         for (command, expected) in [
             ("kubectl get deploy before", looks),
@@ -440,7 +440,7 @@ mod tests {
             ("sed -i 1d a", None),
             ("mv a b", None),
         ] {
-            assert_eq!(leaves_all_as_it_is(command), expected, "{command}");
+            assert_eq!(read_only_reason(command), expected, "{command}");
         }
     }
 }

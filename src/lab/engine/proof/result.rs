@@ -26,7 +26,7 @@ pub struct CaseResult {
 
 impl CaseResult {
     /// A result that counts as failed until its case has run.
-    pub(super) fn open(
+    pub(super) fn new(
         lab: &str,
         provenance: Provenance,
         scenario: &str,

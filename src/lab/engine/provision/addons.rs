@@ -4,20 +4,11 @@ use std::net::Ipv4Addr;
 
 use mirror::addons::{MANIFESTS, Manifest, Settings};
 
-use super::POD_SUBNET;
+use super::{POD_SUBNET, Step};
 use lab_format::model::{Cluster, Network};
 
 /// The add-ons that `kubeadm init` installs.
 const SYSTEM: [&str; 2] = ["kube-proxy", "coredns"];
-
-/// A script for the first control plane. It expects the nodes' addresses in `$NODE_IPS`.
-pub struct Step {
-    /// What it does, for error messages.
-    pub name: String,
-    pub script: String,
-    /// Its standard input.
-    pub input: String,
-}
 
 fn is_system(manifest: &Manifest) -> bool {
     SYSTEM.contains(&manifest.addon)
@@ -40,9 +31,9 @@ fn render(manifest: &Manifest, cluster: Cluster, api: Ipv4Addr) -> String {
     })
 }
 
-/// The steps that install the add-ons of a bootstrapped cluster, and wait for them if the lab
-/// depends on them. `api` is the address of its first API server.
-pub fn steps(cluster: Cluster, api: Ipv4Addr) -> Vec<Step> {
+/// The steps that install the add-ons of a bootstrapped cluster. `api` is the address of its first
+/// API server.
+pub fn install(cluster: Cluster, api: Ipv4Addr) -> Vec<Step> {
     let mut steps = Vec::new();
     let system = MANIFESTS.iter().filter(|manifest| is_system(manifest));
     let system: Vec<String> = system
@@ -51,7 +42,7 @@ pub fn steps(cluster: Cluster, api: Ipv4Addr) -> Vec<Step> {
     if cluster.system_addons {
         steps.push(Step {
             name: format!("installing {}", SYSTEM.join(" and ")),
-            script: "kubectl create --field-manager=kubeadm -f - >/dev/null".into(),
+            script: "kubectl create --field-manager=kubeadm -f - >/dev/null",
             input: system.join("\n---\n"),
         });
     }
@@ -61,22 +52,24 @@ pub fn steps(cluster: Cluster, api: Ipv4Addr) -> Vec<Step> {
     {
         steps.push(Step {
             name: format!("installing {}", manifest.addon),
-            script: "kubectl apply -f - >/dev/null".into(),
+            script: "kubectl apply -f - >/dev/null",
             input: render(manifest, cluster, api),
         });
     }
-    // Without a Pod network, most add-ons can't start.
-    if cluster.awaits_addons && cluster.network != Network::None {
-        let installed = MANIFESTS
-            .iter()
-            .filter(|manifest| is_system(manifest) || is_chosen(manifest, cluster));
-        steps.push(Step {
-            name: "waiting for the add-ons".into(),
-            script: include_str!("await-addons.sh").into(),
-            input: installed
-                .flat_map(|manifest| [manifest.ready, "\0"])
-                .collect(),
-        });
-    }
     steps
+}
+
+/// The step that waits for the add-ons; `None` if the lab doesn't depend on them.
+pub fn wait(cluster: Cluster) -> Option<Step> {
+    let installed = MANIFESTS
+        .iter()
+        .filter(|manifest| is_system(manifest) || is_chosen(manifest, cluster));
+    // Without a Pod network, most add-ons can't start.
+    (cluster.awaits_addons && cluster.network != Network::None).then(|| Step {
+        name: "waiting for the add-ons".into(),
+        script: include_str!("await-addons.sh"),
+        input: installed
+            .flat_map(|manifest| [manifest.ready, "\0"])
+            .collect(),
+    })
 }

@@ -11,10 +11,7 @@ workloads=$(kubectl get daemonsets,deployments -A \
 for workload in $workloads; do
   kubectl rollout status -n "${workload%%/*}" "${workload#*/}" --timeout=240s >/dev/null || give_up "$workload"
 done
+holds() { (eval "$1"); }
 for condition in "${conditions[@]}"; do
-  deadline=$((SECONDS + 120))
-  until (eval "$condition") >/dev/null 2>&1; do
-    [ $SECONDS -lt $deadline ] || give_up "$condition"
-    sleep 0.05
-  done
+  [ -z "$condition" ] || (retry holds "$condition") || give_up "$condition"
 done

@@ -114,7 +114,7 @@ mod tests {
     use super::free_uid;
 
     #[test]
-    fn the_user_etcd_takes_a_free_number() {
+    fn the_etcd_user_gets_an_unused_uid() {
         let passwd = "root:x:0:0::/root:/bin/sh\nnet:x:998:998::/:/bin/false\nbroken\n";
         let group = "root:x:0:\nadm:x:999:\nnet:x:998:\n";
         assert_eq!(free_uid(passwd, group), 997);

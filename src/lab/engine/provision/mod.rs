@@ -89,13 +89,15 @@ const KUBERNETES_PROGRAMS: [&str; 6] = [
     "etcdctl", "etcdutl", "kubectl", "kubelet", "kubeadm", "crictl",
 ];
 
-/// Run on the first control plane before a lab's own setup, with NODES (how many there are),
-/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes), UPLOADS (see
-/// [`uploads`]) and HAS_NETWORK (`true` if the nodes become Ready without an add-on) in its environment.
-pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
-
-/// Run on the first external member; ends when all of them answer.
-pub const AWAIT_ETCD: &str = include_str!("await-etcd.sh");
+/// A script that kubedrill runs on a node while a lab starts.
+pub struct Step {
+    /// What it does, for error messages.
+    pub name: String,
+    /// It may use what `retry.sh` and, on a control plane, `cluster.sh` define.
+    pub script: &'static str,
+    /// Its standard input.
+    pub input: String,
+}
 
 /// Why a node could not be provisioned.
 #[derive(Debug, thiserror::Error)]
@@ -117,12 +119,12 @@ pub enum Error {
 pub fn nodes(
     lab: &Lab,
     session: &Session,
-    engine: &BinaryOverrides,
+    overrides: &BinaryOverrides,
     now: OffsetDateTime,
 ) -> Result<SandboxSpec, Error> {
     let mut sandbox = SandboxSpec::new(session.sandbox_dir());
     let pki = ClusterPki::new(now)?;
-    keep_for_grader(session, &pki)?;
+    save_grader_certificates(session, &pki)?;
     let cluster = lab.cluster;
     let version = cluster.kubernetes.0;
     let placed = |names: Vec<String>, first: u32| -> Vec<(String, Ipv4Addr)> {
@@ -142,7 +144,7 @@ pub fn nodes(
         .first()
         .map_or(Ipv4Addr::LOCALHOST, |(_, address)| *address);
     for (name, address) in &control {
-        let mut node = kubernetes_node(version, session, engine, name, *address);
+        let mut node = kubernetes_node(version, session, overrides, name, *address);
         node.files.extend(control_plane_files(
             version,
             &pki,
@@ -168,7 +170,7 @@ pub fn nodes(
         sandbox.nodes.push(node);
     }
     for (name, address) in &workers {
-        let mut node = kubernetes_node(version, session, engine, name, *address);
+        let mut node = kubernetes_node(version, session, overrides, name, *address);
         let pki_dir = "/etc/kubernetes/pki";
         node.files.push(File::new(
             format!("{pki_dir}/ca.crt"),
@@ -185,7 +187,7 @@ pub fn nodes(
         false => 0,
     };
     for (index, (name, address)) in machines.iter().enumerate() {
-        let mut node = plain_node(session, engine, name, *address);
+        let mut node = plain_node(session, overrides, name, *address);
         if index < external.len() {
             etcd_node::prepare(&mut node, &pki, etcd_uid)?;
             etcd_node::enable(&mut node, external, has_users);
@@ -212,13 +214,13 @@ fn host_file(path: &str) -> String {
 /// A machine with only the commands that every node has.
 fn plain_node(
     session: &Session,
-    engine: &BinaryOverrides,
+    overrides: &BinaryOverrides,
     name: &str,
     address: Ipv4Addr,
 ) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
     node.programs = PROGRAMS.iter().map(ToString::to_string).collect();
-    node.binaries = engine
+    node.binaries = overrides
         .binaries
         .iter()
         .map(|(n, p)| (n.clone(), p.clone()))
@@ -270,11 +272,11 @@ unset TASKS
 fn kubernetes_node(
     version: Version,
     session: &Session,
-    engine: &BinaryOverrides,
+    overrides: &BinaryOverrides,
     name: &str,
     address: Ipv4Addr,
 ) -> NodeSpec {
-    let mut node = plain_node(session, engine, name, address);
+    let mut node = plain_node(session, overrides, name, address);
     node.programs.extend(KUBERNETES_PROGRAMS.map(str::to_owned));
     node.files
         .push(File::new(NODE_FILE, format!("{version}\n")));
@@ -467,7 +469,7 @@ fn kubelet_files(
 
 /// Writes the CA certificates and client key pairs for etcd and the API to the session, out of
 /// reach of root on the nodes.
-fn keep_for_grader(session: &Session, pki: &ClusterPki) -> Result<(), Error> {
+fn save_grader_certificates(session: &Session, pki: &ClusterPki) -> Result<(), Error> {
     let etcd = pki.etcd_user("kubedrill-grader")?;
     let api = pki.user("kubedrill-grader", "system:masters")?;
     let texts = [

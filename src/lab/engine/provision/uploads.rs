@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_tells_where_etcd_is() {
+    fn the_configuration_names_the_etcd_endpoints() {
         let alone = configuration(1, 0);
         assert_eq!(alone["etcd"]["local"]["dataDir"], "/var/lib/etcd");
         assert!(alone.get("controlPlaneEndpoint").is_none());

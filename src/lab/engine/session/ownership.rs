@@ -8,7 +8,7 @@ use std::{fs, io, path::Path};
 use lab_format::standard::is_inside;
 use sandbox::Sandbox;
 
-use super::{Error, LOCK, Session, io_error, not_made};
+use super::{Error, LOCK, Session, create_error, io_error};
 
 /// The file that marks a directory as created by kubedrill.
 const MARKER: &str = ".kubedrill-session";
@@ -51,13 +51,13 @@ impl Session {
             if existing.is_some_and(|dir| !is_inside(&self.home, dir)) {
                 return Err(Error::Foreign(self.dir.clone()));
             }
-            fs::create_dir_all(&self.dir).map_err(not_made(&self.dir))?;
+            fs::create_dir_all(&self.dir).map_err(create_error(&self.dir))?;
         }
         self.require_ours()?;
         let marker = self.dir.join(MARKER);
         match fs::File::create_new(&marker) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-                Err(not_made(&marker)(error))
+                Err(create_error(&marker)(error))
             }
             _ => Ok(()),
         }
@@ -83,7 +83,7 @@ impl Session {
                 }
                 sandbox::remove_session(&path)?;
             } else if entry.file_name() != LOCK && entry.file_name() != MARKER {
-                unless_missing(&path, |path| fs::remove_file(path))?;
+                remove_if_present(&path, |path| fs::remove_file(path))?;
             }
         }
         Ok(())
@@ -97,9 +97,9 @@ impl Session {
         let is_gone = || fs::symlink_metadata(&self.dir).is_err();
         // The marker goes last, so that an interrupted removal can be repeated.
         let removed = self.clear().and_then(|()| {
-            unless_missing(&self.dir.join(LOCK), |path| fs::remove_file(path))?;
-            unless_missing(&self.dir.join(MARKER), |path| fs::remove_file(path))?;
-            unless_missing(&self.dir, |path| fs::remove_dir(path))
+            remove_if_present(&self.dir.join(LOCK), |path| fs::remove_file(path))?;
+            remove_if_present(&self.dir.join(MARKER), |path| fs::remove_file(path))?;
+            remove_if_present(&self.dir, |path| fs::remove_dir(path))
         });
         removed.or_else(|error| if is_gone() { Ok(()) } else { Err(error) })
     }
@@ -110,7 +110,7 @@ fn is_real_dir(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|found| found.is_dir())
 }
 
-fn unless_missing(path: &Path, remove: fn(&Path) -> io::Result<()>) -> Result<(), Error> {
+fn remove_if_present(path: &Path, remove: fn(&Path) -> io::Result<()>) -> Result<(), Error> {
     match remove(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(io_error("remove", path)(error))

@@ -7,7 +7,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     sync::{
-        Mutex,
+        Mutex, OnceLock,
         atomic::{AtomicUsize, Ordering},
     },
 };
@@ -23,6 +23,7 @@ use crate::{
     isolated_run,
     limits::Limits,
     session::BinaryOverrides,
+    template::{MIN_RUNS, Template},
 };
 
 const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
@@ -45,7 +46,7 @@ pub struct Graded {
     /// Absent if there is no grade.
     pub report: Option<Report>,
     /// Why there is no grade, which a person should look into; empty if there is one.
-    pub trouble: String,
+    pub error: String,
     /// The last lines of its standard output and standard error; empty if it printed nothing.
     #[serde(default)]
     pub output: String,
@@ -112,6 +113,8 @@ type OnBatchEvent<'a> = &'a (dyn Fn(BatchEvent<'_>) + Sync);
 struct Batch<'a> {
     lab: Lab,
     programs: BTreeMap<String, String>,
+    /// Prepared when the first submission needs it. `None` if there are too few for that to pay off.
+    template: Option<OnceLock<Option<Template>>>,
     request: &'a BatchRequest,
     on_event: OnBatchEvent<'a>,
 }
@@ -123,7 +126,7 @@ struct Batch<'a> {
 /// result can't be read or written.
 pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<Vec<Graded>, Error> {
     sandbox::preflight()?;
-    Home::of_runs().fits()?;
+    Home::for_runs().check_usable()?;
     let seed = match request.seed {
         Some(seed) => seed,
         None => default_seed(&grade::load(&request.lab_dir, 0)?),
@@ -131,6 +134,7 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<Vec<Gra
     let mut batch = Batch {
         lab: grade::load(&request.lab_dir, seed)?,
         programs: BTreeMap::new(),
+        template: (request.submissions.len() >= MIN_RUNS).then(OnceLock::new),
         request,
         on_event,
     };
@@ -272,55 +276,54 @@ impl Batch<'_> {
             programs: self.programs.clone(),
             seconds: 0.0,
             report: None,
-            trouble: String::new(),
+            error: String::new(),
             output: String::new(),
         }
     }
 
     fn grade(&self, submission: &Submission, graded: &mut Graded) {
-        let (lab, engine) = (&self.lab, &self.request.overrides);
+        let (lab, overrides) = (&self.lab, &self.request.overrides);
         let script = match &submission.contents {
             Contents::Script(script) => script,
             Contents::Rejected(reason) => {
                 return graded.report = Some(grade::rejected(lab, reason));
             }
             Contents::BehindLink(link) => {
-                graded.trouble =
+                graded.error =
                     format!("{link} is a symbolic link; if it is yours, give the real path");
                 return;
             }
         };
-        match isolated_run::run(
-            &lab.dir,
-            lab.seed,
-            &lab.given,
-            script,
-            &graded.limits,
-            engine,
-        ) {
+        let template = self.template.as_ref().and_then(|template| {
+            let template = template.get_or_init(|| Template::spawn(lab, overrides));
+            // Without it, each submission gets a lab from scratch, and any error of its own.
+            let session = template.as_ref()?.session();
+            session.inspect_err(|error| tracing::warn!(%error)).ok()?
+        });
+        match isolated_run::run(lab, template, script, &graded.limits, overrides) {
             Ok(run) if run.report.provenance.sha256 != lab.sha256 => {
-                graded.trouble = "the lab changed while submissions were being graded".into();
+                graded.error = "the lab changed while submissions were being graded".into();
             }
             Ok(run) => {
                 graded.seconds = run.took.as_secs_f64();
                 graded.report = Some(run.report);
                 graded.output = last_lines(&run.transcript);
             }
-            Err(error) => graded.trouble = error.to_string(),
+            Err(error) => graded.error = error.to_string(),
         }
     }
 }
 
 /// How many lines of a submission's output to keep, and how many characters of each.
 const LAST_LINES: usize = 20;
-const LONGEST_LINE: usize = 300;
+const MAX_LINE_CHARS: usize = 300;
 
 /// The end of a submission's output, with control characters escaped.
 fn last_lines(transcript: &str) -> String {
     let own = |line: &&str| !line.starts_with("Ready after ");
     let lines: Vec<&str> = transcript.trim_end().lines().filter(own).collect();
     let last = lines.len().saturating_sub(LAST_LINES);
-    let cut = |line: &&str| escape_controls(line.chars().take(LONGEST_LINE).collect::<String>());
+    let cut = |line: &&str| escape_controls(line.chars().take(MAX_LINE_CHARS).collect::<String>());
     let lines: Vec<String> = lines[last..].iter().map(cut).collect();
     lines.join("\n").trim().to_owned()
 }

@@ -40,7 +40,7 @@ use crate::sys;
 
 pub use crate::cgroup::delegated_cgroup;
 pub use crate::confine::{Confinement, Seccomp, SeccompAction, highest_id};
-pub use crate::remove::remove_tree;
+pub use crate::tree::remove_tree;
 pub use control::Attachment;
 pub use launcher::Launcher;
 pub(crate) use launcher::run as run_shim;

@@ -13,7 +13,7 @@ use crate::enter::join_namespace;
 use crate::error::{Context as _, Error, Result};
 use crate::netlink::{Netlink, limit_orphaned_connections};
 use crate::node::{bind, ensure_dir};
-use crate::remove::remove_tree;
+use crate::tree::remove_tree;
 
 /// The network, UTS and IPC namespaces of a Pod, and its `/dev/shm`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -251,6 +251,15 @@ impl Sandbox {
         Ok(entering)
     }
 
+    /// Whether changes to `/usr` survive a reboot on all nodes. They don't if the session's file
+    /// system can't be the upper layer of an overlay.
+    pub fn keeps_usr(&self) -> bool {
+        self.nodes().iter().all(|node| {
+            let upper = self.session_dir.join("nodes").join(node).join("usr/upper");
+            upper.join(crate::paths::LINKED_MARKER).exists()
+        })
+    }
+
     /// Where the root directory of a node is on the host. `/usr`, `/proc`,
     /// `/sys`, `/dev` and `/run` of the node are mounts and not seen here.
     pub fn node_root(&self, node: &str) -> PathBuf {
@@ -430,6 +439,16 @@ pub fn maps_users() -> bool {
     IdMap::choose().has_users()
 }
 
+/// Copies the directory of a sandbox that has stopped to the new directory `to`, regardless of the
+/// owners and modes in it. The copy boots like the original.
+pub fn copy_session(from: &Path, to: &Path) -> Result<()> {
+    match nix::unistd::geteuid().is_root() {
+        true => crate::tree::copy_tree(from, to),
+        false => crate::tree::as_root("copy", &[from, to]),
+    }
+    .with_context(|| format!("copy {}", from.display()))
+}
+
 /// Deletes a session directory regardless of the owners and modes in it. Fails if the sandbox is
 /// running; succeeds if the directory doesn't exist.
 pub fn remove_session(session_dir: &Path) -> Result<()> {
@@ -440,15 +459,20 @@ pub fn remove_session(session_dir: &Path) -> Result<()> {
             pid: state.supervisor.pid,
         });
     }
-    match crate::remove::remove_tree(&session_dir) {
+    remove_as_owner(&session_dir)
+}
+
+/// Deletes a tree in a session directory regardless of the owners and modes in it.
+pub fn remove_as_owner(path: &Path) -> Result<()> {
+    match crate::tree::remove_tree(path) {
         // Only the lab's root can delete the files of its other users.
         Err(error)
             if error.kind() == io::ErrorKind::PermissionDenied
                 && !nix::unistd::geteuid().is_root() =>
         {
-            crate::remove::remove_as_root(&session_dir)
+            crate::tree::as_root("remove", &[path])
         }
         outcome => outcome,
     }
-    .with_context(|| format!("remove {}", session_dir.display()))
+    .with_context(|| format!("remove {}", path.display()))
 }

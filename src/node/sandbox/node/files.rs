@@ -128,8 +128,8 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
     }
     // Only once, so that a reboot doesn't bring back deleted programs. But where the upper layer
     // of `/usr` is a tmpfs, a reboot loses the links, and the marker with them.
-    let marker = "/usr/local/lib/.linked";
-    if first_boot || !Path::new(marker).exists() {
+    let marker = Path::new("/usr").join(crate::paths::LINKED_MARKER);
+    if first_boot || !marker.exists() {
         link_programs(&node.programs)?;
         link_programs(&missing_procps_programs())?;
         write_atomically(&File::new(marker, ""))?;

@@ -1,10 +1,10 @@
-//! Deletes a lab's files, whatever their owners and permissions.
+//! Copies and deletes a lab's files, whatever their owners and permissions.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
 use crate::userns::in_user_namespace;
 
@@ -61,31 +61,45 @@ fn unused_name(dir: &Path, mut number: u64) -> PathBuf {
     dir.join(number.to_string())
 }
 
-/// Deletes a tree from a child process that is root in a namespace with the lab's user map.
-pub(crate) fn remove_as_root(path: &Path) -> io::Result<()> {
-    let output = Command::new("/proc/self/exe")
-        .args(["sandbox-enter", "remove"])
-        .arg(path)
-        .output()?;
+/// Copies a tree with its owners, modes, links, holes and extended attributes. `to` must not exist.
+pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    let mut cp = Command::new("cp");
+    cp.args([
+        "--archive",
+        "--sparse=always",
+        "--no-target-directory",
+        "--",
+    ]);
+    succeed(cp.args([from, to]))
+}
+
+/// Runs `sandbox-enter remove PATH` or `sandbox-enter copy FROM TO` in a child process.
+pub(crate) fn as_root(verb: &str, paths: &[&Path]) -> io::Result<()> {
+    let mut command = Command::new("/proc/self/exe");
+    succeed(command.args(["sandbox-enter", verb]).args(paths))
+}
+
+fn succeed(command: &mut Command) -> io::Result<()> {
+    let output = command.output()?;
     if output.status.success() {
         return Ok(());
     }
-    let words = String::from_utf8_lossy(&output.stderr);
-    Err(io::Error::other(words.trim().to_owned()))
+    let message = String::from_utf8_lossy(&output.stderr);
+    Err(io::Error::other(message.trim().to_owned()))
 }
 
-/// `sandbox-enter remove PATH`.
-pub(crate) fn remove_inside(path: &Path) -> std::process::ExitCode {
+/// Removes `path`, or copies it to `copy`, as root in a namespace with the lab's user map.
+pub(crate) fn run_as_root(path: &Path, copy: Option<&Path>) -> ExitCode {
     let outcome = in_user_namespace(nix::sched::CloneFlags::empty(), || {
         crate::userns::become_root()
-            .and_then(|()| remove_tree(path))
-            .map_err(|error| ("remove the tree", error.to_string()))
+            .and_then(|()| copy.map_or_else(|| remove_tree(path), |to| copy_tree(path, to)))
+            .map_err(|error| ("change the tree", error.to_string()))
     });
     match outcome {
-        Ok(()) => std::process::ExitCode::SUCCESS,
+        Ok(()) => ExitCode::SUCCESS,
         Err((_, reason)) => {
             eprintln!("{reason}");
-            std::process::ExitCode::FAILURE
+            ExitCode::FAILURE
         }
     }
 }
