@@ -32,7 +32,10 @@ pub struct Controller {
 impl Controller {
     /// Returns only if a port can't be opened. `name` is the source of Events.
     pub async fn run(self, name: &'static str, client: Client) -> Result<(), String> {
-        let (events, mut versions) = (Recorder::start(client.clone(), name), BTreeSet::new());
+        let (events, mut versions) = (
+            Recorder::start(client.clone(), component::Clock::System, name),
+            BTreeSet::new(),
+        );
         let changed = Arc::new(Notify::new());
         let stores = self.watch(&client, &changed).await;
         let (mut sockets, mut logged) = (Sockets::default(), BTreeSet::new());

@@ -47,7 +47,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
         peers: watcher.watch(&PODS, "labelSelector=k8s-app%3Dload-balancer"),
         services: watcher.watch(&SERVICES, ""),
         slices: watcher.watch(&ENDPOINT_SLICES, ""),
-        events: Recorder::start(client.clone(), NAME),
+        events: Recorder::start(client.clone(), component::Clock::System, NAME),
         client,
     };
     let work = async {

@@ -160,9 +160,8 @@ impl App {
                 }
                 Ok(WriteResult::Conflict) => return Ok(false),
                 // As in Kubernetes, the record of owners is given up to make the object fit.
-                Err(EtcdError::Other(why))
-                    if why.contains("large")
-                        && remove(object, "metadata.managedFields").is_some() => {}
+                Err(EtcdError::TooLarge(_))
+                    if remove(object, "metadata.managedFields").is_some() => {}
                 Err(error) => return Err(error.into()),
             }
         }

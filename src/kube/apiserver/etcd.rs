@@ -31,6 +31,12 @@ pub enum EtcdError {
     /// The revision asked for was compacted.
     #[error("etcdserver: mvcc: required revision has been compacted")]
     Compacted,
+    /// The revision asked for doesn't exist yet.
+    #[error("etcdserver: mvcc: required revision is a future revision")]
+    FutureRevision,
+    /// The request exceeds a limit of etcd or gRPC.
+    #[error("{0}")]
+    TooLarge(String),
     /// Anything else, with etcd's wording.
     #[error("{0}")]
     Other(String),
@@ -103,9 +109,14 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
     if message.contains("has been compacted") {
         return EtcdError::Compacted;
     }
+    let other = match message.contains("large") {
+        true => EtcdError::TooLarge,
+        false => EtcdError::Other,
+    };
     match status.code() {
+        _ if message.ends_with("is a future revision") => EtcdError::FutureRevision,
         _ if message.starts_with("etcdserver: ") && status.code() != Code::Unavailable => {
-            EtcdError::Other(message.to_string())
+            other(message.to_string())
         }
         Code::Unavailable if message.starts_with("etcdserver: ") => {
             EtcdError::Unavailable(message.to_string())
@@ -115,7 +126,7 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
             EtcdError::Unavailable(format!("rpc error: code = Unavailable desc = {why}"))
         }
         Code::DeadlineExceeded => EtcdError::Unavailable("context deadline exceeded".to_string()),
-        code => EtcdError::Other(format!("rpc error: code = {code:?} desc = {message}")),
+        code => other(format!("rpc error: code = {code:?} desc = {message}")),
     }
 }
 

@@ -112,7 +112,7 @@ impl Client {
             };
             let response = until(self.deadline(), response).await;
             let response = response
-                .unwrap_or_else(|_| Err(self.give_up()))
+                .unwrap_or_else(|_| Err(self.time_out()))
                 .map_err(|cause| {
                     let (first, rest) = method.as_str().split_at(1);
                     let url = go::quote(&(self.url() + path));
@@ -141,7 +141,7 @@ impl Client {
             let deadline = self.deadline();
             let response = self.send(method, path, headers, body).await?;
             if !response.status().is_success() {
-                return Err(rejection(response, deadline).await);
+                return Err(status_error(response, deadline).await);
             }
             read(response, deadline).await
         })
@@ -192,7 +192,7 @@ impl Client {
         let (deadline, headers) = (self.deadline(), [("accept", accept)]);
         let response = self.send(Method::GET, path, &headers, Bytes::new()).await?;
         if !response.status().is_success() {
-            return Err(rejection(response, deadline).await);
+            return Err(status_error(response, deadline).await);
         }
         Ok(Lines::new(response.into_body(), deadline))
     }
@@ -206,7 +206,7 @@ impl Client {
     ) -> Result<(HeaderMap, net::Stream)> {
         let response = self.send(Method::GET, path, headers, Bytes::new()).await?;
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
-            return Err(rejection(response, self.deadline()).await);
+            return Err(status_error(response, self.deadline()).await);
         }
         let (mut head, _) = response.into_parts();
         Ok((
@@ -256,7 +256,7 @@ impl Client {
     }
 
     /// Abandons a connection that did not respond in time, because it may be dead.
-    fn give_up(&self) -> net::Error {
+    fn time_out(&self) -> net::Error {
         if let Transport::Http2(channel) = &self.0.transport {
             channel.reset();
         }
@@ -286,7 +286,7 @@ async fn read(response: Response<Incoming>, deadline: Option<Instant>) -> Result
     Ok(until(deadline, net::http::read(response.into_body(), usize::MAX)).await??)
 }
 
-async fn rejection(response: Response<Incoming>, deadline: Option<Instant>) -> Error {
+async fn status_error(response: Response<Incoming>, deadline: Option<Instant>) -> Error {
     let status = response.status();
     match read(response, deadline).await {
         Ok(body) => failure(status, &body),

@@ -169,7 +169,7 @@ fn parse_server(server: &str) -> Result<(bool, String, &str)> {
 }
 
 fn tls_config(ResolvedContext { cluster, user, .. }: &ResolvedContext) -> Result<ClientConfig> {
-    let authority = material(cluster, "certificate-authority")?;
+    let authority = data_or_file(cluster, "certificate-authority")?;
     let trust = if cluster.get("insecure-skip-tls-verify") == Some(&Value::Bool(true)) {
         Trust::Any
     } else {
@@ -180,7 +180,7 @@ fn tls_config(ResolvedContext { cluster, user, .. }: &ResolvedContext) -> Result
         }
         Trust::Roots(roots)
     };
-    let pem = material(user, "client-certificate")?.zip(material(user, "client-key")?);
+    let pem = data_or_file(user, "client-certificate")?.zip(data_or_file(user, "client-key")?);
     let identity = pem.map(|(certificate, key)| tls::key_pair(&certificate, &key));
     let identity = identity
         .transpose()
@@ -189,7 +189,7 @@ fn tls_config(ResolvedContext { cluster, user, .. }: &ResolvedContext) -> Result
 }
 
 /// The bytes of `NAME-data` (base64) or of the file `NAME`.
-fn material(entry: &Map<String, Value>, name: &str) -> Result<Option<Vec<u8>>> {
+fn data_or_file(entry: &Map<String, Value>, name: &str) -> Result<Option<Vec<u8>>> {
     let field = |name: &str| field(entry, name);
     if let Some(data) = field(&format!("{name}-data")) {
         let data = STANDARD.decode(data.trim());

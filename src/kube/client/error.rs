@@ -46,11 +46,25 @@ impl Error {
 
     /// Whether the request was refused because the namespace is being deleted.
     pub fn is_terminating(&self) -> bool {
-        self.code() == Some(StatusCode::FORBIDDEN) && self.to_string().contains("being terminated")
+        let Self::Status { status, .. } = self else {
+            return false;
+        };
+        let mut causes = kube_api::object::list(status, "details.causes").iter();
+        causes.any(|cause| cause["reason"] == "NamespaceTerminating")
     }
 
     pub fn is_conflict(&self) -> bool {
         self.code() == Some(StatusCode::CONFLICT)
+    }
+
+    /// Whether the object has changed or disappeared since it was read.
+    pub fn is_stale(&self) -> bool {
+        self.is_not_found() || self.is_conflict()
+    }
+
+    /// Whether the server didn't answer, or failed through no fault of the request.
+    pub fn is_temporary(&self) -> bool {
+        self.code().is_none_or(|code| code.is_server_error())
     }
 }
 
@@ -65,19 +79,19 @@ pub(crate) fn failure(status: StatusCode, body: &[u8]) -> Error {
             status: value,
         };
     }
-    let said = String::from_utf8_lossy(body).trim().to_owned();
+    let text = String::from_utf8_lossy(body).trim().to_owned();
     let (reason, message) = match status.as_u16() {
         401 => ("Unauthorized", "the server has asked for the client to provide credentials".to_owned()),
-        403 => ("Forbidden", said.clone()),
+        403 => ("Forbidden", text.clone()),
         404 => ("NotFound", "the server could not find the requested resource".to_owned()),
         405 => ("MethodNotAllowed", "the server does not allow this method on the requested resource".to_owned()),
-        406 => ("NotAcceptable", said.clone()),
+        406 => ("NotAcceptable", text.clone()),
         409 => ("Conflict", "the server reported a conflict".to_owned()),
-        415 => ("UnsupportedMediaType", said.clone()),
+        415 => ("UnsupportedMediaType", text.clone()),
         429 => ("TooManyRequests", "the server has received too many requests and has asked us to try again later".to_owned()),
         503 => ("ServiceUnavailable", "the server is currently unable to handle the request".to_owned()),
         504 => ("Timeout", "the server was unable to return a response in the time allotted, but may still be processing the request".to_owned()),
-        500.. => ("InternalError", format!("an error on the server ({}) has prevented the request from succeeding", go::quote(&said))),
+        500.. => ("InternalError", format!("an error on the server ({}) has prevented the request from succeeding", go::quote(&text))),
         _ => ("", format!("the server responded with the status code {} but did not return more information", status.as_u16())),
     };
     Error::Status {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use component::{hostname, now_micro};
+use component::{Clock, hostname};
 use kube_api::object::{self, text};
 use kube_api::resources;
 use kube_api::time::{rfc3339, rfc3339_micro};
@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::{Client, Error, Result};
+use crate::{Client, Result};
 
 /// How many distinct events are remembered in order to count their repetitions.
-const REMEMBERED: usize = 1024;
+const MAX_HISTORY: usize = 1024;
 /// While the API server is unavailable, an event is retried for about as long as in client-go
 /// (`tools/record/event.go`, 1.32), but more often, because these clusters start fast.
 const MAX_AGE: Duration = Duration::from_secs(120);
@@ -66,7 +66,7 @@ impl History {
             "message",
         ]
         .map(|path| text(&event, path).to_owned());
-        if self.0.len() >= REMEMBERED && !self.0.contains_key(&key) {
+        if self.0.len() >= MAX_HISTORY && !self.0.contains_key(&key) {
             self.0.clear();
         }
         let repeat = |first: &mut Value| {
@@ -84,10 +84,9 @@ impl History {
 
 /// Retries until the API server accepts or rejects the event.
 async fn deliver(client: &Client, event: &Value) {
-    let is_temporary = |error: &Error| error.code().is_none_or(|code| code.is_server_error());
     while let Err(error) = write(client, event).await {
-        if !is_temporary(&error) {
-            if !(error.is_terminating() || error.is_not_found() || error.is_conflict()) {
+        if !error.is_temporary() {
+            if !(error.is_terminating() || error.is_stale()) {
                 go::klog::warning(&format!("event {}: {error}", text(event, "reason")));
             }
             return;
@@ -116,15 +115,17 @@ async fn write(client: &Client, event: &Value) -> Result<Value> {
 #[derive(Clone)]
 pub struct Recorder {
     sink: EventSink,
+    clock: Clock,
     component: &'static str,
     action: Option<&'static str>,
 }
 
 impl Recorder {
     /// Starts a sink. `component` is the source of the events.
-    pub fn start(client: Client, component: &'static str) -> Self {
+    pub fn start(client: Client, clock: Clock, component: &'static str) -> Self {
         Self {
             sink: EventSink::start(client, Duration::ZERO),
+            clock,
             component,
             action: None,
         }
@@ -140,7 +141,7 @@ impl Recorder {
     }
 
     /// A recorder with the same sink for another component.
-    pub fn of(&self, component: &'static str) -> Self {
+    pub fn for_component(&self, component: &'static str) -> Self {
         Self {
             component,
             ..self.clone()
@@ -158,7 +159,7 @@ impl Recorder {
     }
 
     fn record(&self, target: &Value, kind: &str, reason: &str, message: String) {
-        let (component, now_us) = (self.component, now_micro());
+        let (component, now_us) = (self.component, self.clock.now_us());
         let mut event = match self.action {
             Some(action) => json!({
                 "action": action, "eventTime": rfc3339_micro(now_us), "source": {},

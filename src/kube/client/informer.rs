@@ -22,12 +22,12 @@ pub struct Informer {
     items: RwLock<BTreeMap<String, Arc<Value>>>,
     handlers: RwLock<Vec<Handler>>,
     synced: watch::Sender<bool>,
-    /// Uids of objects that went lately, so that a late answer does not bring one back.
-    gone: Mutex<VecDeque<String>>,
+    /// The UIDs of recently deleted objects, so that a late response doesn't bring one back.
+    tombstones: Mutex<VecDeque<String>>,
 }
 
 /// How many vanished objects are remembered.
-const TOMBSTONES: usize = 512;
+const MAX_TOMBSTONES: usize = 512;
 
 impl Informer {
     /// An empty store; `query` narrows list and watch (`fieldSelector=…`).
@@ -38,7 +38,7 @@ impl Informer {
             items: RwLock::new(BTreeMap::new()),
             handlers: RwLock::new(Vec::new()),
             synced: watch::channel(false).0,
-            gone: Mutex::new(VecDeque::new()),
+            tombstones: Mutex::new(VecDeque::new()),
         })
     }
 
@@ -78,7 +78,7 @@ impl Informer {
         let _ = synced.wait_for(|done| *done).await;
     }
 
-    fn tell(&self, old: Option<&Value>, new: Option<&Value>) {
+    fn notify(&self, old: Option<&Value>, new: Option<&Value>) {
         for handler in self.handlers.read().iter() {
             handler(old, new);
         }
@@ -90,24 +90,24 @@ impl Informer {
             .items
             .write()
             .insert(object::key(&object), Arc::clone(&object));
-        self.tell(old.as_deref(), Some(&object));
+        self.notify(old.as_deref(), Some(&object));
     }
 
     /// Stores an object unless it is outdated. Call it with the result of a write, so that the next
     /// sync sees that write even if the watch lags behind.
     pub fn observe(&self, object: &Value) {
-        self.advance(object.clone(), true);
+        self.put_if_newer(object.clone(), true);
     }
 
     /// Never goes back to an older version; only a new list does, as after a restore of etcd.
-    fn advance(&self, object: Value, is_own_write: bool) {
+    fn put_if_newer(&self, object: Value, is_own_write: bool) {
         let version = |o: &Value| object::resource_version(o).parse::<u64>().unwrap_or(0);
         let (key, object) = (object::key(&object), Arc::new(object));
         // The watch must not get in between the check and the insertion: its update would be lost.
         let mut items = self.items.write();
         let held = items.get(&key).map(|held| version(held));
         let is_gone = || {
-            self.gone
+            self.tombstones
                 .lock()
                 .iter()
                 .any(|uid| uid == object::uid(&object))
@@ -118,19 +118,19 @@ impl Informer {
         }
         let old = items.insert(key, Arc::clone(&object));
         drop(items);
-        self.tell(old.as_deref(), Some(&object));
+        self.notify(old.as_deref(), Some(&object));
     }
 
     fn remove(&self, key: &str) {
         let mut items = self.items.write();
         if let Some(old) = items.remove(key) {
-            let mut gone = self.gone.lock();
-            if gone.len() == TOMBSTONES {
+            let mut gone = self.tombstones.lock();
+            if gone.len() == MAX_TOMBSTONES {
                 gone.pop_front();
             }
             gone.push_back(object::uid(&old).to_string());
             drop((gone, items));
-            self.tell(Some(&old), None);
+            self.notify(Some(&old), None);
         }
     }
 
@@ -149,7 +149,7 @@ impl Informer {
         }
         // A restore of etcd can bring deleted objects back.
         let listed: HashSet<&str> = items.iter().map(object::uid).collect();
-        self.gone
+        self.tombstones
             .lock()
             .retain(|uid| !listed.contains(uid.as_str()));
         for item in items {
@@ -167,7 +167,7 @@ impl Informer {
         let mut pause = Duration::from_millis(50);
         let mut failures = 0_u32;
         loop {
-            match self.once(&client).await {
+            match self.list_and_watch(&client).await {
                 Ok(()) => (pause, failures) = (Duration::from_millis(50), 0),
                 Err(error) => {
                     failures += 1;
@@ -185,14 +185,14 @@ impl Informer {
         }
     }
 
-    async fn once(&self, client: &Client) -> crate::Result<()> {
+    async fn list_and_watch(&self, client: &Client) -> crate::Result<()> {
         let path = format!("{}?{}", self.resource.path("", ""), self.query);
         let apply = |change| match change {
             Change::Listed(items) => {
                 self.replace(items);
                 self.synced.send_replace(true);
             }
-            Change::Applied(object) => self.advance(object, false),
+            Change::Applied(object) => self.put_if_newer(object, false),
             Change::Deleted(object) => self.remove(&object::key(&object)),
         };
         client
@@ -212,7 +212,7 @@ mod tests {
             |version| serde_json::json!({"metadata": {"name": "p", "resourceVersion": version}});
         std::thread::scope(|scope| {
             // This stalls `observe` after it has compared the versions.
-            let _stall = store.gone.lock();
+            let _stall = store.tombstones.lock();
             scope.spawn(|| store.observe(&pod("1")));
             std::thread::sleep(Duration::from_millis(20));
             scope.spawn(|| store.put(pod("2")));
@@ -222,12 +222,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_list_goes_back_in_time() {
+    fn only_a_relist_restores_an_older_version() {
         let pod = |version: &str| serde_json::json!({"metadata": {"name": "a", "uid": "1", "resourceVersion": version}});
         let store = Informer::new(&kube_api::resources::PODS, "");
         let held = || store.get("a").as_deref().cloned();
         store.observe(&pod("10"));
-        store.advance(pod("9"), false);
+        store.put_if_newer(pod("9"), false);
         assert_eq!(held(), Some(pod("10")));
         store.replace(vec![pod("2")]);
         assert_eq!(held(), Some(pod("2")));

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use component::{hostname, now_micro, uuid};
+use component::{Clock, hostname, uuid};
 use go::klog;
 use kube_api::object::{self, set, text};
 use kube_api::resources;
@@ -13,21 +13,26 @@ use serde_json::json;
 
 use crate::{Client, Error};
 
-const DURATION: Duration = Duration::from_secs(15);
-const RENEW_WITHIN: Duration = Duration::from_secs(10);
+const LEASE_DURATION: Duration = Duration::from_secs(15);
+const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(2);
 
-/// One try to get or keep the lease.
-async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, Error> {
+/// Returns whether this process holds the lease.
+async fn try_acquire(
+    client: &Client,
+    clock: Clock,
+    name: &str,
+    identity: &str,
+) -> Result<bool, Error> {
     let leases = &resources::LEASES;
-    let time = now_micro();
+    let time = clock.now_us();
     let stamp = kube_api::time::rfc3339_micro(time);
     let found = client.get(leases, "kube-system", name).await;
     let mut lease = match found {
         Ok(lease) => lease,
         Err(error) if error.is_not_found() => {
             let lease = json!({"metadata": {"name": name, "namespace": "kube-system"},
-                "spec": {"holderIdentity": identity, "leaseDurationSeconds": DURATION.as_secs(),
+                "spec": {"holderIdentity": identity, "leaseDurationSeconds": LEASE_DURATION.as_secs(),
                     "acquireTime": stamp, "renewTime": stamp, "leaseTransitions": 0}});
             return client
                 .create(leases, "kube-system", lease)
@@ -38,7 +43,8 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, E
     };
     let holder = text(&lease, "spec.holderIdentity").to_string();
     let renewed = kube_api::time::parse_micro(text(&lease, "spec.renewTime")).unwrap_or(0);
-    let valid = (time - renewed).abs() < i64::try_from(DURATION.as_micros()).unwrap_or(i64::MAX);
+    let valid =
+        (time - renewed).abs() < i64::try_from(LEASE_DURATION.as_micros()).unwrap_or(i64::MAX);
     let ours = holder == identity;
     let left_behind = holder.split('_').next() == Some(hostname().as_str());
     if !ours && !holder.is_empty() && valid && !left_behind {
@@ -57,14 +63,14 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, E
 
 /// Waits until this process leads, and keeps the lease in the background. Calls `lost`
 /// if the lease cannot be renewed.
-pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
+pub async fn lead(client: &Client, clock: Clock, name: &'static str, lost: fn() -> !) {
     let identity = format!("{}_{}", hostname(), uuid());
     klog::info(&format!(
         "attempting to acquire leader lease kube-system/{name}..."
     ));
     let mut pause = Duration::from_millis(50);
     loop {
-        match try_hold(client, name, &identity).await {
+        match try_acquire(client, clock, name, &identity).await {
             Ok(true) => break,
             Ok(false) => tokio::time::sleep(RETRY).await,
             Err(error) => {
@@ -84,13 +90,15 @@ pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
         let mut last = tokio::time::Instant::now();
         loop {
             tokio::time::sleep(RETRY).await;
-            let kept =
-                tokio::time::timeout(Duration::from_secs(5), try_hold(&client, name, &identity))
-                    .await;
+            let kept = tokio::time::timeout(
+                Duration::from_secs(5),
+                try_acquire(&client, clock, name, &identity),
+            )
+            .await;
             if matches!(kept, Ok(Ok(true))) {
                 last = tokio::time::Instant::now();
             }
-            if matches!(kept, Ok(Ok(false))) || last.elapsed() > RENEW_WITHIN {
+            if matches!(kept, Ok(Ok(false))) || last.elapsed() > RENEW_DEADLINE {
                 lost();
             }
         }

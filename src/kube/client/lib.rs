@@ -22,5 +22,5 @@ pub use events::{EventSink, Recorder};
 pub use informer::Informer;
 pub use lines::Lines;
 pub use queue::{Queue, work};
-pub use views::{Node, Phase, Pod};
+pub use views::{ConditionStatus, Node, Phase, Pod, RestartPolicy};
 pub use watch::Change;

@@ -1,4 +1,4 @@
-//! Work queues with deduplication and exponential back-off.
+//! State queues with deduplication and exponential back-off.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -8,17 +8,17 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 #[derive(Default)]
-struct Work {
+struct State {
     pending: VecDeque<String>,
-    waiting: HashSet<String>,
-    running: HashSet<String>,
+    dirty: HashSet<String>,
+    processing: HashSet<String>,
     failures: HashMap<String, u32>,
 }
 
-/// Keys to be worked on: each at most once at a time, none forgotten.
+/// A queue of keys. A key is processed by one worker at a time, and again if it is added meanwhile.
 #[derive(Default)]
 pub struct Queue {
-    work: Mutex<Work>,
+    state: Mutex<State>,
     wake: Notify,
 }
 
@@ -31,9 +31,9 @@ impl Queue {
     /// Adds a key.
     pub fn add(&self, key: impl Into<String>) {
         let key = key.into();
-        let mut work = self.work.lock();
-        if work.waiting.insert(key.clone()) && !work.running.contains(&key) {
-            work.pending.push_back(key);
+        let mut state = self.state.lock();
+        if state.dirty.insert(key.clone()) && !state.processing.contains(&key) {
+            state.pending.push_back(key);
             self.wake.notify_one();
         }
     }
@@ -50,11 +50,11 @@ impl Queue {
     async fn next(&self) -> String {
         loop {
             {
-                let mut work = self.work.lock();
-                if let Some(key) = work.pending.pop_front() {
-                    work.waiting.remove(&key);
-                    work.running.insert(key.clone());
-                    if !work.pending.is_empty() {
+                let mut state = self.state.lock();
+                if let Some(key) = state.pending.pop_front() {
+                    state.dirty.remove(&key);
+                    state.processing.insert(key.clone());
+                    if !state.pending.is_empty() {
                         self.wake.notify_one();
                     }
                     return key;
@@ -64,27 +64,27 @@ impl Queue {
         }
     }
 
-    /// Ends the work on a key; after a failure it comes back with growing delay.
+    /// Marks a key as processed. After a failure, it is requeued with exponential back-off.
     fn done(self: &Arc<Self>, key: String, failed: bool) {
-        let mut work = self.work.lock();
-        work.running.remove(&key);
-        if work.waiting.contains(&key) {
-            work.pending.push_back(key.clone());
+        let mut state = self.state.lock();
+        state.processing.remove(&key);
+        if state.dirty.contains(&key) {
+            state.pending.push_back(key.clone());
             self.wake.notify_one();
         }
         if !failed {
-            work.failures.remove(&key);
+            state.failures.remove(&key);
             return;
         }
-        let count = work.failures.entry(key.clone()).or_insert(0);
+        let count = state.failures.entry(key.clone()).or_insert(0);
         *count = (*count + 1).min(14);
         let delay = Duration::from_millis(5 << *count).min(Duration::from_secs(30));
-        drop(work);
+        drop(state);
         self.add_after(key, delay);
     }
 }
 
-/// Works a queue off with `workers` tasks.
+/// Spawns `workers` tasks that call `sync` with the keys of a queue.
 pub fn work<F, Fut>(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: F)
 where
     F: Fn(String) -> Fut + Send + Sync + 'static,
@@ -109,8 +109,7 @@ fn spawn_workers(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: S
                 let key = queue.next().await;
                 let result = sync(key.clone()).await;
                 if let Err(error) = &result
-                    && !error.is_conflict()
-                    && !error.is_not_found()
+                    && !error.is_stale()
                 {
                     go::klog::warning(&format!("{name}: {key}: {error}"));
                 }

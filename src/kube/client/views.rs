@@ -14,6 +14,52 @@ pub enum Phase {
     Unknown,
 }
 
+impl Phase {
+    /// `None` if a Pod's `status` has no valid phase.
+    pub fn from_status(status: &Value) -> Option<Self> {
+        Some(match text(status, "phase") {
+            "Pending" => Self::Pending,
+            "Running" => Self::Running,
+            "Succeeded" => Self::Succeeded,
+            "Failed" => Self::Failed,
+            "Unknown" => Self::Unknown,
+            _ => return None,
+        })
+    }
+
+    /// Whether the Pod will never run again.
+    pub fn is_terminal(self) -> bool {
+        matches!(self, Self::Succeeded | Self::Failed)
+    }
+}
+
+/// The `restartPolicy` of a Pod or a container.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum RestartPolicy {
+    Always,
+    OnFailure,
+    Never,
+}
+
+impl RestartPolicy {
+    /// `None` if the spec has none.
+    pub fn from_spec(spec: &Value) -> Option<Self> {
+        Some(match spec["restartPolicy"].as_str()? {
+            "OnFailure" => Self::OnFailure,
+            "Never" => Self::Never,
+            _ => Self::Always,
+        })
+    }
+}
+
+/// The `status` of a condition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ConditionStatus {
+    True,
+    False,
+    Unknown,
+}
+
 /// A view of a Pod.
 #[derive(Clone, Copy)]
 pub struct Pod<'a>(pub &'a Value);
@@ -57,20 +103,32 @@ impl<'a> Pod<'a> {
         !list(self.0, "spec.schedulingGates").is_empty()
     }
 
+    pub fn uses_host_network(self) -> bool {
+        flag(self.0, "spec.hostNetwork")
+    }
+
+    pub fn restart_policy(self) -> RestartPolicy {
+        RestartPolicy::from_spec(&self.0["spec"]).unwrap_or(RestartPolicy::Always)
+    }
+
+    /// The time that the containers get to stop, unless a deletion says otherwise.
+    pub fn grace_seconds(self) -> u64 {
+        let seconds = at(self.0, "spec.terminationGracePeriodSeconds");
+        seconds.as_u64().unwrap_or(30)
+    }
+
+    /// Empty until the Pod has an address.
+    pub fn ip(self) -> &'a str {
+        text(self.0, "status.podIP")
+    }
+
     pub fn tolerations(self) -> &'a [Value] {
         list(self.0, "spec.tolerations")
     }
 
     /// `None` if the status has no valid phase.
     pub fn phase(self) -> Option<Phase> {
-        Some(match text(self.0, "status.phase") {
-            "Pending" => Phase::Pending,
-            "Running" => Phase::Running,
-            "Succeeded" => Phase::Succeeded,
-            "Failed" => Phase::Failed,
-            "Unknown" => Phase::Unknown,
-            _ => return None,
-        })
+        Phase::from_status(&self.0["status"])
     }
 
     pub fn is_in(self, phase: Phase) -> bool {
@@ -79,7 +137,7 @@ impl<'a> Pod<'a> {
 
     /// Whether the Pod has succeeded or failed.
     pub fn is_finished(self) -> bool {
-        matches!(self.phase(), Some(Phase::Succeeded | Phase::Failed))
+        self.phase().is_some_and(Phase::is_terminal)
     }
 
     /// Whether the Pod is neither finished nor being deleted.
@@ -90,6 +148,19 @@ impl<'a> Pod<'a> {
     /// Whether the condition `Ready` is true.
     pub fn is_ready(self) -> bool {
         object::is_condition_true(self.0, "Ready")
+    }
+
+    /// When the Pod has been ready for `min_ready_s`, in seconds since the Unix epoch; `None` if it
+    /// isn't ready.
+    pub fn available_at(self, min_ready_s: i64, now: i64) -> Option<i64> {
+        let ready = object::condition(self.0, "Ready").filter(|ready| ready["status"] == "True")?;
+        let since = kube_api::time::parse(text(ready, "lastTransitionTime"));
+        Some(since.filter(|_| min_ready_s > 0).unwrap_or(now) + min_ready_s)
+    }
+
+    pub fn is_available(self, min_ready_s: i64, now: i64) -> bool {
+        self.available_at(min_ready_s, now)
+            .is_some_and(|time| time <= now)
     }
 }
 
@@ -110,6 +181,20 @@ impl<'a> Node<'a> {
     /// Empty if the node has no such label.
     pub fn label(self, key: &str) -> &'a str {
         object::label(self.0, key)
+    }
+
+    /// The condition `Ready`; `None` until the kubelet has reported it.
+    pub fn readiness(self) -> Option<ConditionStatus> {
+        Some(match text(object::condition(self.0, "Ready")?, "status") {
+            "True" => ConditionStatus::True,
+            "False" => ConditionStatus::False,
+            "Unknown" => ConditionStatus::Unknown,
+            _ => return None,
+        })
+    }
+
+    pub fn taints(self) -> &'a [Value] {
+        list(self.0, "spec.taints")
     }
 
     /// Whether the node is cordoned.

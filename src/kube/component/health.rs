@@ -30,12 +30,12 @@ pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
         let why = format!("listen tcp {address}:{port}: bind: {}", go::errno(&e));
         format!("failed to create listener: failed to listen on {address}:{port}: {why}")
     })?;
-    let handler: Handler = Arc::new(|request| Box::pin(answer(request)));
+    let handler: Handler = Arc::new(|request| Box::pin(respond(request)));
     tokio::spawn(Server::default().listen(listener, Some(self_signed(address)?), handler));
     Ok(())
 }
 
-async fn answer(request: Request<Incoming>) -> Response<Body> {
+async fn respond(request: Request<Incoming>) -> Response<Body> {
     let (status, text) = match request.uri().path() {
         "/healthz" | "/livez" | "/readyz" => (StatusCode::OK, "ok"),
         // Other paths require authentication, which this port doesn't implement.
@@ -48,8 +48,8 @@ async fn answer(request: Request<Incoming>) -> Response<Body> {
 
 fn self_signed(address: IpAddr) -> Result<ServerConfig, String> {
     let names = vec![address.to_string(), "localhost".to_owned()];
-    let made = rcgen::generate_simple_self_signed(names).map_err(|e| e.to_string())?;
-    let (certificate, key) = (made.cert.pem(), made.signing_key.serialize_pem());
+    let generated = rcgen::generate_simple_self_signed(names).map_err(|e| e.to_string())?;
+    let (certificate, key) = (generated.cert.pem(), generated.signing_key.serialize_pem());
     let pair = tls::key_pair(certificate.as_bytes(), key.as_bytes()).map_err(|e| e.to_string())?;
     Ok(tls::server(pair, ClientAuth::None))
 }

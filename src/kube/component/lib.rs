@@ -11,12 +11,14 @@ use std::process::ExitCode;
 use kube_api::flags::{self, gates};
 use tokio::runtime::Builder;
 
+mod clock;
 pub mod health;
 mod host;
 pub mod token;
 
 use go::klog;
 
+pub use clock::Clock;
 pub use host::{hostname, now, now_micro, random, random_suffix, uuid, version};
 
 /// The main task of a component. An error is logged and ends the process.

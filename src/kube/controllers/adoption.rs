@@ -14,24 +14,24 @@ use super::{Shared, owned_by, owner};
 pub const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 
 /// Adopts and releases the objects in `all` for `set`, and returns its children. Only objects that
-/// satisfy `counts` are considered.
+/// satisfy `eligible` are considered.
 pub(super) async fn claim(
     shared: &Shared,
     sets: &Informer,
     all: &Informer,
     set: &Value,
-    counts: &(dyn Fn(&Value) -> bool + Sync),
+    eligible: &(dyn Fn(&Value) -> bool + Sync),
 ) -> Result<Vec<Arc<Value>>> {
     let selector = LabelSelector::from_object(at(set, "spec.selector"));
-    let mut mine = Vec::new();
+    let mut children = Vec::new();
     for child in all.in_namespace(object::namespace(set)) {
-        if !counts(&child) {
+        if !eligible(&child) {
             continue;
         }
         let matches = selector.matches(at(&child, "metadata.labels"));
         if owned_by(&child, object::uid(set)) {
             if matches {
-                mine.push(child);
+                children.push(child);
             } else if !object::is_deleting(set) {
                 // Its labels no longer match, so release it.
                 let mut owners = list(&child, "metadata.ownerReferences").to_vec();
@@ -51,16 +51,30 @@ pub(super) async fn claim(
                     .filter(|name| *name != JOB_FINALIZER);
                 metadata["finalizers"] = others.chain([JOB_FINALIZER]).collect();
             }
-            mine.extend(patch(shared, all, &child, metadata).await?.map(Arc::new));
+            children.extend(patch(shared, all, &child, metadata).await?.map(Arc::new));
         }
     }
-    Ok(mine)
+    Ok(children)
 }
 
 /// False once an owner's deletion has begun, which can happen during a sync.
 pub(super) fn is_live(sets: &Informer, set: &Value) -> bool {
     sets.get(&object::key(set))
         .is_some_and(|now| object::uid(&now) == object::uid(set) && !object::is_deleting(&now))
+}
+
+/// Fails if the object has changed since it was read.
+pub(super) async fn remove_finalizer(
+    shared: &Shared,
+    all: &Informer,
+    object: &Value,
+    name: &str,
+) -> Result<()> {
+    let mut finalizers = list(object, "metadata.finalizers").to_vec();
+    finalizers.retain(|other| other != name);
+    let metadata =
+        json!({"finalizers": finalizers, "resourceVersion": object::resource_version(object)});
+    patch(shared, all, object, metadata).await.map(drop)
 }
 
 /// Patches a child's metadata and returns the result; `None` if the child is gone.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube_api::object::{self, at, list, set};
 use kube_api::resources;
 use kube_api::selector::LabelSelector;
-use kube_client::{Queue, Result, work};
+use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -25,20 +25,16 @@ pub fn start(shared: &Arc<Shared>) {
             }
         }
     });
-    let shared = Arc::clone(shared);
-    work("clusterroleaggregation", &queue, 2, move |name| {
-        let shared = Arc::clone(&shared);
-        async move { sync(&shared, &name).await }
-    });
+    shared.work("clusterroleaggregation", &queue, 2, sync);
 }
 
-async fn sync(shared: &Shared, name: &str) -> Result<()> {
+async fn sync(shared: Arc<Shared>, name: String) -> Result<()> {
     let store = shared.store(&resources::CLUSTER_ROLES);
     store.synced().await;
-    let Some(role) = store.get(name) else {
+    let Some(role) = store.get(&name) else {
         return Ok(());
     };
-    let rules = gather(&role, &store.all());
+    let rules = aggregated_rules(&role, &store.all());
     if !at(&role, "aggregationRule").is_object() || rules == list(&role, "rules") {
         return Ok(());
     }
@@ -49,7 +45,7 @@ async fn sync(shared: &Shared, name: &str) -> Result<()> {
 }
 
 /// The rules of all roles that `role` selects, in the order of selectors and names, each once.
-fn gather(role: &Value, all: &[Arc<Value>]) -> Vec<Value> {
+fn aggregated_rules(role: &Value, all: &[Arc<Value>]) -> Vec<Value> {
     let mut rules: Vec<Value> = Vec::new();
     for selector in list(role, "aggregationRule.clusterRoleSelectors") {
         let selector = LabelSelector::from_object(selector);
@@ -71,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_role_has_the_rules_of_those_it_selects() {
+    fn rules_of_selected_roles_are_aggregated() {
         let rule = |what: &str| json!({"apiGroups": [""], "resources": [what], "verbs": ["get"]});
         let role = |name: &str, label: &str, rules: Value| {
             Arc::new(json!({"metadata": {"name": name, "labels": {label: "true"}}, "rules": rules}))
@@ -85,6 +81,6 @@ mod tests {
             role("c", "to-edit", json!([rule("secrets")])),
             Arc::new(view.clone()),
         ];
-        assert_eq!(gather(&view, &all), [rule("pods"), rule("nodes")]);
+        assert_eq!(aggregated_rules(&view, &all), [rule("pods"), rule("nodes")]);
     }
 }

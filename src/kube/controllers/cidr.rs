@@ -12,37 +12,37 @@ use super::Shared;
 
 /// The cluster's Pod network and the size of a node's part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Range {
+pub struct ClusterCidr {
     base: u32,
     count: u32,
     bits: u32,
 }
 
-impl Range {
+impl ClusterCidr {
     /// Parses `--cluster-cidr`; `bits` is `--node-cidr-mask-size`.
-    pub fn parse(cidr: &str, bits: i64) -> std::result::Result<Range, String> {
-        let wrong = || {
+    pub fn parse(cidr: &str, bits: i64) -> std::result::Result<ClusterCidr, String> {
+        let invalid = || {
             format!(
                 "invalid argument \"{cidr}\" for \"--cluster-cidr\" flag: invalid CIDR address: {cidr}"
             )
         };
-        let (address, length) = cidr.split_once('/').ok_or_else(wrong)?;
-        let address: Ipv4Addr = address.parse().map_err(|_| wrong())?;
-        let length: u32 = length.parse().map_err(|_| wrong())?;
-        let bits = u32::try_from(bits).map_err(|_| wrong())?;
+        let (address, length) = cidr.split_once('/').ok_or_else(invalid)?;
+        let address: Ipv4Addr = address.parse().map_err(|_| invalid())?;
+        let length: u32 = length.parse().map_err(|_| invalid())?;
+        let bits = u32::try_from(bits).map_err(|_| invalid())?;
         if !(1..=30).contains(&length) || bits < length || bits > 30 || bits - length > 16 {
             return Err(format!(
                 "--node-cidr-mask-size {bits} does not fit --cluster-cidr {cidr}"
             ));
         }
-        Ok(Range {
+        Ok(ClusterCidr {
             base: u32::from(address) & (u32::MAX << (32 - length)),
             count: 1 << (bits - length),
             bits,
         })
     }
 
-    fn part(self, index: u32) -> String {
+    fn subnet(self, index: u32) -> String {
         let address = Ipv4Addr::from(self.base + (index << (32 - self.bits)));
         format!("{address}/{}", self.bits)
     }
@@ -50,7 +50,7 @@ impl Range {
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
-    let Some(range) = shared.settings.pod_range else {
+    let Some(range) = shared.settings.cluster_cidr else {
         return;
     };
     let unassigned = |node: &serde_json::Value| text(node, "spec.podCIDR").is_empty();
@@ -59,7 +59,7 @@ pub fn start(shared: &Arc<Shared>) {
     shared.reconcile("node-ipam", &resources::NODES, unassigned, sync);
 }
 
-async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
+async fn assign(shared: &Shared, range: ClusterCidr, name: &str) -> Result<()> {
     let nodes = shared.store(&resources::NODES);
     nodes.synced().await;
     let Some(node) = nodes
@@ -71,10 +71,10 @@ async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
     let all = nodes.all();
     let taken: Vec<&str> = all.iter().map(|n| text(n, "spec.podCIDR")).collect();
     let free = (0..range.count)
-        .map(|i| range.part(i))
-        .find(|part| !taken.contains(&part.as_str()));
-    let Some(part) = free else {
-        let events = shared.events.of("cidrAllocator");
+        .map(|i| range.subnet(i))
+        .find(|subnet| !taken.contains(&subnet.as_str()));
+    let Some(subnet) = free else {
+        let events = shared.events.for_component("cidrAllocator");
         let node = nodes.resource.with_type_meta(&node);
         events.normal(
             &node,
@@ -83,7 +83,7 @@ async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
         );
         return Ok(());
     };
-    let patch = json!({"spec": {"podCIDR": part, "podCIDRs": [part]}});
+    let patch = json!({"spec": {"podCIDR": subnet, "podCIDRs": [subnet]}});
     let written = shared
         .client
         .patch(&nodes.resource, "", name, "", &patch)
@@ -97,17 +97,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_get_consecutive_parts() {
-        let range = Range::parse("10.244.0.0/16", 24).expect("a range");
+    fn nodes_get_consecutive_subnets() {
+        let range = ClusterCidr::parse("10.244.0.0/16", 24).expect("a range");
         assert_eq!(
-            (range.count, range.part(0), range.part(2)),
+            (range.count, range.subnet(0), range.subnet(2)),
             (
                 256,
                 "10.244.0.0/24".to_string(),
                 "10.244.2.0/24".to_string()
             )
         );
-        assert!(Range::parse("10.244.0.0", 24).is_err());
-        assert!(Range::parse("10.244.0.0/24", 16).is_err());
+        assert!(ClusterCidr::parse("10.244.0.0", 24).is_err());
+        assert!(ClusterCidr::parse("10.244.0.0/24", 16).is_err());
     }
 }

@@ -9,9 +9,9 @@ use kube_api::time::rfc3339;
 use kube_client::Result;
 use serde_json::{Value, json};
 
-use super::job::outcome;
+use super::views::{ConcurrencyPolicy, CronJob, Job, time_at};
 use super::workload::{self, Workload, set_or_omit};
-use super::{Shared, owned_by, owner, time_at};
+use super::{Shared, owned_by, owner};
 
 const SCHEDULED_AT: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 const TOO_MANY_MISSED: &str = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew";
@@ -19,13 +19,7 @@ const ALREADY_ACTIVE: &str =
     "Not starting job because prior execution is running and concurrency policy is Forbid";
 
 /// Remembers the schedule that the previous sync saw.
-type CronJob = Workload<Option<Schedule>>;
-
-#[derive(PartialEq)]
-struct Schedule {
-    line: String,
-    time_zone: String,
-}
+type Context = Workload<Option<[String; 2]>>;
 
 pub fn start(shared: &Arc<Shared>) {
     workload::start(shared, "cronjob-controller", &CRON_JOBS, &[&JOBS], |cron| {
@@ -33,7 +27,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-async fn sync(cron: &mut CronJob) -> Result<()> {
+async fn sync(cron: &mut Context) -> Result<()> {
     let jobs = cron.children(&JOBS);
     let mut status = cron.object["status"].clone();
     let mut active = still_active(cron, &jobs).await?;
@@ -59,7 +53,7 @@ async fn sync(cron: &mut CronJob) -> Result<()> {
 }
 
 /// The references in `status.active`, without Jobs that have finished or disappeared.
-async fn still_active(cron: &CronJob, jobs: &[Arc<Value>]) -> Result<Vec<Value>> {
+async fn still_active(cron: &Context, jobs: &[Arc<Value>]) -> Result<Vec<Value>> {
     let mut active = Vec::new();
     for reference in list(&cron.object, "status.active") {
         let name = text(reference, "name");
@@ -67,7 +61,7 @@ async fn still_active(cron: &CronJob, jobs: &[Arc<Value>]) -> Result<Vec<Value>>
             Some(job) => Ok(Arc::clone(job)),
             None => cron.fetch(&JOBS, name).await.map(Arc::new),
         };
-        match job.map(|job| outcome(&job).map(|end| text(end, "type").to_owned())) {
+        match job.map(|job| Job(&job).outcome().map(|end| text(end, "type").to_owned())) {
             Ok(None) => active.push(reference.clone()),
             Ok(Some(end)) => cron.note(
                 "SawCompletedJob",
@@ -79,7 +73,7 @@ async fn still_active(cron: &CronJob, jobs: &[Arc<Value>]) -> Result<Vec<Value>>
             Err(error) => return Err(error),
         }
     }
-    for job in jobs.iter().filter(|job| outcome(job).is_none()) {
+    for job in jobs.iter().filter(|job| Job(job).outcome().is_none()) {
         // A scheduled Job can be missing from the list just because a cache lags behind.
         if object::annotation(job, SCHEDULED_AT).is_empty() {
             let message = "Saw a job that the controller did not create or forgot";
@@ -122,10 +116,10 @@ struct Timing {
 
 /// Fails with the reason and message of a warning.
 fn timing(cron: &Value, now: i64) -> std::result::Result<Timing, (&'static str, String)> {
-    let name = at(cron, "spec.timeZone").as_str().unwrap_or("UTC");
+    let [line, name] = CronJob(cron).schedule();
     let unknown = || format!("invalid timeZone: {name:?}: unknown time zone {name}");
     let zone = Zone::from_name(name).ok_or_else(|| ("UnknownTimeZone", unknown()))?;
-    let line = text(cron, "spec.schedule");
+
     let unparseable = |why| format!("unparseable schedule: {line:?} : {why}");
     let schedule = cron::parse(line).map_err(|why| ("UnparseableSchedule", unparseable(why)))?;
 
@@ -151,13 +145,10 @@ fn timing(cron: &Value, now: i64) -> std::result::Result<Timing, (&'static str, 
 }
 
 /// Returns the scheduled time of the Job that it started, if any.
-async fn start_if_due(cron: &mut CronJob, active: &mut Vec<Value>) -> Result<Option<i64>> {
-    let spec = &cron.object["spec"];
-    let previous = cron.memory.replace(Schedule {
-        line: text(spec, "schedule").to_owned(),
-        time_zone: text(spec, "timeZone").to_owned(),
-    });
-    if spec["suspend"] == true || object::is_deleting(&cron.object) {
+async fn start_if_due(cron: &mut Context, active: &mut Vec<Value>) -> Result<Option<i64>> {
+    let view = CronJob(&cron.object);
+    let previous = cron.state.replace(view.schedule().map(String::from));
+    if view.is_suspended() || object::is_deleting(&cron.object) {
         return Ok(None);
     }
     let timing = timing(&cron.object, cron.now);
@@ -170,7 +161,7 @@ async fn start_if_due(cron: &mut CronJob, active: &mut Vec<Value>) -> Result<Opt
     // Editing the schedule doesn't start a Job by itself.
     let Some(due) = timing
         .due
-        .filter(|_| previous.is_none() || previous == cron.memory)
+        .filter(|_| previous.is_none() || previous == cron.state)
     else {
         return Ok(None);
     };
@@ -184,12 +175,14 @@ async fn start_if_due(cron: &mut CronJob, active: &mut Vec<Value>) -> Result<Opt
     {
         return Ok(None);
     }
-    let policy = text(&cron.object, "spec.concurrencyPolicy");
-    if policy == "Forbid" && !active.is_empty() {
+    let policy = CronJob(&cron.object).concurrency_policy();
+    if policy == ConcurrencyPolicy::Forbid && !active.is_empty() {
         cron.note("JobAlreadyActive", ALREADY_ACTIVE);
         return Ok(None);
     }
-    while let Some(reference) = active.last().filter(|_| policy == "Replace") {
+    while policy == ConcurrencyPolicy::Replace
+        && let Some(reference) = active.last()
+    {
         delete(cron, &json!({"metadata": reference})).await?;
         active.pop();
     }
@@ -217,7 +210,7 @@ fn job_for(cron: &Value, zone: &Zone, time: i64) -> Value {
 }
 
 /// Creates a Job, or returns the existing one of that name.
-async fn create(cron: &CronJob, job: Value) -> Result<Value> {
+async fn create(cron: &Context, job: Value) -> Result<Value> {
     let name = object::name(&job).to_owned();
     let created = cron.create(&JOBS, job).await;
     match &created {
@@ -228,7 +221,7 @@ async fn create(cron: &CronJob, job: Value) -> Result<Value> {
     created
 }
 
-async fn delete(cron: &CronJob, job: &Value) -> Result<()> {
+async fn delete(cron: &Context, job: &Value) -> Result<()> {
     let (name, deleted) = (object::name(job), cron.delete(&JOBS, job).await);
     match &deleted {
         Ok(true) => cron.note("SuccessfulDelete", &format!("Deleted job {name}")),

@@ -11,8 +11,9 @@ use serde_json::{Value, json};
 
 use super::history::{History, REVISION_LABEL};
 use super::rollout::resolve;
+use super::views::{DaemonSet, min_ready_s};
 use super::workload::{self, Workload, count, set_counts};
-use super::{Shared, available, owner, template};
+use super::{Shared, template};
 
 const NODE_TERMS: &str =
     "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
@@ -21,7 +22,7 @@ const NODE_TERMS: &str =
 const MAX_BACKOFF_S: i64 = 15 * 60;
 
 /// Remembers the back-off of each node, by its name.
-type DaemonSet = Workload<BTreeMap<String, Option<BackOff>>>;
+type Context = Workload<BTreeMap<String, Option<BackOff>>>;
 
 /// The last deletion of a failed Pod from a node.
 #[derive(Clone, Copy, PartialEq)]
@@ -52,7 +53,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-async fn sync(daemon: &mut DaemonSet) -> Result<()> {
+async fn sync(daemon: &mut Context) -> Result<()> {
     if object::is_deleting(&daemon.object) {
         return Ok(());
     }
@@ -62,29 +63,21 @@ async fn sync(daemon: &mut DaemonSet) -> Result<()> {
     let history = History::record(daemon, REVISION_LABEL).await?;
     let hash = object::label(&history.newest, REVISION_LABEL);
     let pods = daemon.claim(&PODS, &|_| true).await?;
-    let plan = plan(
-        &daemon.object,
-        &slots(&daemon.object, &nodes, &pods),
-        hash,
-        daemon.now,
-    );
+    let view = DaemonSet(&daemon.object);
+    let plan = plan(view, &slots(view, &nodes, &pods), hash, daemon.now);
     let outcome = execute(daemon, plan, hash).await;
 
     let pods = daemon.children(&PODS);
     daemon.wake_when_available(&pods);
-    let mut status = status(
-        &daemon.object,
-        &slots(&daemon.object, &nodes, &pods),
-        hash,
-        daemon.now,
-    );
+    let view = DaemonSet(&daemon.object);
+    let mut status = status(view, &slots(view, &nodes, &pods), hash, daemon.now);
     set_counts(&mut status, &[("collisionCount", history.collisions)]);
     daemon.write_status(status).await?;
     history.prune(daemon, &pods).await?;
     outcome
 }
 
-async fn execute(daemon: &mut DaemonSet, plan: Plan<'_>, hash: &str) -> Result<()> {
+async fn execute(daemon: &mut Context, plan: Plan<'_>, hash: &str) -> Result<()> {
     for (node, pod) in plan.finished {
         let place = format!("{} on node {node}", object::key(pod));
         if Pod(pod).is_in(Phase::Succeeded) {
@@ -92,7 +85,7 @@ async fn execute(daemon: &mut DaemonSet, plan: Plan<'_>, hash: &str) -> Result<(
             daemon.note("SucceededDaemonPod", &message);
         } else if let Some(time) = back_off(
             &daemon.object,
-            daemon.memory.entry(node.to_owned()).or_default(),
+            daemon.state.entry(node.to_owned()).or_default(),
             daemon.now,
         ) {
             daemon.wake_at(time);
@@ -136,7 +129,7 @@ fn back_off(daemon: &Value, last: &mut Option<BackOff>, now: i64) -> Option<i64>
 }
 
 /// Adds the tolerations that keep DaemonSet Pods on unhealthy nodes.
-fn tolerations(spec: &mut Value) {
+fn add_tolerations(spec: &mut Value) {
     let mut all = list(spec, "tolerations").to_vec();
     let mut wanted = vec![
         ("not-ready", "NoExecute"),
@@ -159,18 +152,13 @@ fn tolerations(spec: &mut Value) {
 }
 
 fn pod_for(daemon: &Value, node: &str, hash: &str) -> Value {
-    let mut pod = template::pod(
-        at(daemon, "spec.template"),
-        object::namespace(daemon),
-        object::name(daemon),
-        owner(daemon, &DAEMON_SETS),
-    );
+    let mut pod = template::pod(DaemonSet(daemon).template(), daemon, &DAEMON_SETS);
     pod["metadata"]["labels"][REVISION_LABEL] = json!(hash);
     let generation = object::annotation(daemon, "deprecated.daemonset.template.generation");
     if !generation.is_empty() {
         pod["metadata"]["labels"]["pod-template-generation"] = json!(generation);
     }
-    tolerations(&mut pod["spec"]);
+    add_tolerations(&mut pod["spec"]);
     // The Pod is tied to its node; the scheduler binds it.
     let field = json!({"key": "metadata.name", "operator": "In", "values": [node]});
     set(&mut pod, NODE_TERMS, json!([{"matchFields": [field]}]));
@@ -178,7 +166,7 @@ fn pod_for(daemon: &Value, node: &str, hash: &str) -> Value {
 }
 
 /// The node that a daemon's Pod is meant for.
-fn node_of(pod: &Value) -> Option<&str> {
+fn target_node(pod: &Value) -> Option<&str> {
     let target = &at(pod, NODE_TERMS)[0]["matchFields"][0]["values"][0];
     Pod(pod).node_name().or(target.as_str())
 }
@@ -197,9 +185,9 @@ struct Slot<'a> {
 /// By node name.
 type Slots<'a> = BTreeMap<&'a str, Slot<'a>>;
 
-fn slots<'a>(daemon: &Value, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) -> Slots<'a> {
-    let mut sample = at(daemon, "spec.template").clone();
-    tolerations(&mut sample["spec"]);
+fn slots<'a>(daemon: DaemonSet<'_>, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) -> Slots<'a> {
+    let mut sample = daemon.template().clone();
+    add_tolerations(&mut sample["spec"]);
     let pinned = text(&sample, "spec.nodeName");
     let mut slots = Slots::new();
     for node in nodes {
@@ -210,7 +198,7 @@ fn slots<'a>(daemon: &Value, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) ->
     }
     for pod in pods {
         if let Some(node) =
-            node_of(pod).filter(|_| !(Pod(pod).is_finished() && object::is_deleting(pod)))
+            target_node(pod).filter(|_| !(Pod(pod).is_finished() && object::is_deleting(pod)))
         {
             let here = &mut slots.entry(node).or_default().pods;
             here.push(pod);
@@ -229,20 +217,16 @@ struct Plan<'a> {
     finished: Vec<(&'a str, &'a Value)>,
 }
 
-fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a> {
-    let strategy = at(daemon, "spec.updateStrategy");
-    let rolling = strategy["type"] != "OnDelete";
+fn plan<'a>(daemon: DaemonSet<'_>, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a> {
+    let limits = at(daemon.0, "spec.updateStrategy.rollingUpdate");
+    let rolling = daemon.is_rolling();
     let desired = count(slots.values().filter(|slot| slot.wanted));
-    let limit = |name: &str| resolve(&strategy["rollingUpdate"][name], desired, true);
-    let surging = rolling && limit("maxSurge") > 0;
-    let mut budget = limit(if surging {
-        "maxSurge"
-    } else {
-        "maxUnavailable"
-    })
-    .max(1);
-    let seconds = int(daemon, "spec.minReadySeconds").unwrap_or(0);
-    let is_up = |pod: &Value| available(pod, seconds, now).is_ok();
+    let limit = |name: &str| resolve(&limits[name], desired, true);
+    let (surge, unavailable) = (limit("maxSurge"), limit("maxUnavailable"));
+    let surging = rolling && surge > 0;
+    let mut budget = if surging { surge } else { unavailable.max(1) };
+    let seconds = min_ready_s(daemon.0);
+    let is_up = |pod: &Value| Pod(pod).is_available(seconds, now);
 
     let (mut plan, mut outdated) = (Plan::default(), Vec::new());
     for (&node, slot) in slots {
@@ -287,11 +271,11 @@ fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a>
     plan
 }
 
-fn status(daemon: &Value, slots: &Slots<'_>, hash: &str, now: i64) -> Value {
-    let seconds = int(daemon, "spec.minReadySeconds").unwrap_or(0);
+fn status(daemon: DaemonSet<'_>, slots: &Slots<'_>, hash: &str, now: i64) -> Value {
+    let seconds = min_ready_s(daemon.0);
     let wanted = || slots.values().filter(|slot| slot.wanted);
     let pods = || wanted().filter_map(|slot| slot.pods.first());
-    let up = count(pods().filter(|pod| available(pod, seconds, now).is_ok()));
+    let up = count(pods().filter(|pod| Pod(pod).is_available(seconds, now)));
     let updated = pods().filter(|pod| object::label(pod, REVISION_LABEL) == hash);
     let misplaced = slots
         .values()
@@ -301,7 +285,7 @@ fn status(daemon: &Value, slots: &Slots<'_>, hash: &str, now: i64) -> Value {
         "desiredNumberScheduled": count(wanted()),
         "numberMisscheduled": count(misplaced),
         "numberReady": count(pods().filter(|pod| Pod(pod).is_ready())),
-        "observedGeneration": at(daemon, "metadata.generation"),
+        "observedGeneration": at(daemon.0, "metadata.generation"),
     });
     set_counts(
         &mut status,
@@ -343,7 +327,12 @@ mod tests {
         ];
         for (spec, state, expected) in table {
             let (daemon, pods) = (with_spec(spec), pods(state));
-            let plan = plan(&daemon, &slots(&daemon, &nodes, &pods), "new", NOW);
+            let plan = plan(
+                DaemonSet(&daemon),
+                &slots(DaemonSet(&daemon), &nodes, &pods),
+                "new",
+                NOW,
+            );
             let mut steps: Vec<_> = plan.create.iter().map(|node| format!("+{node}")).collect();
             steps.extend(
                 plan.delete
@@ -356,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn failed_pods_are_replaced_less_and_less_often() {
+    fn failed_pods_are_replaced_with_back_off() {
         let daemon = |generation: i64| json!({"metadata": {"generation": generation}});
         let mut last = None;
         let deletions = (0..3000).filter(|now| back_off(&daemon(1), &mut last, *now).is_none());

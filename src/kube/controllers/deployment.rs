@@ -3,18 +3,19 @@
 
 use std::sync::Arc;
 
-use kube_api::object::{self, annotation, at, flag, int, set, set_annotation, text};
+use kube_api::object::{self, annotation, at, int, set, set_annotation, text};
 use kube_api::resources::{DEPLOYMENTS, PODS, REPLICA_SETS};
 use kube_client::{Pod, Result};
 use serde_json::{Value, json};
 
 use super::rollout::{self, Old};
+use super::views::{Deployment, ReplicaSet, time_at};
 use super::workload::{self, Workload};
-use super::{Shared, owned_by, owner, template, time_at};
+use super::{Shared, owned_by, owner, template};
 
 mod status;
 
-use status::{complete, status_of};
+use status::{Rollout, is_complete};
 
 const REVISION: &str = "deployment.kubernetes.io/revision";
 const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
@@ -35,26 +36,22 @@ pub fn start(shared: &Arc<Shared>) {
         let (Some(pod), None) = (old, new) else {
             return;
         };
-        let Some(owner) = object::controller_of(pod) else {
-            return;
+        let owner_key = |child: &Value| {
+            let name = text(object::controller_of(child)?, "name");
+            Some(format!("{}/{name}", object::namespace(child)))
         };
-        let set = sets.get(&format!(
-            "{}/{}",
-            object::namespace(pod),
-            text(owner, "name")
-        ));
-        if let Some(deployment) = set.as_deref().and_then(object::controller_of) {
-            queue.add(format!(
-                "{}/{}",
-                object::namespace(pod),
-                text(deployment, "name")
-            ));
+        if let Some(key) = owner_key(pod).and_then(|key| owner_key(&*sets.get(&key)?)) {
+            queue.add(key);
         }
     });
 }
 
-fn replicas(object: &Value) -> i64 {
-    int(object, "spec.replicas").unwrap_or(0)
+fn replicas(set: &Value) -> i64 {
+    ReplicaSet(set).replicas()
+}
+
+fn view(deployment: &Workload) -> Deployment<'_> {
+    Deployment(&deployment.object)
 }
 
 fn revision(object: &Value) -> i64 {
@@ -71,33 +68,32 @@ async fn sync(deployment: &mut Workload) -> Result<()> {
         .map(|set| REPLICA_SETS.with_type_meta(set))
         .collect();
     if object::is_deleting(&deployment.object) {
-        let new = find_new(&deployment.object, &sets);
-        return write_status(deployment, &sets, new, None).await;
+        let new = find_new(view(deployment), &sets);
+        return write_status(deployment, &sets, new, false).await;
     }
-    if let Some(time) = progress_deadline(&deployment.object).filter(|time| *time >= deployment.now)
-    {
+    if let Some(time) = progress_deadline(view(deployment)).filter(|time| *time >= deployment.now) {
         deployment.wake_at(time + 1);
     }
-    roll(deployment, sets).await
+    roll_out(deployment, sets).await
 }
 
 /// The last second in which an unfinished rollout must make progress.
-fn progress_deadline(deployment: &Value) -> Option<i64> {
-    let progress = object::condition(deployment, "Progressing")
+fn progress_deadline(deployment: Deployment<'_>) -> Option<i64> {
+    let progress = object::condition(deployment.0, "Progressing")
         .filter(|progress| progress["reason"] != "NewReplicaSetAvailable")?;
-    Some(time_at(progress, "lastUpdateTime")? + int(deployment, "spec.progressDeadlineSeconds")?)
+    Some(time_at(progress, "lastUpdateTime")? + deployment.progress_deadline_s()?)
 }
 
-fn find_new(deployment: &Value, sets: &[Value]) -> Option<usize> {
-    let wanted = template::without_hash(at(deployment, "spec.template"));
+fn find_new(deployment: Deployment<'_>, sets: &[Value]) -> Option<usize> {
+    let wanted = template::without_hash(deployment.template());
     sets.iter()
-        .position(|set| template::without_hash(at(set, "spec.template")) == wanted)
+        .position(|set| template::without_hash(ReplicaSet(set).template()) == wanted)
 }
 
-async fn roll(deployment: &Workload, mut sets: Vec<Value>) -> Result<()> {
-    let paused = flag(&deployment.object, "spec.paused");
-    let mut progress = None;
-    let mut new = find_new(&deployment.object, &sets);
+async fn roll_out(deployment: &Workload, mut sets: Vec<Value>) -> Result<()> {
+    let paused = view(deployment).is_paused();
+
+    let mut new = find_new(view(deployment), &sets);
     let highest = sets
         .iter()
         .enumerate()
@@ -105,15 +101,12 @@ async fn roll(deployment: &Workload, mut sets: Vec<Value>) -> Result<()> {
         .map(|(_, set)| revision(set))
         .max()
         .unwrap_or(0);
-    let recreate = text(&deployment.object, "spec.strategy.type") == "Recreate";
+    let recreate = view(deployment).is_recreate();
     if let Some(index) = new {
         annotate(deployment, &mut sets[index], highest).await?;
     }
-    if scaled(deployment, &mut sets, new, paused).await? {
-        return write_status(deployment, &sets, new, None).await;
-    }
-    if paused {
-        return write_status(deployment, &sets, new, None).await;
+    if sync_scale(deployment, &mut sets, new, paused).await? || paused {
+        return write_status(deployment, &sets, new, false).await;
     }
     if recreate {
         let others: Vec<usize> = (0..sets.len()).filter(|i| Some(*i) != new).collect();
@@ -123,30 +116,28 @@ async fn roll(deployment: &Workload, mut sets: Vec<Value>) -> Result<()> {
             busy |= has_pods(deployment, &sets[index]);
         }
         if busy {
-            return write_status(deployment, &sets, new, None).await;
+            return write_status(deployment, &sets, new, false).await;
         }
     }
-    if new.is_none() {
-        let size = first_size(&deployment.object, &sets, recreate);
+    let is_new = new.is_none();
+    if is_new {
+        let size = initial_size(view(deployment), &sets);
         let created = create(deployment, highest.saturating_add(1), size).await?;
-        progress = Some((
-            "NewReplicaSetCreated",
-            format!("Created new replica set \"{}\"", object::name(&created)),
-        ));
+
         sets.push(REPLICA_SETS.with_type_meta(&created));
         new = Some(sets.len() - 1);
     }
     let Some(index) = new else { return Ok(()) };
-    note_revision(deployment, &sets[index]).await?;
+    copy_revision(deployment, &sets[index]).await?;
     if recreate {
-        resize(deployment, &mut sets[index], replicas(&deployment.object)).await?;
+        resize(deployment, &mut sets[index], view(deployment).replicas()).await?;
     } else {
-        step(deployment, &mut sets, index).await?;
+        rolling_update(deployment, &mut sets, index).await?;
     }
-    if complete(&deployment.object, &sets, index) {
+    if is_complete(view(deployment), &sets, index) {
         cleanup(deployment, &sets, index).await?;
     }
-    write_status(deployment, &sets, new, progress).await
+    write_status(deployment, &sets, new, is_new).await
 }
 
 fn has_pods(deployment: &Workload, set: &Value) -> bool {
@@ -158,9 +149,9 @@ fn has_pods(deployment: &Workload, set: &Value) -> bool {
         .any(|pod| owned_by(pod, object::uid(set)) && !Pod(pod).is_finished())
 }
 
-fn first_size(deployment: &Value, sets: &[Value], recreate: bool) -> i64 {
-    let wanted = replicas(deployment);
-    if recreate {
+fn initial_size(deployment: Deployment<'_>, sets: &[Value]) -> i64 {
+    let wanted = deployment.replicas();
+    if deployment.is_recreate() {
         return wanted;
     }
     let total: i64 = sets.iter().map(replicas).sum();
@@ -168,34 +159,24 @@ fn first_size(deployment: &Value, sets: &[Value], recreate: bool) -> i64 {
 }
 
 async fn create(deployment: &Workload, revision: i64, size: i64) -> Result<Value> {
-    let mut salt = int(&deployment.object, "status.collisionCount").unwrap_or(0);
+    let mut collisions = int(&deployment.object, "status.collisionCount").unwrap_or(0);
     loop {
-        let hash = template::hash(at(&deployment.object, "spec.template"), salt);
-        let mut pods = at(&deployment.object, "spec.template").clone();
-        let labels = at(&pods, "metadata.labels").clone();
-        let mut labels = if labels.is_object() {
-            labels
-        } else {
-            json!({})
-        };
-        labels[template::HASH_LABEL] = json!(hash);
-        set(&mut pods, "metadata.labels", labels.clone());
+        let hash = template::hash(view(deployment).template(), collisions);
+        let mut pods = view(deployment).template().clone();
+        pods["metadata"]["labels"][template::HASH_LABEL] = json!(hash);
+        let labels = at(&pods, "metadata.labels");
         let mut selector = at(&deployment.object, "spec.selector").clone();
-        if !at(&selector, "matchLabels").is_object() {
-            selector["matchLabels"] = json!({});
-        }
+
         selector["matchLabels"][template::HASH_LABEL] = json!(hash);
         let name = format!("{}-{hash}", object::name(&deployment.object));
         let namespace = object::namespace(&deployment.object);
         let mut new = json!({"metadata": {"name": name, "namespace": namespace, "labels": labels,
                     "ownerReferences": [owner(&deployment.object, &DEPLOYMENTS)]},
                 "spec": {"replicas": size, "selector": selector, "template": pods}});
-        if let Some(seconds) = int(&deployment.object, "spec.minReadySeconds") {
-            set(&mut new, "spec.minReadySeconds", json!(seconds));
-        }
+        object::copy(&deployment.object, &mut new, "spec.minReadySeconds");
         copy_annotations(&deployment.object, &mut new);
         set_annotation(&mut new, REVISION, &revision.to_string());
-        size_annotations(&deployment.object, &mut new);
+        annotate_size(view(deployment), &mut new);
         match deployment.create(&REPLICA_SETS, new).await {
             Ok(created) => {
                 if size > 0 {
@@ -207,21 +188,17 @@ async fn create(deployment: &Workload, revision: i64, size: i64) -> Result<Value
                 return Ok(created);
             }
             Err(error) if error.is_conflict() => {
-                let there = deployment.fetch(&REPLICA_SETS, &name).await?;
-                let same = template::without_hash(at(&there, "spec.template"))
-                    == template::without_hash(at(&deployment.object, "spec.template"));
-                if same && owned_by(&there, object::uid(&deployment.object)) {
-                    return Ok(there);
+                let existing = deployment.fetch(&REPLICA_SETS, &name).await?;
+                let same = find_new(view(deployment), std::slice::from_ref(&existing)).is_some();
+                if same && owned_by(&existing, object::uid(&deployment.object)) {
+                    return Ok(existing);
                 }
-                // Hash collision with another template; try the next salt.
-                salt += 1;
+                // Hash collision with another template; try the next collisions.
+                collisions += 1;
                 let mut bumped = deployment.object.clone();
-                set(&mut bumped, "status.collisionCount", json!(salt));
-                deployment
-                    .shared
-                    .client
-                    .update(&DEPLOYMENTS, &bumped, "status")
-                    .await?;
+                set(&mut bumped, "status.collisionCount", json!(collisions));
+                let client = &deployment.shared.client;
+                client.update(&DEPLOYMENTS, &bumped, "status").await?;
             }
             Err(error) => {
                 if !error.is_terminating() {
@@ -257,30 +234,24 @@ async fn annotate(deployment: &Workload, new: &mut Value, highest: i64) -> Resul
     Ok(())
 }
 
-async fn note_revision(deployment: &Workload, new: &Value) -> Result<()> {
+async fn copy_revision(deployment: &Workload, new: &Value) -> Result<()> {
     let wanted = annotation(new, REVISION);
     if wanted.is_empty() || annotation(&deployment.object, REVISION) == wanted {
         return Ok(());
     }
-    let mut noted = deployment.object.clone();
-    object::set_annotation(&mut noted, REVISION, wanted);
-    let written = deployment
-        .shared
-        .client
-        .update(&DEPLOYMENTS, &noted, "status")
-        .await?;
-    deployment.shared.store(&DEPLOYMENTS).observe(&written);
-    Ok(())
+    let mut updated = deployment.object.clone();
+    object::set_annotation(&mut updated, REVISION, wanted);
+    deployment.update_status(&updated).await.map(drop)
 }
 
 /// If the desired replica count changed, distributes the change across the ReplicaSets.
-async fn scaled(
+async fn sync_scale(
     deployment: &Workload,
     sets: &mut [Value],
     new: Option<usize>,
     paused: bool,
 ) -> Result<bool> {
-    let wanted = replicas(&deployment.object);
+    let wanted = view(deployment).replicas();
     let changed = sets.iter().any(|set| {
         replicas(set) > 0
             && annotation(set, DESIRED)
@@ -302,7 +273,7 @@ async fn scaled(
         }
         ([], _) => {}
         (many, _) => {
-            let limits = rollout::limits(&deployment.object);
+            let limits = rollout::limits(view(deployment));
             let most = if wanted > 0 { wanted + limits.surge } else { 0 };
             let total: i64 = many.iter().map(|i| replicas(&sets[*i])).sum();
             let mut left = most - total;
@@ -335,7 +306,7 @@ async fn resize(deployment: &Workload, target: &mut Value, size: i64) -> Result<
     let before = replicas(target);
     let mut wanted = target.clone();
     set(&mut wanted, "spec.replicas", json!(size));
-    size_annotations(&deployment.object, &mut wanted);
+    annotate_size(view(deployment), &mut wanted);
     if wanted == *target {
         return Ok(false);
     }
@@ -354,9 +325,9 @@ async fn resize(deployment: &Workload, target: &mut Value, size: i64) -> Result<
 }
 
 /// One step of a rolling update.
-async fn step(deployment: &Workload, sets: &mut [Value], new: usize) -> Result<()> {
-    let wanted = replicas(&deployment.object);
-    let limits = rollout::limits(&deployment.object);
+async fn rolling_update(deployment: &Workload, sets: &mut [Value], new: usize) -> Result<()> {
+    let wanted = view(deployment).replicas();
+    let limits = rollout::limits(view(deployment));
     let current = replicas(&sets[new]);
     let total: i64 = sets.iter().map(replicas).sum();
     let size = if current > wanted {
@@ -373,21 +344,16 @@ async fn step(deployment: &Workload, sets: &mut [Value], new: usize) -> Result<(
     if old.is_empty() {
         return Ok(());
     }
-    let usable = |set: &Value| int(set, "status.availableReplicas").unwrap_or(0);
+    let available = |set: &Value| ReplicaSet(set).available_replicas();
     let states: Vec<Old> = old
         .iter()
         .map(|i| Old {
             wanted: replicas(&sets[*i]),
-            available: usable(&sets[*i]),
+            available: available(&sets[*i]),
         })
         .collect();
-    let sizes = rollout::shrink(
-        &states,
-        replicas(&sets[new]),
-        usable(&sets[new]),
-        wanted,
-        limits,
-    );
+    let new = &sets[new];
+    let sizes = rollout::shrink(&states, replicas(new), available(new), wanted, limits);
     for (index, size) in old.into_iter().zip(sizes) {
         resize(deployment, &mut sets[index], size).await?;
     }
@@ -407,11 +373,10 @@ async fn cleanup(deployment: &Workload, sets: &[Value], new: usize) -> Result<()
     old.sort_by_key(|set| revision(set));
     let count = old.len().saturating_sub(limit);
     for set in old.into_iter().take(count) {
-        let idle = replicas(set) == 0 && int(set, "status.replicas").unwrap_or(0) == 0;
-        if !idle {
-            continue;
+        let idle = replicas(set) == 0 && ReplicaSet(set).current_replicas() == 0;
+        if idle {
+            deployment.delete(&REPLICA_SETS, set).await?;
         }
-        deployment.delete(&REPLICA_SETS, set).await?;
     }
     Ok(())
 }
@@ -420,28 +385,24 @@ async fn write_status(
     deployment: &Workload,
     sets: &[Value],
     new: Option<usize>,
-    progress: Option<(&str, String)>,
+    is_new: bool,
 ) -> Result<()> {
-    let latest = deployment
-        .shared
-        .store(&DEPLOYMENTS)
-        .get(&object::key(&deployment.object));
-    let current = latest.map_or_else(
-        || deployment.object.clone(),
-        |d| DEPLOYMENTS.with_type_meta(&d),
-    );
-    let status = status_of(&current, &deployment.object, sets, new, progress);
-    if *at(&current, "status") == status {
-        return Ok(());
+    let store = deployment.shared.store(&DEPLOYMENTS);
+    let latest = store.get(&object::key(&deployment.object));
+    let mut current = DEPLOYMENTS.with_type_meta(latest.as_deref().unwrap_or(&deployment.object));
+    let rollout = Rollout {
+        deployment: view(deployment),
+        current: &current,
+        sets,
+        new,
+        is_new,
+        now: deployment.shared.clock.now(),
+    };
+    let status = rollout.status();
+    if current["status"] != status {
+        current["status"] = status;
+        deployment.update_status(&current).await?;
     }
-    let mut wanted = current;
-    set(&mut wanted, "status", status);
-    let written = deployment
-        .shared
-        .client
-        .update(&DEPLOYMENTS, &wanted, "status")
-        .await?;
-    deployment.shared.store(&DEPLOYMENTS).observe(&written);
     Ok(())
 }
 
@@ -460,8 +421,8 @@ fn copy_annotations(deployment: &Value, set: &mut Value) {
     }
 }
 
-fn size_annotations(deployment: &Value, set: &mut Value) {
-    let wanted = replicas(deployment);
+fn annotate_size(deployment: Deployment<'_>, set: &mut Value) {
+    let wanted = deployment.replicas();
     let most = wanted + rollout::limits(deployment).surge;
     set_annotation(set, DESIRED, &wanted.to_string());
     set_annotation(set, MAXIMUM, &most.to_string());

@@ -5,42 +5,47 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use component::now;
 use kube_api::object::{self, at, int, map, set, text};
-use kube_api::resources;
+use kube_api::resources::{
+    DEPLOYMENTS, POD_DISRUPTION_BUDGETS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Resource,
+    STATEFUL_SETS,
+};
 use kube_api::selector::LabelSelector;
-use kube_client::{Pod, Queue, Result, work};
+use kube_client::{Pod, Queue, Result};
 use serde_json::{Map, Value, json};
 
 use super::Shared;
 use super::rollout::resolve;
+use super::workload::count;
 
 /// Seconds for which an evicted Pod counts as disrupted while it hasn't been deleted.
-const PATIENCE: i64 = 2 * 60;
+const DELETION_TIMEOUT_S: i64 = 2 * 60;
+
+/// What a budget counts: Pods, and how many their controllers want.
+fn counted_kinds() -> [&'static Arc<Resource>; 5] {
+    [
+        &PODS,
+        &REPLICA_SETS,
+        &DEPLOYMENTS,
+        &STATEFUL_SETS,
+        &REPLICATION_CONTROLLERS,
+    ]
+}
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared
-        .store(&resources::POD_DISRUPTION_BUDGETS)
+        .store(&POD_DISRUPTION_BUDGETS)
         .on_change(move |_, new| {
             if let Some(budget) = new {
                 wake.add(object::key(budget));
             }
         });
-    // What a budget counts: Pods, and how many their controllers want.
-    for kind in [
-        &resources::PODS,
-        &resources::REPLICA_SETS,
-        &resources::DEPLOYMENTS,
-        &resources::STATEFUL_SETS,
-        &resources::REPLICATION_CONTROLLERS,
-    ] {
-        let (wake, budgets) = (
-            Arc::clone(&queue),
-            shared.store(&resources::POD_DISRUPTION_BUDGETS),
-        );
+
+    for kind in counted_kinds() {
+        let (wake, budgets) = (Arc::clone(&queue), shared.store(&POD_DISRUPTION_BUDGETS));
         shared.store(kind).on_change(move |old, new| {
             let namespace = new.or(old).map_or("", object::namespace);
             for budget in budgets.in_namespace(namespace) {
@@ -48,47 +53,38 @@ pub fn start(shared: &Arc<Shared>) {
             }
         });
     }
-    let (shared, again) = (Arc::clone(shared), Arc::clone(&queue));
-    work("disruption", &queue, 1, move |key| {
-        let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
+    let again = Arc::clone(&queue);
+    shared.work("disruption", &queue, 1, move |shared, key| {
+        let again = Arc::clone(&again);
         async move {
             if sync(&shared, &key).await? {
-                again.add_after(key, Duration::from_secs(PATIENCE.unsigned_abs()));
+                again.add_after(key, Duration::from_secs(DELETION_TIMEOUT_S.unsigned_abs()));
             }
             Ok(())
         }
     });
 }
 
-/// One pass; true if an evicted Pod is still awaited.
+/// Returns whether an evicted Pod has yet to be deleted.
 async fn sync(shared: &Shared, key: &str) -> Result<bool> {
-    let (budgets, pods) = (
-        shared.store(&resources::POD_DISRUPTION_BUDGETS),
-        shared.store(&resources::PODS),
-    );
-    for kind in [
-        &resources::PODS,
-        &resources::REPLICA_SETS,
-        &resources::DEPLOYMENTS,
-        &resources::STATEFUL_SETS,
-        &resources::REPLICATION_CONTROLLERS,
-    ] {
+    let (budgets, pods) = (shared.store(&POD_DISRUPTION_BUDGETS), shared.store(&PODS));
+    for kind in counted_kinds() {
         shared.store(kind).synced().await;
     }
     let Some(budget) = budgets.get(key).filter(|b| !object::is_deleting(b)) else {
         return Ok(false);
     };
     let selector = LabelSelector::from_object(at(&budget, "spec.selector"));
-    let chosen: Vec<Arc<Value>> = pods
+    let selected: Vec<Arc<Value>> = pods
         .in_namespace(object::namespace(&budget))
         .into_iter()
         .filter(|pod| selector.matches(at(pod, "metadata.labels")) && !Pod(pod).is_finished())
         .collect();
-    let wanted = wanted_replicas(shared, &chosen);
-    let status = status_of(&budget, &chosen, wanted, now());
+    let wanted = wanted_replicas(shared, &selected);
+    let status = compute_status(&budget, &selected, wanted, shared.clock.now());
     let awaited = map(&status, "disruptedPods").is_some_and(|pods| !pods.is_empty());
     if at(&budget, "status") != &status {
-        if chosen.is_empty() {
+        if selected.is_empty() {
             let budget = budgets.resource.with_type_meta(&budget);
             shared
                 .events
@@ -112,13 +108,8 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
         };
         let namespace = object::namespace(pod);
         let stored = |owner: &Value| {
-            let kind = match text(owner, "kind") {
-                "ReplicaSet" => &resources::REPLICA_SETS,
-                "Deployment" => &resources::DEPLOYMENTS,
-                "StatefulSet" => &resources::STATEFUL_SETS,
-                "ReplicationController" => &resources::REPLICATION_CONTROLLERS,
-                _ => return None,
-            };
+            let mut kinds = counted_kinds().into_iter().skip(1);
+            let kind = kinds.find(|kind| owner["kind"] == *kind.kind)?;
             let found = shared
                 .store(kind)
                 .get(&format!("{namespace}/{}", text(owner, "name")));
@@ -141,7 +132,7 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
 }
 
 /// How many Pods are expected, and how many of them must be healthy.
-fn needs(budget: &Value, pods: i64, wanted: i64) -> (i64, i64) {
+fn required_pods(budget: &Value, pods: i64, wanted: i64) -> (i64, i64) {
     let (least, most) = (
         at(budget, "spec.minAvailable"),
         at(budget, "spec.maxUnavailable"),
@@ -156,28 +147,22 @@ fn needs(budget: &Value, pods: i64, wanted: i64) -> (i64, i64) {
     (wanted, resolve(least, wanted, true))
 }
 
-fn status_of(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Value {
+fn compute_status(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Value {
     let mut evicted = Map::new();
     for (name, since) in map(budget, "status.disruptedPods").into_iter().flatten() {
         let since_seconds = since.as_str().and_then(kube_api::time::parse).unwrap_or(0);
         let stays = pods
             .iter()
             .any(|pod| object::name(pod) == name && !object::is_deleting(pod));
-        if stays && now - since_seconds < PATIENCE {
+        if stays && now - since_seconds < DELETION_TIMEOUT_S {
             evicted.insert(name.clone(), since.clone());
         }
     }
-    let healthy = pods
-        .iter()
-        .filter(|pod| {
-            !object::is_deleting(pod)
-                && !evicted.contains_key(object::name(pod))
-                && Pod(pod).is_ready()
-        })
-        .count();
-    let count = |n: usize| i64::try_from(n).unwrap_or(i64::MAX);
+    let healthy = pods.iter().filter(|pod| {
+        !object::is_deleting(pod) && !evicted.contains_key(object::name(pod)) && Pod(pod).is_ready()
+    });
     let healthy = count(healthy);
-    let (expected, desired) = needs(budget, count(pods.len()), wanted);
+    let (expected, desired) = required_pods(budget, count(pods), wanted);
     let allowed = if expected > 0 {
         (healthy - desired).max(0)
     } else {
@@ -220,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn budgets_allow_what_is_more_than_they_need() {
+    fn healthy_pods_beyond_the_minimum_may_be_disrupted() {
         for (spec, ready, not_ready, wanted, expected) in [
             (json!({"minAvailable": 1}), 5, 0, 5, (4, 1, 5)),
             (json!({"minAvailable": 0}), 2, 0, 2, (2, 0, 2)),
@@ -234,7 +219,7 @@ mod tests {
             (json!({"maxUnavailable": 1}), 0, 0, 0, (0, 0, 0)),
         ] {
             let budget = json!({"metadata": {"generation": 1}, "spec": spec});
-            let status = status_of(&budget, &pods(ready, not_ready), wanted, 1_800_000_000);
+            let status = compute_status(&budget, &pods(ready, not_ready), wanted, 1_800_000_000);
             let got = (
                 int(&status, "disruptionsAllowed").unwrap(),
                 int(&status, "desiredHealthy").unwrap(),
@@ -250,12 +235,12 @@ mod tests {
             "status": {"disruptedPods": {"p0": kube_api::time::rfc3339(1_800_000_000)}}});
         let allowed = |at: i64| {
             int(
-                &status_of(&budget, &pods(2, 0), 2, at),
+                &compute_status(&budget, &pods(2, 0), 2, at),
                 "disruptionsAllowed",
             )
             .unwrap()
         };
         assert_eq!(allowed(1_800_000_001), 0);
-        assert_eq!(allowed(1_800_000_000 + PATIENCE), 1);
+        assert_eq!(allowed(1_800_000_000 + DELETION_TIMEOUT_S), 1);
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::resources::{ENDPOINTS, PODS, SERVICES};
 use kube_api::selector::LabelSelector;
-use kube_client::{Informer, Pod, Queue, Result, work};
+use kube_client::{Informer, Pod, Queue, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -36,10 +36,7 @@ pub fn start(shared: &Arc<Shared>) {
             }
         }
     });
-    let shared = Arc::clone(shared);
-    work("endpoints", &queue, 2, move |key| {
-        sync(Arc::clone(&shared), key)
-    });
+    shared.work("endpoints", &queue, 2, sync);
 }
 
 fn enqueue_changes(store: &Informer, queue: &Arc<Queue>) {
@@ -94,10 +91,10 @@ fn selected_pods(shared: &Shared, service: &Value) -> Option<Vec<Arc<Value>>> {
     let mut pods = shared.store(&PODS).in_namespace(object::namespace(service));
     pods.retain(|pod| {
         selector.matches(at(pod, "metadata.labels"))
-            && !text(pod, "status.podIP").is_empty()
+            && !Pod(pod).ip().is_empty()
             && !Pod(pod).is_finished()
     });
-    pods.sort_by(|a, b| text(a, "status.podIP").cmp(text(b, "status.podIP")));
+    pods.sort_by(|a, b| Pod(a).ip().cmp(Pod(b).ip()));
     Some(pods)
 }
 
@@ -162,29 +159,14 @@ fn push(object: &mut Value, field: &str, item: Value) {
 /// Creates an object, or updates it if it has a UID.
 async fn write(shared: &Shared, store: &Informer, new: &Value) -> Result<()> {
     let (client, kind) = (&shared.client, &store.resource);
+    let namespace = object::namespace(new);
     let written = match object::uid(new) {
-        "" => {
-            client
-                .create(kind, object::namespace(new), new.clone())
-                .await
-        }
+        "" => client.create(kind, namespace, new.clone()).await,
         _ => client.update(kind, new, "").await,
     };
     match written {
         Err(error) if error.is_terminating() => Ok(()),
         written => written.map(|written| store.observe(&written)),
-    }
-}
-
-async fn delete(shared: &Shared, store: &Informer, old: &Value) -> Result<()> {
-    let (namespace, name, uid) = (object::namespace(old), object::name(old), object::uid(old));
-    match shared
-        .client
-        .delete(&store.resource, namespace, name, uid, "")
-        .await
-    {
-        Err(error) if error.is_not_found() || error.is_conflict() => Ok(()),
-        outcome => outcome,
     }
 }
 
@@ -248,7 +230,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
     let store = shared.store(&ENDPOINTS);
     let (service, current) = match (shared.store(&SERVICES).get(&key), store.get(&key)) {
         (Some(service), current) => (service, current),
-        (None, Some(left)) => return delete(&shared, &store, &left).await,
+        (None, Some(left)) => return shared.delete(&ENDPOINTS, &left, "").await,
         (None, None) => return Ok(()),
     };
     let Some(pods) = selected_pods(&shared, &service) else {

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use kube_api::object::{self, flag, list, text};
 use kube_api::resources::{self, Resource};
-use kube_client::{Informer, Queue, Result, work};
+use kube_client::{Error, Informer, Queue, Result};
 use serde_json::{Value, json};
 
-use super::Shared;
+use super::{Shared, adoption, views::has_finalizer};
 
 /// The built-in kinds whose objects are collected. All custom kinds are, too.
 static COLLECTED: LazyLock<Vec<Arc<Resource>>> = LazyLock::new(|| {
@@ -35,10 +35,9 @@ pub fn start(shared: &Arc<Shared>) {
     }
     let (all, wake) = (Arc::clone(shared), Arc::clone(&queue));
     shared.custom.on_new(move |store| watch(&all, &wake, store));
-    let shared = Arc::clone(shared);
     let again = Arc::clone(&queue);
-    work("garbage", &queue, 4, move |item| {
-        let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
+    shared.work("garbage", &queue, 4, move |shared, item| {
+        let again = Arc::clone(&again);
         async move { sync(&shared, &again, &item).await }
     });
 }
@@ -89,7 +88,7 @@ fn locate(shared: &Shared, object: &Value, owner: &Value) -> Option<(Arc<Resourc
 }
 
 /// The informer of a kind such as `deployments.apps`; `None` if it isn't collected.
-fn store_of(shared: &Shared, kind: &str) -> Option<Arc<Informer>> {
+fn store_for(shared: &Shared, kind: &str) -> Option<Arc<Informer>> {
     match COLLECTED.iter().find(|one| one.qualified() == kind) {
         Some(builtin) => Some(shared.store(builtin)),
         None => shared
@@ -117,18 +116,12 @@ fn dependents(store: &Informer, owner: &Value) -> Vec<Arc<Value>> {
         .collect()
 }
 
-fn has_finalizer(object: &Value, name: &str) -> bool {
-    list(object, "metadata.finalizers")
-        .iter()
-        .any(|f| f == name)
-}
-
 async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()> {
     let Some((kind, key)) = item.split_once(' ') else {
         return Ok(());
     };
     // An owner can be of a kind that isn't collected.
-    let Some(store) = store_of(shared, kind) else {
+    let Some(store) = store_for(shared, kind) else {
         return Ok(());
     };
     // Until then, custom kinds are unknown.
@@ -144,37 +137,36 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
             return orphan(shared, &store, &object).await;
         }
         if has_finalizer(&object, "foregroundDeletion") {
-            return foreground(shared, queue, item, &store, &object).await;
+            return delete_dependents(shared, queue, item, &store, &object).await;
         }
         return Ok(());
     }
     collect(shared, &store, &object).await
 }
 
-/// Whether an owner is there: in its store, or else on the server.
-async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<bool> {
+/// Looks in the cache, and then asks the server.
+async fn owner_exists(shared: &Shared, object: &Value, owner: &Value) -> Result<bool> {
     let Some((resource, key)) = locate(shared, object, owner) else {
         // Assume that an owner of an unknown kind exists.
         return Ok(true);
     };
     let (name, uid) = (text(owner, "name"), text(owner, "uid"));
-    let cached = store_of(shared, &resource.qualified()).and_then(|store| store.get(&key));
+    let cached = store_for(shared, &resource.qualified()).and_then(|store| store.get(&key));
     if cached.is_some_and(|found| object::uid(&found) == uid) {
         return Ok(true);
     }
     // A 404 without the name can mean that this server doesn't serve the version at the moment.
-    let is_final = |message: String| {
+    let is_final = |status: &Value| {
         resource.is_builtin()
-            || message.contains(&go::quote(name))
+            || text(status, "details.name") == name
             || shared.custom.was_deleted(&resource)
     };
-    match shared
+    let found = shared
         .client
-        .get(&resource, object::namespace(object), name)
-        .await
-    {
+        .get(&resource, object::namespace(object), name);
+    match found.await {
         Ok(found) => Ok(object::uid(&found) == uid),
-        Err(error) if error.is_not_found() && is_final(error.to_string()) => Ok(false),
+        Err(Error::Status { code, status }) if code == 404 && is_final(&status) => Ok(false),
         Err(error) => Err(error),
     }
 }
@@ -185,68 +177,34 @@ async fn collect(shared: &Shared, store: &Informer, object: &Value) -> Result<()
     if owners.is_empty() {
         return Ok(());
     }
-    let mut living = Vec::new();
+    let mut existing = Vec::new();
     for owner in owners {
-        if owner_lives(shared, object, owner).await? {
-            living.push(owner.clone());
+        if owner_exists(shared, object, owner).await? {
+            existing.push(owner.clone());
         }
     }
-    let (namespace, name) = (object::namespace(object), object::name(object));
-    let done = if living.is_empty() {
+    if existing.is_empty() {
         let policy = if has_finalizer(object, "foregroundDeletion") {
             "Foreground"
         } else {
             "Background"
         };
-        shared
-            .client
-            .delete(
-                &store.resource,
-                namespace,
-                name,
-                object::uid(object),
-                policy,
-            )
-            .await
-    } else if living.len() < owners.len() {
-        let patch = json!({"metadata": {"uid": object::uid(object), "ownerReferences": living}});
-        shared
-            .client
-            .patch(&store.resource, namespace, name, "", &patch)
-            .await
-            .map(drop)
-    } else {
-        Ok(())
-    };
-    match done {
-        Err(error) if !error.is_not_found() && !error.is_conflict() => Err(error),
-        _ => Ok(()),
+        shared.delete(&store.resource, object, policy).await?;
+    } else if existing.len() < owners.len() {
+        set_owners(shared, store, object, existing).await?;
     }
+    Ok(())
 }
 
-async fn drop_finalizer(
+/// The result goes into the cache: with its old owner there, an orphan would be collected.
+async fn set_owners(
     shared: &Shared,
     store: &Informer,
     object: &Value,
-    name: &str,
+    owners: Vec<Value>,
 ) -> Result<()> {
-    let finalizers: Vec<&Value> = list(object, "metadata.finalizers")
-        .iter()
-        .filter(|f| *f != name)
-        .collect();
-    let patch = json!({"metadata": {"resourceVersion": object::resource_version(object), "finalizers": finalizers}});
-    let done = shared
-        .client
-        .patch(
-            &store.resource,
-            object::namespace(object),
-            object::name(object),
-            "",
-            &patch,
-        )
-        .await;
-    match done {
-        Err(error) if !error.is_not_found() => Err(error),
+    match adoption::patch(shared, store, object, json!({"ownerReferences": owners})).await {
+        Err(error) if !error.is_conflict() => Err(error),
         _ => Ok(()),
     }
 }
@@ -256,34 +214,16 @@ async fn orphan(shared: &Shared, store: &Informer, owner: &Value) -> Result<()> 
     let uid = object::uid(owner);
     for other in &stores(shared) {
         for item in dependents(other, owner) {
-            let rest: Vec<&Value> = list(&item, "metadata.ownerReferences")
-                .iter()
-                .filter(|o| text(o, "uid") != uid)
-                .collect();
-            let patch = json!({"metadata": {"uid": object::uid(&item), "ownerReferences": rest}});
-            let done = shared
-                .client
-                .patch(
-                    &other.resource,
-                    object::namespace(&item),
-                    object::name(&item),
-                    "",
-                    &patch,
-                )
-                .await;
-            match done {
-                Err(error) if !error.is_not_found() && !error.is_conflict() => return Err(error),
-                Err(_) => {}
-                // With its old owner still in the cache, the orphan would be collected.
-                Ok(orphan) => other.observe(&orphan),
-            }
+            let mut rest = list(&item, "metadata.ownerReferences").to_vec();
+            rest.retain(|other| text(other, "uid") != uid);
+            set_owners(shared, other, &item, rest).await?;
         }
     }
-    drop_finalizer(shared, store, owner, "orphan").await
+    adoption::remove_finalizer(shared, store, owner, "orphan").await
 }
 
 /// Deletes the dependents, and releases the owner once the blocking ones are gone.
-async fn foreground(
+async fn delete_dependents(
     shared: &Shared,
     queue: &Arc<Queue>,
     item: &str,
@@ -298,22 +238,9 @@ async fn foreground(
                 .iter()
                 .any(|o| text(o, "uid") == uid && flag(o, "blockOwnerDeletion"));
             blocked |= blocks;
-            if object::is_deleting(&dependent) {
-                continue;
-            }
-            let done = shared
-                .client
-                .delete(
-                    &other.resource,
-                    object::namespace(&dependent),
-                    object::name(&dependent),
-                    object::uid(&dependent),
-                    "Foreground",
-                )
-                .await;
-            match done {
-                Err(error) if !error.is_not_found() && !error.is_conflict() => return Err(error),
-                _ => {}
+            if !object::is_deleting(&dependent) {
+                let kind = &other.resource;
+                shared.delete(kind, &dependent, "Foreground").await?;
             }
         }
     }
@@ -322,5 +249,5 @@ async fn foreground(
         queue.add_after(item, Duration::from_secs(2));
         return Ok(());
     }
-    drop_finalizer(shared, store, owner, "foregroundDeletion").await
+    adoption::remove_finalizer(shared, store, owner, "foregroundDeletion").await
 }

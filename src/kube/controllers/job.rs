@@ -7,14 +7,15 @@
 
 use std::sync::Arc;
 
-use kube_api::object::{self, int, is_condition_true, text};
+use kube_api::object::{self, is_condition_true, text};
 use kube_api::resources::{JOBS, PODS};
 use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
 use super::adoption::{self, JOB_FINALIZER};
+use super::views::Job;
 use super::workload::{self, Workload};
-use super::{Shared, owned_by, time_at};
+use super::{Shared, owned_by};
 
 mod indexes;
 mod plan;
@@ -22,7 +23,7 @@ mod pod;
 #[cfg(test)]
 mod tests;
 
-type Job = Workload<plan::Failures>;
+type Context = Workload<plan::Failures>;
 
 pub fn start(shared: &Arc<Shared>) {
     workload::start(shared, "job-controller", &JOBS, &[&PODS], |job| {
@@ -37,7 +38,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
     let wake = Arc::clone(&orphans);
     shared.store(&JOBS).on_change(move |old, new| {
-        if let Some(job) = old.filter(|_| new.is_none_or(|job| outcome(job).is_some())) {
+        if let Some(job) = old.filter(|_| new.is_none_or(|job| Job(job).outcome().is_some())) {
             for pod in pods.in_namespace(object::namespace(job)) {
                 if owned_by(&pod, object::uid(job)) {
                     wake.add(object::key(&pod));
@@ -45,35 +46,18 @@ pub fn start(shared: &Arc<Shared>) {
             }
         }
     });
-    let shared = Arc::clone(shared);
-    kube_client::work("job-orphan-pod", &orphans, 1, move |key| {
-        release_orphan(Arc::clone(&shared), key)
-    });
+    shared.work("job-orphan-pod", &orphans, 1, release_orphan);
 }
 
-/// The condition `Complete` or `Failed`; `None` until the Job has finished.
-pub fn outcome(job: &Value) -> Option<&Value> {
-    let kind = ["Complete", "Failed"]
-        .into_iter()
-        .find(|kind| is_condition_true(job, kind));
-    object::condition(job, kind?)
-}
-
-fn is_managed_elsewhere(job: &Value) -> bool {
-    !matches!(
-        text(job, "spec.managedBy"),
-        "" | "kubernetes.io/job-controller"
-    )
-}
-
-async fn sync(job: &mut Job) -> Result<()> {
-    if outcome(&job.object).is_some() || is_managed_elsewhere(&job.object) {
-        job.memory.clear();
+async fn sync(job: &mut Context) -> Result<()> {
+    let view = Job(&job.object);
+    if view.outcome().is_some() || view.is_managed_elsewhere() {
+        job.state.clear();
         return Ok(());
     }
     let before = job.object.clone();
     let pods = job.claim(&PODS, &|_| true).await?;
-    let plan = plan::plan(&before, &pods, &mut job.memory, job.now);
+    let plan = plan::plan(&before, &pods, &mut job.state, job.now);
     for time in &plan.wake_at {
         job.wake_at(*time);
     }
@@ -83,7 +67,7 @@ async fn sync(job: &mut Job) -> Result<()> {
         return Ok(());
     }
     job.write_status(plan.status).await?;
-    announce(job, &before);
+    record_events(job, &before);
     for pod in plan.release {
         release(&job.shared, pod).await?;
     }
@@ -93,7 +77,7 @@ async fn sync(job: &mut Job) -> Result<()> {
     scaled
 }
 
-async fn scale(job: &Job, plan: &plan::Plan<'_>) -> Result<()> {
+async fn scale(job: &Context, plan: &plan::Plan<'_>) -> Result<()> {
     for pod in &plan.surplus {
         // Without its finalizer, it doesn't count as a failure.
         release(&job.shared, pod).await?;
@@ -106,13 +90,13 @@ async fn scale(job: &Job, plan: &plan::Plan<'_>) -> Result<()> {
 }
 
 /// Records an event for each condition that has changed.
-fn announce(job: &Job, before: &Value) {
+fn record_events(job: &Context, before: &Value) {
     match [before, &job.object].map(|job| is_condition_true(job, "Suspended")) {
         [false, true] => job.note("Suspended", "Job suspended"),
         [true, false] => job.note("Resumed", "Job resumed"),
         _ => {}
     }
-    match outcome(&job.object) {
+    match Job(&job.object).outcome() {
         Some(end) if end["type"] == "Failed" => job.warn(text(end, "reason"), text(end, "message")),
         Some(_) => job.note("Completed", "Job completed"),
         None => {}
@@ -121,13 +105,7 @@ fn announce(job: &Job, before: &Value) {
 
 /// Removes the tracking finalizer. Fails if the Pod has changed since it was read.
 async fn release(shared: &Shared, pod: &Value) -> Result<()> {
-    let mut finalizers = object::list(pod, "metadata.finalizers").to_vec();
-    finalizers.retain(|name| name != JOB_FINALIZER);
-    let metadata =
-        json!({"finalizers": finalizers, "resourceVersion": object::resource_version(pod)});
-    adoption::patch(shared, &shared.store(&PODS), pod, metadata)
-        .await
-        .map(drop)
+    adoption::remove_finalizer(shared, &shared.store(&PODS), pod, JOB_FINALIZER).await
 }
 
 /// Releases a Pod that no Job is going to count.
@@ -147,7 +125,9 @@ async fn release_orphan(shared: Arc<Shared>, key: String) -> Result<()> {
             .get(&key)
             .filter(|job| owner["uid"] == object::uid(job));
         if owner["kind"] != "Job"
-            || job.is_some_and(|job| outcome(&job).is_none() || is_managed_elsewhere(&job))
+            || job.is_some_and(|job| {
+                Job(&job).outcome().is_none() || Job(&job).is_managed_elsewhere()
+            })
         {
             return Ok(());
         }
@@ -162,12 +142,11 @@ pub fn start_ttl(shared: &Arc<Shared>) {
     });
 }
 
-fn expires_at(job: &Value) -> Option<i64> {
-    Some(time_at(outcome(job)?, "lastTransitionTime")? + int(job, "spec.ttlSecondsAfterFinished")?)
-}
-
 async fn expire(job: &mut Workload) -> Result<()> {
-    match expires_at(&job.object).filter(|_| !object::is_deleting(&job.object)) {
+    match Job(&job.object)
+        .expires_at()
+        .filter(|_| !object::is_deleting(&job.object))
+    {
         Some(time) if time > job.now => job.wake_at(time),
         Some(_) => {
             // The TTL may have just been extended.

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use component::token::Tokens;
+use component::{Clock, token::Tokens};
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, text};
 use kube_api::resources::Resource;
@@ -42,6 +42,7 @@ mod statefulset;
 mod template;
 mod tokens;
 mod ttl;
+mod views;
 mod volumes;
 mod workload;
 
@@ -195,6 +196,7 @@ struct Shared {
     manager: Client,
     /// A client for each service account; empty without `--use-service-account-credentials`.
     accounts: Arc<[(&'static str, Client)]>,
+    clock: Clock,
     events: Recorder,
     settings: Arc<Settings>,
     stores: Arc<Mutex<Vec<Arc<Informer>>>>,
@@ -204,10 +206,33 @@ struct Shared {
 }
 
 impl Shared {
-    /// The client of one of [`service_account::OF_CONTROLLERS`].
-    fn client_of(&self, account: &str) -> &Client {
+    /// The client of one of [`service_account::CONTROLLER_ACCOUNTS`].
+    fn client_for(&self, account: &str) -> &Client {
         let found = self.accounts.iter().find(|(name, _)| *name == account);
         found.map_or(&self.manager, |(_, client)| client)
+    }
+
+    /// Spawns workers that call `sync` with the keys of `queue`, and retry if it fails.
+    fn work<F>(
+        self: &Arc<Self>,
+        name: &'static str,
+        queue: &Arc<Queue>,
+        workers: usize,
+        sync: impl Fn(Arc<Self>, String) -> F + Send + Sync + 'static,
+    ) where
+        F: Future<Output = kube_client::Result<()>> + Send + 'static,
+    {
+        let shared = Arc::clone(self);
+        kube_client::work(name, queue, workers, move |key| sync(shared.clone(), key));
+    }
+
+    /// Deletes an object, unless it is gone or has been replaced. `policy` may be empty.
+    async fn delete(&self, kind: &Resource, old: &Value, policy: &str) -> kube_client::Result<()> {
+        let (namespace, name, uid) = (object::namespace(old), object::name(old), object::uid(old));
+        match self.client.delete(kind, namespace, name, uid, policy).await {
+            Err(error) if error.is_stale() => Ok(()),
+            outcome => outcome,
+        }
     }
 
     /// Runs a controller that watches one kind. `sync` gets the key of each new or changed
@@ -221,8 +246,8 @@ impl Shared {
     ) where
         F: Future<Output = kube_client::Result<()>> + Send + 'static,
     {
-        let (queue, shared) = (Queue::new(), Arc::clone(self));
-        kube_client::work(name, &queue, 1, move |key| sync(Arc::clone(&shared), key));
+        let queue = Queue::new();
+        self.work(name, &queue, 1, sync);
         self.store(kind).on_change(move |_, new| {
             if let Some(object) = new.filter(|object| needs_work(object)) {
                 queue.add(object::key(object));
@@ -253,24 +278,25 @@ impl Shared {
 /// Runs `kube-controller-manager`.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     component::run("kube-controller-manager", args, FLAGS, |flags| {
-        Box::pin(manage(flags))
+        Box::pin(manage(flags, Clock::System))
     })
 }
 
 /// The controllers' settings from the flags.
+#[derive(Default)]
 struct Settings {
     /// What `--controllers` lists; empty means all.
     listed: Vec<String>,
     root_ca: Option<String>,
     node_grace_ms: u64,
-    pod_range: Option<cidr::Range>,
+    cluster_cidr: Option<cidr::ClusterCidr>,
     signing: Option<signer::Authority>,
     tokens: Option<Tokens>,
 }
 
 impl Settings {
     /// Fails on inconsistent flags or unreadable files.
-    fn read(flags: &Flags) -> Result<Self, String> {
+    fn from_flags(flags: &Flags) -> Result<Self, String> {
         let root_ca = match flags.get("root-ca-file") {
             Some(path) => Some(
                 std::fs::read_to_string(path)
@@ -279,12 +305,12 @@ impl Settings {
             None => None,
         };
         let node_grace_ms = flags.duration_ms("node-monitor-grace-period", 50_000);
-        let pod_range = if flags.switch("allocate-node-cidrs", false) {
+        let cluster_cidr = if flags.switch("allocate-node-cidrs", false) {
             let bits = flags.number("node-cidr-mask-size", 24);
             let text = flags
                 .get("cluster-cidr")
                 .ok_or("--allocate-node-cidrs requires --cluster-cidr")?;
-            Some(cidr::Range::parse(text, bits)?)
+            Some(cidr::ClusterCidr::parse(text, bits)?)
         } else {
             None
         };
@@ -292,7 +318,7 @@ impl Settings {
             listed: flags.all("controllers"),
             root_ca,
             node_grace_ms,
-            pod_range,
+            cluster_cidr,
             signing: signing(flags)?,
             tokens: flags
                 .get("service-account-private-key-file")
@@ -303,7 +329,7 @@ impl Settings {
 
     /// Whether a controller is to run, by its name or its older alias.
     /// Source: `IsControllerEnabled`, `staging/src/k8s.io/controller-manager/app/helper.go`, 1.32.
-    fn on(&self, name: &str) -> bool {
+    fn is_enabled(&self, name: &str) -> bool {
         let is = |listed: &str| full_name(listed) == Some(name);
         let off = |listed: &String| listed.strip_prefix('-').is_some_and(is);
         let all = self.listed.is_empty() || self.listed.iter().any(|listed| listed == "*");
@@ -320,7 +346,7 @@ fn full_name(name: &str) -> Option<&'static str> {
         .next()
 }
 
-async fn manage(flags: Flags) -> Result<(), String> {
+async fn manage(flags: Flags, clock: Clock) -> Result<(), String> {
     for listed in flags.all("controllers") {
         let name = listed.trim_start_matches('-');
         if listed != "*" && full_name(name).is_none() {
@@ -329,23 +355,31 @@ async fn manage(flags: Flags) -> Result<(), String> {
     }
     let path = component::kubeconfig(&flags)?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-controller-manager")?;
-    let settings = Settings::read(&flags)?;
+    let settings = Settings::from_flags(&flags)?;
     let mut accounts = Vec::new();
     if flags.switch("use-service-account-credentials", false) {
         let config = kube_client::Config::anonymous(Path::new(path), "kube-controller-manager");
         let anonymous = Client::new(config.map_err(|e| e.to_string())?);
-        let names = service_account::OF_CONTROLLERS.split(' ');
+        let names = service_account::CONTROLLER_ACCOUNTS.split(' ');
         accounts.extend(names.map(|name| (name, anonymous.as_service_account(&client, name))));
     }
     component::health::serve(&flags, 10257).await?;
     if flags.switch("leader-elect", true) {
         tokio::select! {
-            () = kube_client::leader::lead(&client, "kube-controller-manager", component::leadership_lost) => {}
+            () = kube_client::leader::lead(&client, clock, "kube-controller-manager", component::leadership_lost) => {}
             () = component::terminated() => return Ok(()),
         }
     }
+    start(client, accounts, settings, clock);
+    component::terminated().await;
+    Ok(())
+}
+
+/// Starts the enabled controllers and their informers.
+fn start(client: Client, accounts: Vec<(&'static str, Client)>, settings: Settings, clock: Clock) {
     let shared = Arc::new(Shared {
-        events: Recorder::start(client.clone(), "controllermanager"),
+        clock,
+        events: Recorder::start(client.clone(), clock, "controllermanager"),
         manager: client.clone(),
         client,
         accounts: accounts.into(),
@@ -357,17 +391,15 @@ async fn manage(flags: Flags) -> Result<(), String> {
     let definitions = shared.store(&kube_api::resources::CUSTOM_RESOURCE_DEFINITIONS);
     shared.custom.follow(&definitions, shared.manager.clone());
     for (name, account, start) in CONTROLLERS {
-        if shared.settings.on(&format!("{name}-controller")) {
+        if shared.settings.is_enabled(&format!("{name}-controller")) {
             start(&Arc::new(Shared {
-                client: shared.client_of(account).clone(),
+                client: shared.client_for(account).clone(),
                 ..Shared::clone(&shared)
             }));
         }
     }
     shared.started.send_replace(true);
     tokio::spawn(service_account::create_for_controllers(shared));
-    component::terminated().await;
-    Ok(())
 }
 
 fn token_key(path: &str) -> Result<Tokens, String> {
@@ -411,37 +443,12 @@ fn owned_by(object: &Value, uid: &str) -> bool {
     object::controller_of(object).is_some_and(|owner| text(owner, "uid") == uid)
 }
 
-/// The timestamp at `path`, in seconds since the Unix epoch.
-fn time_at(object: &Value, path: &str) -> Option<i64> {
-    kube_api::time::parse(text(object, path))
-}
-
-/// When an object's deletion was requested, which is one grace period before its timestamp.
-fn deleted_at(object: &Value) -> Option<i64> {
-    let grace = kube_api::time::seconds_at(object, "metadata.deletionGracePeriodSeconds");
-    Some(time_at(object, "metadata.deletionTimestamp")? - grace.unwrap_or(0))
-}
-
-/// Whether a Pod has been ready for at least `seconds`; if not yet, how many are left.
-fn available(pod: &Value, seconds: i64, now: i64) -> Result<(), Option<i64>> {
-    let ready = object::condition(pod, "Ready").filter(|c| text(c, "status") == "True");
-    let Some(ready) = ready else {
-        return Err(None);
-    };
-    if seconds == 0 {
-        return Ok(());
-    }
-    let since = kube_api::time::parse(text(ready, "lastTransitionTime")).unwrap_or(now);
-    let left = since + seconds - now;
-    if left <= 0 { Ok(()) } else { Err(Some(left)) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn controllers_run_as_they_are_listed() {
+    fn the_controllers_flag_selects_controllers() {
         for (listed, deployment, node) in [
             ("", true, true),
             ("*,bootstrapsigner,tokencleaner", true, true),
@@ -457,13 +464,10 @@ mod tests {
                     .filter(|w| !w.is_empty())
                     .map(str::to_owned)
                     .collect(),
-                root_ca: None,
-                node_grace_ms: 0,
-                pod_range: None,
-                signing: None,
-                tokens: None,
+                ..Settings::default()
             };
-            let on = ["deployment-controller", "node-lifecycle-controller"].map(|n| settings.on(n));
+            let on = ["deployment-controller", "node-lifecycle-controller"]
+                .map(|n| settings.is_enabled(n));
             assert_eq!(on, [deployment, node], "{listed:?}");
         }
     }

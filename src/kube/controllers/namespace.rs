@@ -4,10 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use component::now;
 use kube_api::object::{self, list, set, text};
 use kube_api::resources::{self, Resource};
-use kube_client::{Queue, Result, work};
+use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -28,9 +27,9 @@ pub fn start(shared: &Arc<Shared>) {
             wake.add_after(format!("{name}/{uid}"), GRACE_PERIOD);
         }
     });
-    let (shared, again) = (Arc::clone(shared), Arc::clone(&queue));
-    work("namespace", &queue, 2, move |key| {
-        let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
+    let again = Arc::clone(&queue);
+    shared.work("namespace", &queue, 2, move |shared, key| {
+        let again = Arc::clone(&again);
         async move {
             let (name, uid) = key.split_once('/').unwrap_or_default();
             if sync(&shared, name, uid).await? {
@@ -42,7 +41,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-/// One pass; true if something is left.
+/// Returns whether objects remain.
 async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<bool> {
     let store = shared.store(&resources::NAMESPACES);
     let current = match shared.client.get(&store.resource, "", name).await {
@@ -69,19 +68,15 @@ async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<bool> {
         if remaining.is_empty() {
             continue;
         }
-        left.push(format!(
-            "{} has {} resource instances",
-            resource_name(resource),
-            remaining.len()
-        ));
+        let Resource { plural, group, .. } = &**resource;
+        let count = remaining.len();
+        left.push(format!("{plural}.{group} has {count} resource instances"));
         for item in remaining {
-            for finalizer in list(item, "metadata.finalizers") {
-                stuck.push(finalizer.as_str().unwrap_or("").to_string());
-            }
+            stuck.extend(object::strings(item, "metadata.finalizers").map(String::from));
         }
     }
     if !left.is_empty() {
-        conditions(shared, current, &left, &stuck).await?;
+        report_remaining(shared, current, &left, &stuck).await?;
         return Ok(true);
     }
     let mut done = current;
@@ -91,30 +86,22 @@ async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<bool> {
         .cloned()
         .collect();
     set(&mut done, "spec.finalizers", json!(finalizers));
-    match shared
-        .client
-        .update(&store.resource, &done, "finalize")
-        .await
-    {
-        Ok(_) => Ok(false),
-        Err(error) if error.is_not_found() => Ok(false),
-        Err(error) => Err(error),
+    let finalized = shared.client.update(&store.resource, &done, "finalize");
+    match finalized.await {
+        Err(error) if !error.is_not_found() => Err(error),
+        _ => Ok(false),
     }
 }
 
-fn resource_name(resource: &Resource) -> String {
-    format!("{}.{}", resource.plural, resource.group)
-}
-
 /// Records in the status what is blocking the deletion.
-async fn conditions(
+async fn report_remaining(
     shared: &Shared,
     mut namespace: Value,
     left: &[String],
     stuck: &[String],
 ) -> Result<()> {
     let store = shared.store(&resources::NAMESPACES);
-    let time = kube_api::time::rfc3339(now());
+    let time = shared.clock.rfc3339();
     let mut wanted = vec![(
         "NamespaceContentRemaining",
         "SomeResourcesRemain",

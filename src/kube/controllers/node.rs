@@ -3,17 +3,17 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use component::now;
-use kube_api::object::{self, at, condition, flag, list, set, text};
+use kube_api::object::{self, condition, list, set, text};
 use kube_api::placement::tolerates;
-use kube_api::resources;
-use kube_client::{Informer, Pod, Queue, Recorder, Result, work};
+use kube_api::resources::{LEASES, NODES, PODS};
+use kube_client::{ConditionStatus, Informer, Node, Pod, Queue, Recorder, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
-use super::Shared;
+use super::{Shared, views::time_at};
 
 const NOT_READY: &str = "node.kubernetes.io/not-ready";
 const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
@@ -21,6 +21,7 @@ const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
 /// A node's last heartbeat and when it was seen.
 struct Heartbeat {
+    /// Its source and timestamp. Only a change counts, because clocks may differ.
     mark: String,
     at: Instant,
 }
@@ -44,10 +45,10 @@ pub fn start(shared: &Arc<Shared>) {
     let grace_ms = shared.settings.node_grace_ms;
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
-        events: shared.events.of("node-controller"),
-        nodes: shared.store(&resources::NODES),
-        pods: shared.store(&resources::PODS),
-        leases: shared.store(&resources::LEASES),
+        events: shared.events.for_component("node-controller"),
+        nodes: shared.store(&NODES),
+        pods: shared.store(&PODS),
+        leases: shared.store(&LEASES),
         heartbeats: Mutex::new(HashMap::new()),
         tolerating_since: Mutex::default(),
         queue: Queue::new(),
@@ -58,7 +59,7 @@ pub fn start(shared: &Arc<Shared>) {
     controller.nodes.on_change(move |old, new| match new {
         Some(node) => {
             if old.is_none() {
-                it.announce(node, "RegisteredNode", "Registered", "in");
+                it.record_event(node, "RegisteredNode", "Registered", "in");
             }
             let ready = |n: &Value| {
                 condition(n, "Ready")
@@ -69,16 +70,16 @@ pub fn start(shared: &Arc<Shared>) {
             let own =
                 condition(node, "Ready").is_some_and(|c| text(c, "reason") == "NodeStatusUnknown");
             if !own && old.is_none_or(|old| ready(old) != ready(node)) {
-                it.record_heartbeat(object::name(node), &format!("status {}", ready(node)));
+                it.record_heartbeat(object::name(node), format!("status {}", ready(node)));
             }
             it.queue.add(object::name(node));
-            it.wake_pods(object::name(node));
+            it.enqueue_pods(object::name(node));
         }
         None => {
             if let Some(node) = old {
-                it.announce(node, "RemovingNode", "Removing", "from");
+                it.record_event(node, "RemovingNode", "Removing", "from");
                 it.heartbeats.lock().remove(object::name(node));
-                it.wake_pods(object::name(node));
+                it.enqueue_pods(object::name(node));
             }
         }
     });
@@ -86,7 +87,7 @@ pub fn start(shared: &Arc<Shared>) {
     controller.leases.on_change(move |_, new| {
         if let Some(lease) = new.filter(|l| object::namespace(l) == "kube-node-lease") {
             let mark = format!("lease {}", text(lease, "spec.renewTime"));
-            if it.record_heartbeat(object::name(lease), &mark) {
+            if it.record_heartbeat(object::name(lease), mark) {
                 it.queue.add(object::name(lease));
             }
         }
@@ -119,7 +120,7 @@ pub fn start(shared: &Arc<Shared>) {
 
 impl Controller {
     /// Records that a node was added or removed.
-    fn announce(&self, node: &Value, reason: &str, verb: &str, preposition: &str) {
+    fn record_event(&self, node: &Value, reason: &str, verb: &str, preposition: &str) {
         let name = object::name(node);
         let message = format!("Node {name} event: {verb} Node {name} {preposition} Controller");
         self.events
@@ -127,33 +128,16 @@ impl Controller {
     }
 
     /// Records a heartbeat. Returns true if the node had been overdue.
-    fn record_heartbeat(&self, name: &str, mark: &str) -> bool {
-        let mut heartbeats = self.heartbeats.lock();
-        let now = Instant::now();
-        match heartbeats.get_mut(name) {
-            Some(last) if last.mark == mark => false,
-            Some(last) => {
-                let late = last.at.elapsed() >= self.grace;
-                *last = Heartbeat {
-                    mark: mark.to_string(),
-                    at: now,
-                };
-                late
-            }
-            None => {
-                heartbeats.insert(
-                    name.to_string(),
-                    Heartbeat {
-                        mark: mark.to_string(),
-                        at: now,
-                    },
-                );
-                false
-            }
+    fn record_heartbeat(&self, name: &str, mark: String) -> bool {
+        let (mut heartbeats, at) = (self.heartbeats.lock(), Instant::now());
+        if heartbeats.get(name).is_some_and(|last| last.mark == mark) {
+            return false;
         }
+        let last = heartbeats.insert(name.to_owned(), Heartbeat { mark, at });
+        last.is_some_and(|last| last.at.elapsed() >= self.grace)
     }
 
-    fn wake_pods(&self, node: &str) {
+    fn enqueue_pods(&self, node: &str) {
         for pod in self.pods.all() {
             if Pod(&pod).node_name() == Some(node) {
                 self.evictions.add(object::key(&pod));
@@ -166,40 +150,35 @@ impl Controller {
         let Some(node) = self.nodes.get(name) else {
             return Ok(());
         };
-        let silent = {
-            let mut heartbeats = self.heartbeats.lock();
-            let entry = heartbeats
-                .entry(name.to_string())
-                .or_insert_with(|| Heartbeat {
-                    mark: String::new(),
-                    at: Instant::now(),
-                });
-            entry.at.elapsed()
-        };
+        let (mark, at) = (String::new(), Instant::now());
+        let first = Heartbeat { mark, at };
+        let last = self
+            .heartbeats
+            .lock()
+            .entry(name.into())
+            .or_insert(first)
+            .at;
+        let (node, silent) = (Node(&node), last.elapsed());
         if silent >= self.grace {
-            let unknown = condition(&node, "Ready").is_some_and(|c| text(c, "status") == "Unknown");
-            if !unknown {
-                return self.lost(&node).await;
+            if node.readiness() != Some(ConditionStatus::Unknown) {
+                return self.mark_unknown(node.json()).await;
             }
         } else {
             self.queue
                 .add_after(name, self.grace - silent + Duration::from_millis(10));
         }
-        self.taint(&node).await?;
-        self.mark_pods(&node).await
+        self.sync_taints(node).await?;
+        self.mark_pods_not_ready(node).await
     }
 
     /// Sets an unresponsive node's conditions to Unknown.
-    async fn lost(&self, node: &Value) -> Result<()> {
-        let time = kube_api::time::rfc3339(now());
+    async fn mark_unknown(&self, node: &Value) -> Result<()> {
+        let time = self.shared.clock.rfc3339();
         let mut new = node.clone();
         let mut conditions = list(node, "status.conditions").to_vec();
         for kind in ["Ready", "MemoryPressure", "DiskPressure", "PIDPressure"] {
             let before = conditions.iter().find(|c| text(c, "type") == kind).cloned();
-            if before
-                .as_ref()
-                .is_some_and(|c| text(c, "status") == "Unknown")
-            {
+            if before.as_ref().is_some_and(|c| c["status"] == "Unknown") {
                 continue;
             }
             let (reason, message) = match before {
@@ -218,21 +197,18 @@ impl Controller {
             conditions.push(condition);
         }
         set(&mut new, "status.conditions", json!(conditions));
-        self.shared
-            .client
-            .update(&self.nodes.resource, &new, "status")
-            .await?;
+        self.shared.client.update(&NODES, &new, "status").await?;
         Ok(())
     }
 
     /// Syncs a node's taints with its conditions and spec.
-    async fn taint(&self, node: &Value) -> Result<()> {
-        let ready = condition(node, "Ready").map_or("", |c| text(c, "status"));
-        let mut wanted: Vec<(&str, &str)> = match ready {
-            "True" => Vec::new(),
-            "Unknown" => vec![(UNREACHABLE, "NoSchedule"), (UNREACHABLE, "NoExecute")],
-            "False" => vec![(NOT_READY, "NoSchedule"), (NOT_READY, "NoExecute")],
-            _ => vec![(NOT_READY, "NoSchedule")],
+    async fn sync_taints(&self, node: Node<'_>) -> Result<()> {
+        let both = |key| vec![(key, "NoSchedule"), (key, "NoExecute")];
+        let mut wanted = match node.readiness() {
+            Some(ConditionStatus::True) => Vec::new(),
+            Some(ConditionStatus::Unknown) => both(UNREACHABLE),
+            Some(ConditionStatus::False) => both(NOT_READY),
+            None => vec![(NOT_READY, "NoSchedule")],
         };
         for (kind, key) in [
             ("MemoryPressure", "node.kubernetes.io/memory-pressure"),
@@ -243,11 +219,11 @@ impl Controller {
                 "node.kubernetes.io/network-unavailable",
             ),
         ] {
-            if object::is_condition_true(node, kind) {
+            if object::is_condition_true(node.json(), kind) {
                 wanted.push((key, "NoSchedule"));
             }
         }
-        if flag(node, "spec.unschedulable") {
+        if node.is_unschedulable() {
             wanted.push((UNSCHEDULABLE, "NoSchedule"));
         }
         let ours = |taint: &Value| {
@@ -256,7 +232,7 @@ impl Controller {
                 || key.ends_with("-pressure") && key.starts_with("node.kubernetes.io/")
                 || key == "node.kubernetes.io/network-unavailable"
         };
-        let current = list(node, "spec.taints");
+        let current = node.taints();
         let mut taints: Vec<Value> = current
             .iter()
             .filter(|t| !ours(t) || wanted.contains(&(text(t, "key"), text(t, "effect"))))
@@ -268,36 +244,27 @@ impl Controller {
                 .any(|t| text(t, "key") == key && text(t, "effect") == effect)
             {
                 taints.push(
-                    json!({"key": key, "effect": effect, "timeAdded": kube_api::time::rfc3339(now())}),
+                    json!({"key": key, "effect": effect, "timeAdded": self.shared.clock.rfc3339()}),
                 );
             }
         }
         if taints.as_slice() == current {
             return Ok(());
         }
-        let taints = if taints.is_empty() {
-            Value::Null
-        } else {
-            json!(taints)
-        };
-        let patch = json!({"metadata": {"resourceVersion": object::resource_version(node)}, "spec": {"taints": taints}});
-        let written = self
-            .shared
-            .client
-            .patch(&self.nodes.resource, "", object::name(node), "", &patch)
-            .await?;
+        let taints = Some(taints).filter(|taints| !taints.is_empty());
+        let patch = json!({"metadata": {"resourceVersion": object::resource_version(node.json())}, "spec": {"taints": taints}});
+        let client = &self.shared.client;
+        let written = client.patch(&NODES, "", node.name(), "", &patch).await?;
         self.nodes.observe(&written);
         Ok(())
     }
 
     /// Pods of a node that is not ready are not ready either.
-    async fn mark_pods(&self, node: &Value) -> Result<()> {
-        let ready = condition(node, "Ready").map_or("", |c| text(c, "status"));
-        if ready == "True" || ready.is_empty() {
+    async fn mark_pods_not_ready(&self, node: Node<'_>) -> Result<()> {
+        if matches!(node.readiness(), None | Some(ConditionStatus::True)) {
             return Ok(());
         }
-        let name = object::name(node);
-        let typed = self.nodes.resource.with_type_meta(node);
+        let (name, typed) = (node.name(), NODES.with_type_meta(node.json()));
         self.events.normal(
             &typed,
             "NodeNotReady",
@@ -308,22 +275,11 @@ impl Controller {
                 continue;
             }
             let mut new = (*pod).clone();
-            let mut conditions = list(&pod, "status.conditions").to_vec();
-            for condition in conditions.iter_mut().filter(|c| text(c, "type") == "Ready") {
-                set(condition, "status", json!("False"));
-                set(
-                    condition,
-                    "lastTransitionTime",
-                    json!(kube_api::time::rfc3339(now())),
-                );
-            }
-            set(&mut new, "status.conditions", json!(conditions));
-            let written = self
-                .shared
-                .client
-                .update(&self.pods.resource, &new, "status")
-                .await;
-            match written {
+            let mut ready = condition(&pod, "Ready").cloned().unwrap_or_default();
+            ready["status"] = json!("False");
+            ready["lastTransitionTime"] = json!(self.shared.clock.rfc3339());
+            object::set_condition(&mut new, ready);
+            match self.shared.client.update(&PODS, &new, "status").await {
                 Ok(_) => {
                     let pod = self.pods.resource.with_type_meta(&pod);
                     self.events
@@ -346,26 +302,19 @@ impl Controller {
         }
         let node_name = text(&pod, "spec.nodeName");
         let Some(node) = self.nodes.get(node_name) else {
-            return self.orphaned(&pod, node_name).await;
+            return self.evict_orphan(&pod, node_name).await;
         };
-        let uid = object::uid(&pod);
-        let noticed = self.tolerating_since.lock().remove(uid).unwrap_or_else(now);
+        let (uid, now) = (object::uid(&pod), self.shared.clock.now());
+        let noticed = self.tolerating_since.lock().remove(uid).unwrap_or(now);
         let mut wait: Option<i64> = None;
-        for taint in list(&node, "spec.taints")
-            .iter()
-            .filter(|t| text(t, "effect") == "NoExecute")
-        {
-            let matching: Vec<&Value> = list(&pod, "spec.tolerations")
-                .iter()
-                .filter(|t| tolerates(t, taint))
-                .collect();
+        let taints = Node(&node).taints().iter();
+        for taint in taints.filter(|taint| taint["effect"] == "NoExecute") {
+            let tolerations = Pod(&pod).tolerations().iter();
+            let matching = Vec::from_iter(tolerations.filter(|t| tolerates(t, taint)));
             if matching.is_empty() {
-                return self.go(&pod).await;
+                return self.evict_now(&pod).await;
             }
-            if matching
-                .iter()
-                .any(|t| at(t, "tolerationSeconds").is_null())
-            {
+            if matching.iter().any(|t| t["tolerationSeconds"].is_null()) {
                 continue;
             }
             let seconds = matching
@@ -373,15 +322,15 @@ impl Controller {
                 .filter_map(|t| kube_api::time::seconds_at(t, "tolerationSeconds"))
                 .min()
                 .unwrap_or(0);
-            let since = kube_api::time::parse(text(taint, "timeAdded")).unwrap_or_else(|| {
+            let since = time_at(taint, "timeAdded").unwrap_or_else(|| {
                 self.tolerating_since.lock().insert(uid.into(), noticed);
                 noticed
             });
-            let left = since + seconds - now();
+            let left = since + seconds - now;
             wait = Some(wait.map_or(left, |w| w.min(left)));
         }
         match wait {
-            Some(left) if left <= 0 => self.go(&pod).await,
+            Some(left) if left <= 0 => self.evict_now(&pod).await,
             Some(left) => {
                 self.evictions
                     .add_after(key, Duration::from_secs(left.unsigned_abs()));
@@ -391,47 +340,36 @@ impl Controller {
         }
     }
 
-    async fn go(&self, pod: &Value) -> Result<()> {
+    async fn evict_now(&self, pod: &Value) -> Result<()> {
         let typed = self.pods.resource.with_type_meta(pod);
-        let events = self.shared.events.of("taint-eviction-controller");
+        let events = self
+            .shared
+            .events
+            .for_component("taint-eviction-controller");
         events.normal(
             &typed,
             "TaintManagerEviction",
             format!("Marking for deletion Pod {}", object::key(pod)),
         );
-        let done = self
-            .shared
-            .client
-            .delete(
-                &self.pods.resource,
-                object::namespace(pod),
-                object::name(pod),
-                object::uid(pod),
-                "",
-            )
-            .await;
-        match done {
-            Err(error) if !error.is_not_found() && !error.is_conflict() => Err(error),
-            _ => Ok(()),
-        }
+        self.shared.delete(&PODS, pod, "").await
     }
 
     /// A Pod of a node that does not exist (any more) is removed at once.
-    async fn orphaned(&self, pod: &Value, node: &str) -> Result<()> {
+    async fn evict_orphan(&self, pod: &Value, node: &str) -> Result<()> {
         self.nodes.synced().await;
         match self.shared.client.get(&self.nodes.resource, "", node).await {
             Ok(_) => return Ok(()),
             Err(error) if error.is_not_found() => {}
             Err(error) => return Err(error),
         }
-        let created =
-            kube_api::time::parse(text(pod, "metadata.creationTimestamp")).unwrap_or_else(now);
+        let now = self.shared.clock.now();
+        let created = time_at(pod, "metadata.creationTimestamp").unwrap_or(now);
         // A mirror Pod may be there before its node is.
-        if now() - created < 40 {
+        if now - created < 40 {
             self.evictions
                 .add_after(object::key(pod), Duration::from_secs(40));
             return Ok(());
         }
-        self.go(pod).await
+        self.evict_now(pod).await
     }
 }

@@ -9,7 +9,7 @@ use kube_api::resources::{NODES, PODS};
 use kube_client::{Pod, Queue, Result};
 use serde_json::json;
 
-use super::{Shared, deleted_at};
+use super::{Shared, views::deleted_at};
 
 /// How long a missing node gets to register again.
 const QUARANTINE_SECONDS: i64 = 40;
@@ -28,9 +28,9 @@ pub fn start(shared: &Arc<Shared>) {
             pods.all().iter().for_each(|pod| wake.add(object::key(pod)));
         }
     });
-    let (shared, again) = (Arc::clone(shared), Arc::clone(&queue));
-    kube_client::work("podgc", &queue, 1, move |key| {
-        sync(Arc::clone(&shared), Arc::clone(&again), key)
+    let again = Arc::clone(&queue);
+    shared.work("podgc", &queue, 1, move |shared, key| {
+        sync(shared, again.clone(), key)
     });
 }
 
@@ -44,7 +44,7 @@ async fn sync(shared: Arc<Shared>, queue: Arc<Queue>, key: String) -> Result<()>
     let Some(deleted) = deleted_at(&pod).filter(|_| nodes.get(node).is_none()) else {
         return Ok(());
     };
-    let left = deleted + QUARANTINE_SECONDS - component::now();
+    let left = deleted + QUARANTINE_SECONDS - shared.clock.now();
     if !node.is_empty() && left > 0 {
         queue.add_after(key, Duration::from_secs(left.unsigned_abs()));
         return Ok(());

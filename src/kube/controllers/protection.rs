@@ -6,10 +6,10 @@ use std::sync::Arc;
 use kube_api::object::{self, list, set, text};
 use kube_api::resources::{self, Resource};
 use kube_api::volumes::claim_names;
-use kube_client::{Pod, Queue, Result, work};
+use kube_client::{Pod, Queue, Result};
 use serde_json::{Value, json};
 
-use super::Shared;
+use super::{Shared, views::has_finalizer};
 
 const CLAIMS: &str = "kubernetes.io/pvc-protection";
 const VOLUMES: &str = "kubernetes.io/pv-protection";
@@ -30,10 +30,8 @@ pub fn start_claims(shared: &Arc<Shared>) {
             }
         }
     });
-    let shared = Arc::clone(shared);
-    work("pvcprotection", &queue, 2, move |key| {
-        let shared = Arc::clone(&shared);
-        async move { sync(&shared, &resources::PERSISTENT_VOLUME_CLAIMS, CLAIMS, &key).await }
+    shared.work("pvcprotection", &queue, 2, |shared, key| {
+        sync(shared, &resources::PERSISTENT_VOLUME_CLAIMS, CLAIMS, key)
     });
 }
 
@@ -41,40 +39,40 @@ pub fn start_claims(shared: &Arc<Shared>) {
 pub fn start_volumes(shared: &Arc<Shared>) {
     let queue = Queue::new();
     watch(shared, &queue, &resources::PERSISTENT_VOLUMES, VOLUMES);
-    let shared = Arc::clone(shared);
-    work("pvprotection", &queue, 1, move |key| {
-        let shared = Arc::clone(&shared);
-        async move { sync(&shared, &resources::PERSISTENT_VOLUMES, VOLUMES, &key).await }
+    shared.work("pvprotection", &queue, 1, |shared, key| {
+        sync(shared, &resources::PERSISTENT_VOLUMES, VOLUMES, key)
     });
 }
 
 fn watch(shared: &Shared, queue: &Arc<Queue>, kind: &Arc<Resource>, finalizer: &'static str) {
     let wake = Arc::clone(queue);
     shared.store(kind).on_change(move |_, new| {
-        if let Some(object) = new.filter(|o| object::is_deleting(o) == protected(o, finalizer)) {
+        if let Some(object) = new.filter(|o| object::is_deleting(o) == has_finalizer(o, finalizer))
+        {
             wake.add(object::key(object));
         }
     });
 }
 
-fn protected(object: &Value, finalizer: &str) -> bool {
-    list(object, "metadata.finalizers")
-        .iter()
-        .any(|f| f == finalizer)
-}
-
 /// Removes the finalizer from a deleted, unused object, and adds it to older objects that lack it.
-async fn sync(shared: &Shared, kind: &Arc<Resource>, finalizer: &str, key: &str) -> Result<()> {
+async fn sync(
+    shared: Arc<Shared>,
+    kind: &Arc<Resource>,
+    finalizer: &str,
+    key: String,
+) -> Result<()> {
     let store = shared.store(kind);
-    let Some(current) = store.get(key) else {
+    let Some(current) = store.get(&key) else {
         return Ok(());
     };
-    let ending = object::is_deleting(&current);
-    if ending != protected(&current, finalizer) || ending && in_use(shared, &current).await? {
+    let deleting = object::is_deleting(&current);
+    if deleting != has_finalizer(&current, finalizer)
+        || deleting && in_use(&shared, &current).await?
+    {
         return Ok(());
     }
     let mut finalizers = list(&current, "metadata.finalizers").to_vec();
-    if ending {
+    if deleting {
         finalizers.retain(|f| f != finalizer);
     } else {
         finalizers.push(json!(finalizer));

@@ -39,9 +39,9 @@ pub fn start(shared: &Arc<Shared>) {
             wake.add(object::namespace(new));
         }
     });
-    let (wake, all) = (Arc::clone(&queue), Arc::clone(&quotas));
+    let (wake, all, clock) = (Arc::clone(&queue), Arc::clone(&quotas), shared.clock);
     shared.custom.on_new(move |store| {
-        recount_on_change(store, &wake);
+        recount_on_change(store, &wake, clock);
         all.all()
             .iter()
             .for_each(|quota| wake.add(format!("{RAISE}{}", object::namespace(quota))));
@@ -68,12 +68,8 @@ pub fn start(shared: &Arc<Shared>) {
 impl Controller {
     async fn sync(&self, key: &str) -> Result<()> {
         let (client, namespace) = (&self.shared.client, key.trim_start_matches(RAISE));
-        if self
-            .shared
-            .store(&RESOURCE_QUOTAS)
-            .in_namespace(namespace)
-            .is_empty()
-        {
+        let cached = self.shared.store(&RESOURCE_QUOTAS).in_namespace(namespace);
+        if cached.is_empty() {
             return Ok(());
         }
         // The informer may not have seen the latest charges.
@@ -123,7 +119,7 @@ impl Controller {
             }
             for item in store.in_namespace(object::namespace(own)) {
                 if quota::in_scope(own, &kind, &item) {
-                    let mut usage = quota::usage(&kind, &item, component::now());
+                    let mut usage = quota::usage(&kind, &item, self.shared.clock.now());
                     usage.retain(|name, _| names.contains(name));
                     pod_resources::add(&mut used, &usage);
                 }
@@ -135,17 +131,17 @@ impl Controller {
     fn watch(&self, kind: &Arc<Resource>) -> Arc<Informer> {
         let store = self.shared.store(kind);
         if self.watched.lock().insert(kind.qualified()) {
-            recount_on_change(&store, &self.queue);
+            recount_on_change(&store, &self.queue, self.shared.clock);
         }
         store
     }
 }
 
-fn recount_on_change(store: &Informer, queue: &Arc<Queue>) {
+fn recount_on_change(store: &Informer, queue: &Arc<Queue>, clock: component::Clock) {
     let (wake, kind) = (Arc::clone(queue), Arc::clone(&store.resource));
     let share = move |item: &Value| {
         (
-            quota::usage(&kind, item, component::now()),
+            quota::usage(&kind, item, clock.now()),
             object::int(item, "spec.activeDeadlineSeconds"),
         )
     };

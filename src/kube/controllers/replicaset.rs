@@ -4,14 +4,15 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use kube_api::object::{self, at, int, text};
+use kube_api::object::{self, at, text};
 use kube_api::resources::{PODS, REPLICA_SETS};
 use kube_api::selector::LabelSelector;
 use kube_client::{Error, Phase, Pod, Result};
 use serde_json::{Value, json};
 
+use super::views::{ReplicaSet, min_ready_s};
 use super::workload::{self, BURST, Workload, count, set_counts};
-use super::{Shared, available, owner, template};
+use super::{Shared, template};
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
@@ -37,12 +38,12 @@ async fn scale(set: &Workload, pods: &[Arc<Value>]) -> Result<()> {
     if object::is_deleting(&set.object) {
         return Ok(());
     }
-    let wanted = usize::try_from(int(&set.object, "spec.replicas").unwrap_or(1)).unwrap_or(0);
+    let wanted = usize::try_from(ReplicaSet(&set.object).replicas()).unwrap_or(0);
     let Some(surplus) = pods.len().checked_sub(wanted) else {
         return create(set, (wanted - pods.len()).min(BURST)).await;
     };
     let mut ranked = Vec::from_iter(pods);
-    ranked.sort_by_cached_key(|pod| rank(pod));
+    ranked.sort_by_cached_key(|pod| deletion_rank(pod));
     for pod in ranked.into_iter().take(surplus.min(BURST)) {
         set.delete_pod(pod).await?;
     }
@@ -53,10 +54,9 @@ async fn scale(set: &Workload, pods: &[Arc<Value>]) -> Result<()> {
 /// costs one request.
 async fn create(set: &Workload, count: usize) -> Result<()> {
     let pod = template::pod(
-        at(&set.object, "spec.template"),
-        object::namespace(&set.object),
-        object::name(&set.object),
-        owner(&set.object, &REPLICA_SETS),
+        ReplicaSet(&set.object).template(),
+        &set.object,
+        &REPLICA_SETS,
     );
     let mut created = 0;
     while created < count {
@@ -75,12 +75,12 @@ fn status(set: &Value, pods: &[Arc<Value>], failure: Option<&Error>, now: i64) -
     let labels = LabelSelector::from_object(
         &json!({"matchLabels": at(set, "spec.template.metadata.labels")}),
     );
-    let seconds = int(set, "spec.minReadySeconds").unwrap_or(0);
+    let seconds = min_ready_s(set);
     let labelled = pods.iter().filter(|pod| labels.matches(Pod(pod).labels()));
     let ready = pods.iter().filter(|pod| Pod(pod).is_ready());
     let up = pods
         .iter()
-        .filter(|pod| available(pod, seconds, now).is_ok());
+        .filter(|pod| Pod(pod).is_available(seconds, now));
     let mut status =
         json!({"replicas": pods.len(), "observedGeneration": at(set, "metadata.generation")});
     set_counts(
@@ -105,7 +105,7 @@ fn status(set: &Value, pods: &[Arc<Value>], failure: Option<&Error>, now: i64) -
 }
 
 /// The deletion order: unscheduled, pending, unready, younger.
-pub fn rank(pod: &Value) -> (bool, u8, bool, i64) {
+pub fn deletion_rank(pod: &Value) -> (bool, u8, bool, i64) {
     let phase = match Pod(pod).phase() {
         Some(Phase::Pending) => 0,
         Some(Phase::Unknown) => 1,

@@ -1,8 +1,10 @@
 //! The arithmetic of a rolling update, without IO.
 //! (`pkg/controller/deployment/rolling.go` and `util/deployment_util.go`, 1.32.)
 
-use kube_api::object::{at, int};
+use kube_api::object::at;
 use serde_json::Value;
+
+use crate::views::Deployment;
 
 /// A number or a percentage of `total`, rounded up or down. Like any count of Pods, it fits in
 /// 32 bits.
@@ -20,7 +22,7 @@ pub fn resolve(value: &Value, total: i64, up: bool) -> i64 {
 }
 
 /// `maxSurge` and `maxUnavailable` as Pod counts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Limits {
     /// Pods allowed above the desired count.
     pub surge: i64,
@@ -29,15 +31,12 @@ pub struct Limits {
 }
 
 /// A Deployment's limits. Both are zero for the Recreate strategy.
-pub fn limits(deployment: &Value) -> Limits {
-    if at(deployment, "spec.strategy.type") == "Recreate" {
-        return Limits {
-            surge: 0,
-            unavailable: 0,
-        };
+pub fn limits(deployment: Deployment<'_>) -> Limits {
+    if deployment.is_recreate() {
+        return Limits::default();
     }
-    let replicas = int(deployment, "spec.replicas").unwrap_or(1);
-    let rolling = at(deployment, "spec.strategy.rollingUpdate");
+    let replicas = deployment.replicas();
+    let rolling = at(deployment.0, "spec.strategy.rollingUpdate");
     let surge = resolve(at(rolling, "maxSurge"), replicas, true);
     let mut unavailable = resolve(at(rolling, "maxUnavailable"), replicas, false);
     if surge == 0 && unavailable == 0 {
@@ -79,19 +78,19 @@ pub fn shrink(
     limits: Limits,
 ) -> Vec<i64> {
     let mut sizes: Vec<i64> = old.iter().map(|o| o.wanted).collect();
-    let least = replicas - limits.unavailable;
+    let min_available = replicas - limits.unavailable;
     let all: i64 = sizes.iter().sum::<i64>() + new_wanted;
-    let mut may = all - least - (new_wanted - new_available);
-    if may <= 0 {
+    let mut budget = all - min_available - (new_wanted - new_available);
+    if budget <= 0 {
         return sizes;
     }
     for (size, set) in sizes.iter_mut().zip(old) {
-        let unhealthy = (*size - set.available).max(0).min(may);
+        let unhealthy = (*size - set.available).max(0).min(budget);
         *size -= unhealthy;
-        may -= unhealthy;
+        budget -= unhealthy;
     }
     let available: i64 = old.iter().map(|o| o.available).sum::<i64>() + new_available;
-    let mut down = (available - least).max(0);
+    let mut down = (available - min_available).max(0);
     for size in &mut sizes {
         let step = (*size).min(down);
         *size -= step;
@@ -106,14 +105,14 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn percentages_round_as_they_should() {
+    fn percentages_round_up_or_down() {
         assert_eq!(resolve(&json!("25%"), 2, true), 1);
         assert_eq!(resolve(&json!("25%"), 2, false), 0);
         assert_eq!(resolve(&json!(3), 2, false), 3);
     }
 
     #[test]
-    fn a_rolling_update_never_goes_below_its_least() {
+    fn a_rolling_update_keeps_minimum_availability() {
         let limits = Limits {
             surge: 1,
             unavailable: 0,

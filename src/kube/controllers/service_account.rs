@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, set};
 use kube_api::resources;
-use kube_client::{Queue, Result, work};
+use kube_client::{Queue, Result};
 use serde_json::json;
 
 use super::Shared;
@@ -12,7 +12,7 @@ use super::Shared;
 const ROOT_CA: &str = "kube-root-ca.crt";
 
 /// The accounts that the controller manager of a kubeadm cluster creates in `kube-system`.
-pub const OF_CONTROLLERS: &str = "\
+pub const CONTROLLER_ACCOUNTS: &str = "\
     attachdetach-controller bootstrap-signer certificate-controller \
     clusterrole-aggregation-controller cronjob-controller daemon-set-controller \
     deployment-controller device-taint-eviction-controller disruption-controller \
@@ -67,14 +67,11 @@ pub fn start(shared: &Arc<Shared>) {
             }
         });
     }
-    let shared = Arc::clone(shared);
-    work("serviceaccount", &queue, 2, move |namespace| {
-        let shared = Arc::clone(&shared);
-        async move { sync(&shared, &namespace, shared.settings.root_ca.as_deref()).await }
-    });
+    shared.work("serviceaccount", &queue, 2, sync);
 }
 
-async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result<()> {
+async fn sync(shared: Arc<Shared>, namespace: String) -> Result<()> {
+    let (client, namespace) = (&shared.client, namespace.as_str());
     let (accounts, maps) = (
         shared.store(&resources::SERVICE_ACCOUNTS),
         shared.store(&resources::CONFIG_MAPS),
@@ -90,20 +87,16 @@ async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result
     }
     if accounts.get(&format!("{namespace}/default")).is_none() {
         let account = json!({"metadata": {"name": "default", "namespace": namespace}});
-        match shared
-            .client
-            .create(&accounts.resource, namespace, account)
-            .await
-        {
+        match client.create(&accounts.resource, namespace, account).await {
             Ok(_) => {}
             Err(error) if error.is_conflict() || error.is_terminating() => {}
             Err(error) => return Err(error),
         }
     }
-    let Some(root_ca) = root_ca else {
+    let Some(root_ca) = &shared.settings.root_ca else {
         return Ok(());
     };
-    let publisher = shared.client_of("root-ca-cert-publisher");
+    let publisher = shared.client_for("root-ca-cert-publisher");
     let data = json!({"ca.crt": root_ca});
     match maps.get(&format!("{namespace}/{ROOT_CA}")) {
         Some(map) if at(&map, "data") == &data => Ok(()),

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use base64::Engine as _;
-use component::{now, random};
+use component::random;
 use kube_api::object::{self, int, list, set, text};
 use kube_api::resources;
 use kube_client::{Error, Result};
@@ -25,22 +25,22 @@ pub struct Authority {
 }
 
 /// Clocks of other machines may be behind.
-const BACKDATE: i64 = 5 * 60;
+const BACKDATE_S: i64 = 5 * 60;
 /// Certificates with a shorter lifetime (in seconds) are not backdated.
-const SHORT: i64 = 8 * 3600;
+const MIN_BACKDATED_S: i64 = 8 * 3600;
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     shared.reconcile(
         "certificate",
         &resources::CERTIFICATE_SIGNING_REQUESTS,
-        waits,
+        needs_signing,
         sync,
     );
 }
 
 /// Whether a request is approved, and neither issued nor failed.
-fn waits(request: &Value) -> bool {
+fn needs_signing(request: &Value) -> bool {
     object::is_condition_true(request, "Approved")
         && !object::is_condition_true(request, "Denied")
         && !object::is_condition_true(request, "Failed")
@@ -52,13 +52,13 @@ async fn sync(shared: Arc<Shared>, name: String) -> Result<()> {
         return Ok(());
     };
     let store = shared.store(&resources::CERTIFICATE_SIGNING_REQUESTS);
-    let Some(current) = store.get(&name).filter(|r| waits(r)) else {
+    let Some(current) = store.get(&name).filter(|r| needs_signing(r)) else {
         return Ok(());
     };
-    let Some(answered) = answer(authority, &current)? else {
+    let Some(updated) = process(authority, &current, shared.clock.now())? else {
         return Ok(());
     };
-    let written = shared.client.update(&store.resource, &answered, "status");
+    let written = shared.client.update(&store.resource, &updated, "status");
     store.observe(&written.await?);
     Ok(())
 }
@@ -67,13 +67,10 @@ async fn sync(shared: Arc<Shared>, name: String) -> Result<()> {
 ///
 /// # Errors
 /// The CA files are unusable. A later retry may succeed.
-fn answer(authority: &Authority, current: &Value) -> Result<Option<Value>> {
+fn process(authority: &Authority, current: &Value, now: i64) -> Result<Option<Value>> {
     let base64 = base64::engine::general_purpose::STANDARD;
-    let mut answered = current.clone();
-    let usages: Vec<&str> = list(current, "spec.usages")
-        .iter()
-        .filter_map(Value::as_str)
-        .collect();
+    let mut updated = current.clone();
+    let usages = Vec::from_iter(object::strings(current, "spec.usages"));
     let pem = base64.decode(text(current, "spec.request"));
     let request = pem
         .map_err(|e| e.to_string())
@@ -84,24 +81,24 @@ fn answer(authority: &Authority, current: &Value) -> Result<Option<Value>> {
     });
     match accepted {
         Ok(None) => return Ok(None),
-        Ok(Some(request)) => match sign(authority, current, &request, &usages) {
+        Ok(Some(request)) => match sign(authority, current, &request, &usages, now) {
             Ok(pem) => set(
-                &mut answered,
+                &mut updated,
                 "status.certificate",
                 json!(base64.encode(pem)),
             ),
             Err(error) => return Err(Error::Config(error)),
         },
         Err(why) => {
-            let time = kube_api::time::rfc3339(now());
+            let time = kube_api::time::rfc3339(now);
             let mut conditions = list(current, "status.conditions").to_vec();
             conditions.push(json!({"type": "Failed", "status": "True",
                 "reason": "SignerValidationFailure", "message": why,
                 "lastUpdateTime": time, "lastTransitionTime": time}));
-            set(&mut answered, "status.conditions", json!(conditions));
+            set(&mut updated, "status.conditions", json!(conditions));
         }
     }
-    Ok(Some(answered))
+    Ok(Some(updated))
 }
 
 fn sign(
@@ -109,32 +106,27 @@ fn sign(
     current: &Value,
     request: &Request,
     usages: &[&str],
+    now: i64,
 ) -> std::result::Result<String, String> {
     let read = |path: &str| {
         std::fs::read_to_string(path)
             .map_err(|e| format!("error reading {path}: {}", go::errno(&e)))
     };
     let (cert, key) = (read(&authority.cert)?, read(&authority.key)?);
-    signing::issue(
-        request,
-        usages,
-        &cert,
-        &key,
-        validity(
-            authority.seconds,
-            int(current, "spec.expirationSeconds"),
-            now(),
-        ),
-        random(),
-    )
-    .map_err(|e| e.to_string())
+    let requested = int(current, "spec.expirationSeconds");
+    let validity = validity(authority.seconds, requested, now);
+    signing::issue(request, usages, &cert, &key, validity, random()).map_err(|e| e.to_string())
 }
 
 /// The requested duration, clamped between ten minutes and the CA's maximum.
-fn validity(most: i64, wished: Option<i64>, now: i64) -> Validity {
-    let seconds = wished.map_or(most, |wished| wished.max(600).min(most));
+fn validity(most: i64, requested: Option<i64>, now: i64) -> Validity {
+    let seconds = requested.map_or(most, |requested| requested.max(600).min(most));
     Validity {
-        from: if seconds < SHORT { now } else { now - BACKDATE },
+        from: if seconds < MIN_BACKDATED_S {
+            now
+        } else {
+            now - BACKDATE_S
+        },
         until: now + seconds,
     }
 }
@@ -144,18 +136,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wished_duration_is_kept_between_bounds() {
+    fn the_requested_duration_is_clamped() {
         const YEAR: i64 = 365 * 24 * 3600;
         let now = 1_800_000_000;
-        for (wished, from, seconds) in [
-            (None, now - BACKDATE, YEAR),
+        for (requested, from, seconds) in [
+            (None, now - BACKDATE_S, YEAR),
             (Some(3600), now, 3600),
-            (Some(86_400), now - BACKDATE, 86_400),
-            (Some(2 * YEAR), now - BACKDATE, YEAR),
+            (Some(86_400), now - BACKDATE_S, 86_400),
+            (Some(2 * YEAR), now - BACKDATE_S, YEAR),
             (Some(1), now, 600),
         ] {
-            let got = validity(YEAR, wished, now);
-            assert_eq!((got.from, got.until), (from, now + seconds), "{wished:?}");
+            let got = validity(YEAR, requested, now);
+            assert_eq!(
+                (got.from, got.until),
+                (from, now + seconds),
+                "{requested:?}"
+            );
         }
     }
 
@@ -168,12 +164,12 @@ mod tests {
                 .collect();
             json!({"status": {"conditions": conditions}})
         };
-        assert!(waits(&with(&["Approved"])));
-        assert!(!waits(&with(&[])));
-        assert!(!waits(&with(&["Denied"])));
-        assert!(!waits(&with(&["Approved", "Failed"])));
+        assert!(needs_signing(&with(&["Approved"])));
+        assert!(!needs_signing(&with(&[])));
+        assert!(!needs_signing(&with(&["Denied"])));
+        assert!(!needs_signing(&with(&["Approved", "Failed"])));
         let mut issued = with(&["Approved"]);
         set(&mut issued, "status.certificate", json!("x"));
-        assert!(!waits(&issued));
+        assert!(!needs_signing(&issued));
     }
 }

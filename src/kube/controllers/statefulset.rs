@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 use super::history::History;
+use super::views::StatefulSet;
 use super::workload::{self, Workload};
 use plan::Step;
 
@@ -39,13 +40,12 @@ async fn sync(set: &mut Workload) -> Result<()> {
         .iter()
         .find(|old| object::name(old) == current)
         .unwrap_or(update);
-    let pods = set
-        .claim(&PODS, &|pod| plan::ordinal(&set.object, pod).is_some())
-        .await?;
+    let view = StatefulSet(&set.object);
+    let pods = set.claim(&PODS, &|pod| view.ordinal(pod).is_some()).await?;
     let mut outcome = Ok(());
-    for step in plan::steps(&set.object, &pods, object::name(update), set.now) {
+    for step in plan::steps(view, &pods, object::name(update), set.now) {
         outcome = match step {
-            Step::Create(ordinal) if plan::is_held_back(&set.object, ordinal) => {
+            Step::Create(ordinal) if StatefulSet(&set.object).is_held_back(ordinal) => {
                 create(set, ordinal, current).await
             }
             Step::Create(ordinal) => create(set, ordinal, update).await,
@@ -59,13 +59,8 @@ async fn sync(set: &mut Workload) -> Result<()> {
 
     let pods = set.children(&PODS);
     set.wake_when_available(&pods);
-    let mut status = plan::status(
-        &set.object,
-        &pods,
-        object::name(current),
-        object::name(update),
-        set.now,
-    );
+    let (current, update) = (object::name(current), object::name(update));
+    let mut status = plan::status(StatefulSet(&set.object), &pods, current, update, set.now);
     status["collisionCount"] = json!(history.collisions);
     set.write_status(status).await?;
     history.prune(set, &pods).await?;
@@ -149,7 +144,7 @@ async fn create_claims(set: &Workload, pod: &Value) -> Result<()> {
 
 /// Restores a Pod's labels and claims, and applies the retention policy to the claims.
 async fn maintain(set: &Workload, ordinal: i64, pod: &Value) -> Result<()> {
-    let stays = plan::ordinals(&set.object).contains(&ordinal);
+    let stays = StatefulSet(&set.object).ordinals().contains(&ordinal);
     let pending = Pod(pod).is_in(Phase::Pending);
     if stays && pending {
         create_claims(set, pod).await?;

@@ -1,6 +1,7 @@
 //! Hashes Pod templates and creates Pods from them.
 
-use kube_api::object::{self, at, set};
+use kube_api::object::{self, at};
+use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 /// The label that tells the ReplicaSets of a Deployment apart.
@@ -40,15 +41,13 @@ pub fn without_hash(template: &Value) -> Value {
     template
 }
 
-/// A Pod of a template: metadata and spec, its owner not yet set.
-pub fn pod(template: &Value, namespace: &str, prefix: &str, owner: Value) -> Value {
+/// A Pod from a template, controlled by `owner` and named after it.
+pub fn pod(template: &Value, owner: &Value, kind: &Resource) -> Value {
+    let (namespace, prefix) = (object::namespace(owner), object::name(owner));
     let mut pod = json!({"metadata": {"generateName": format!("{prefix}-"), "namespace": namespace,
-        "ownerReferences": [owner]}, "spec": at(template, "spec")});
+        "ownerReferences": [crate::owner(owner, kind)]}, "spec": at(template, "spec")});
     for field in ["labels", "annotations", "finalizers"] {
-        let path = format!("metadata.{field}");
-        if !at(template, &path).is_null() {
-            set(&mut pod, &path, at(template, &path).clone());
-        }
+        object::copy(&template["metadata"], &mut pod["metadata"], field);
     }
     pod
 }

@@ -7,7 +7,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use component::token::{LEGACY_ISSUER, LEGACY_PREFIX};
 use kube_api::object::{self, annotation, text};
 use kube_api::resources::{SECRETS, SERVICE_ACCOUNTS};
-use kube_client::{Queue, Result, work};
+use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -36,17 +36,13 @@ pub fn start(shared: &Arc<Shared>) {
             wake.add(object::key(&secret));
         }
     });
-    let shared = Arc::clone(shared);
-    work("serviceaccount-token", &queue, 1, move |key| {
-        let shared = Arc::clone(&shared);
-        async move { sync(&shared, &key).await }
-    });
+    shared.work("serviceaccount-token", &queue, 1, sync);
 }
 
-async fn sync(shared: &Shared, key: &str) -> Result<()> {
+async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
     let secret = shared
         .store(&SECRETS)
-        .get(key)
+        .get(&key)
         .filter(|secret| is_token(secret));
     let Some((secret, tokens)) = secret.zip(shared.settings.tokens.as_ref()) else {
         return Ok(());
@@ -58,17 +54,7 @@ async fn sync(shared: &Shared, key: &str) -> Result<()> {
             account
         }
         Err(error) if !error.is_not_found() => return Err(error),
-        _ => {
-            return client
-                .delete(
-                    &SECRETS,
-                    namespace,
-                    object::name(&secret),
-                    object::uid(&secret),
-                    "",
-                )
-                .await;
-        }
+        _ => return shared.delete(&SECRETS, &secret, "").await,
     };
     let mut claims =
         json!({"iss": LEGACY_ISSUER, "sub": format!("system:serviceaccount:{namespace}:{name}")});

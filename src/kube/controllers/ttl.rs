@@ -18,11 +18,8 @@ pub fn start(shared: &Arc<Shared>) {
         |node| object::annotation(node, TTL) != "0",
         |shared, name| async move {
             let patch = json!({"metadata": {"annotations": {TTL: "0"}}});
-            match shared
-                .client
-                .patch_path(&resources::NODES.path("", &name), &patch)
-                .await
-            {
+            let path = resources::NODES.path("", &name);
+            match shared.client.patch_path(&path, &patch).await {
                 Err(error) if !error.is_not_found() => Err(error),
                 _ => Ok(()),
             }

@@ -30,7 +30,7 @@ struct Binder {
     pods: Arc<Informer>,
     events: Recorder,
     /// The events already recorded for pending claims, by UID and message.
-    told: Mutex<HashSet<(String, String)>>,
+    reported: Mutex<HashSet<(String, String)>>,
 }
 
 /// Starts the controller.
@@ -41,8 +41,8 @@ pub fn start(shared: &Arc<Shared>) {
         claims: shared.store(&PERSISTENT_VOLUME_CLAIMS),
         classes: shared.store(&STORAGE_CLASSES),
         pods: shared.store(&PODS),
-        events: shared.events.of("persistentvolume-controller"),
-        told: Mutex::default(),
+        events: shared.events.for_component("persistentvolume-controller"),
+        reported: Mutex::default(),
     });
     let queue = Queue::new();
     for store in [&binder.volumes, &binder.claims, &binder.classes] {
@@ -69,7 +69,9 @@ impl Binder {
         }
         let mut claims = self.claims.all();
         let uids = HashSet::<&str>::from_iter(claims.iter().map(|claim| object::uid(claim)));
-        self.told.lock().retain(|(uid, _)| uids.contains(&**uid));
+        self.reported
+            .lock()
+            .retain(|(uid, _)| uids.contains(&**uid));
         // A claim gets its own volume back before another can take it.
         claims.sort_by_key(|claim| !claim::was_bound(claim));
         // One failure must not hold up the others.

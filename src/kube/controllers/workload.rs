@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use kube_api::object::{self, at, int, text};
+use kube_api::object::{self, at, text};
 use kube_api::resources::{PODS, Resource};
 use kube_api::selector::LabelSelector;
-use kube_client::{Error, Informer, Queue, Recorder, Result};
+use kube_client::{Error, Informer, Pod, Queue, Recorder, Result};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::{Shared, adoption, available, owned_by};
+use super::{Shared, adoption, owned_by, views::min_ready_s};
 
 #[cfg(test)]
 pub mod samples;
@@ -30,7 +30,7 @@ pub struct Workload<M = ()> {
     /// When this sync began, in seconds since the Unix epoch.
     pub now: i64,
     /// What the controller keeps between syncs; the default at first.
-    pub memory: M,
+    pub state: M,
     events: Recorder,
     store: Arc<Informer>,
     queue: Arc<Queue>,
@@ -51,7 +51,7 @@ pub fn start<M: Default + PartialEq + Send + 'static>(
     let children: Vec<_> = children.iter().map(|kind| shared.store(kind)).collect();
     watch(&queue, &store, &children);
     let known = Mutex::new(HashMap::<String, Workload<M>>::new());
-    let state = Arc::new((
+    let context = Arc::new((
         Arc::clone(shared),
         store,
         Arc::clone(&queue),
@@ -59,9 +59,9 @@ pub fn start<M: Default + PartialEq + Send + 'static>(
         known,
     ));
     kube_client::work(name, &queue, 2, move |key| {
-        let state = Arc::clone(&state);
+        let context = Arc::clone(&context);
         async move {
-            let (shared, store, queue, children, known) = &*state;
+            let (shared, store, queue, children, known) = &*context;
             for store in children {
                 store.synced().await;
             }
@@ -73,15 +73,15 @@ pub fn start<M: Default + PartialEq + Send + 'static>(
             let mut workload = Workload {
                 shared: Arc::clone(shared),
                 object: store.resource.with_type_meta(&object),
-                now: component::now(),
-                memory: previous.map(|old| old.memory).unwrap_or_default(),
-                events: shared.events.of(name),
+                now: shared.clock.now(),
+                state: previous.map(|old| old.state).unwrap_or_default(),
+                events: shared.events.for_component(name),
                 store: Arc::clone(store),
                 queue: Arc::clone(queue),
                 timers: JoinSet::new(),
             };
             let outcome = sync(&mut workload).await;
-            if workload.memory != M::default() || !workload.timers.is_empty() {
+            if workload.state != M::default() || !workload.timers.is_empty() {
                 known.lock().insert(key, workload);
             }
             match outcome {
@@ -146,7 +146,7 @@ impl<M> Workload<M> {
     pub fn wake_at(&mut self, time: i64) {
         let left = time
             .saturating_mul(1_000_000)
-            .saturating_sub(component::now_micro());
+            .saturating_sub(self.shared.clock.now_us());
         let (queue, key) = (Arc::clone(&self.queue), object::key(&self.object));
         self.timers.spawn(async move {
             tokio::time::sleep(Duration::from_micros(left.max(0).unsigned_abs())).await;
@@ -156,12 +156,10 @@ impl<M> Workload<M> {
 
     /// Syncs again when the next of these Pods has been ready for `minReadySeconds`.
     pub fn wake_when_available(&mut self, pods: &[Arc<Value>]) {
-        let seconds = int(&self.object, "spec.minReadySeconds").unwrap_or(0);
-        let waits = pods
-            .iter()
-            .filter_map(|pod| available(pod, seconds, self.now).err()?);
-        if let Some(left) = waits.min() {
-            self.wake_at(self.now + left);
+        let available_at = |pod| Pod(pod).available_at(min_ready_s(&self.object), self.now);
+        let times = pods.iter().filter_map(|pod| available_at(pod));
+        if let Some(time) = times.filter(|time| *time > self.now).min() {
+            self.wake_at(time);
         }
     }
 
@@ -216,7 +214,7 @@ impl<M> Workload<M> {
         match self.shared.client.delete_path(&path, &options).await {
             Ok(left) if object::is_deleting(&left) => self.shared.store(kind).observe(&left),
             Ok(_) => {}
-            Err(error) if error.is_not_found() || error.is_conflict() => return Ok(false),
+            Err(error) if error.is_stale() => return Ok(false),
             Err(error) => return Err(error),
         }
         Ok(true)
@@ -248,14 +246,17 @@ impl<M> Workload<M> {
     pub async fn write_status(&mut self, status: Value) -> Result<()> {
         if self.object["status"] != status {
             self.object["status"] = status;
-            self.object = self
-                .shared
-                .client
-                .update(self.kind(), &self.object, "status")
-                .await?;
-            self.store.observe(&self.object);
+            self.object = self.update_status(&self.object).await?;
         }
         Ok(())
+    }
+
+    /// Writes the status of this version of the object, and returns the result.
+    pub async fn update_status(&self, object: &Value) -> Result<Value> {
+        let client = &self.shared.client;
+        let written = client.update(self.kind(), object, "status").await?;
+        self.store.observe(&written);
+        Ok(written)
     }
 }
 

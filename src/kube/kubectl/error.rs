@@ -22,6 +22,9 @@ pub enum Error {
     /// A connection error, prefixed with the request: `Get "https://…"`.
     #[error("{0}: {1}")]
     Unreached(String, Box<Error>),
+    /// A wait ran out of time.
+    #[error("timed out waiting for the condition")]
+    TimedOut,
     /// Anything else: printed after `error: `.
     #[error("{0}")]
     Message(String),

@@ -132,7 +132,7 @@ fn filter_pod_affinity(
         let path = format!("spec.affinity.{kind}.requiredDuringSchedulingIgnoredDuringExecution");
         list(pod.json(), &path)
     };
-    let hits = |term: &Value| {
+    let is_satisfied = |term: &Value| {
         let selector = LabelSelector::from_object(at(term, "labelSelector"));
         let key = text(term, "topologyKey");
         let here = node.label(key);
@@ -150,7 +150,7 @@ fn filter_pod_affinity(
                     .any(|n| n.name() == other.node_name && n.label(key) == here)
         })
     };
-    if terms("podAntiAffinity").iter().any(hits) {
+    if terms("podAntiAffinity").iter().any(is_satisfied) {
         return Err(Reason::PodAntiAffinity);
     }
     for term in terms("podAffinity") {
@@ -158,7 +158,7 @@ fn filter_pod_affinity(
         let matches = |pod: Pod<'_>| selector.matches(pod.labels());
         // The first Pod of a group with affinity to itself may go anywhere.
         let first = matches(pod) && !assigned.iter().any(|other| matches(other.pod));
-        if !first && !hits(term) {
+        if !first && !is_satisfied(term) {
             return Err(Reason::PodAffinity);
         }
     }
@@ -266,10 +266,10 @@ fn score(pod: Pod<'_>, node: Node<'_>, assigned: &[Assigned<'_>]) -> i64 {
         .count();
     let tainted = i64::from(untolerated(pod.json(), node.json(), &["PreferNoSchedule"]).is_some());
     let siblings = i64::try_from(siblings).unwrap_or(0);
-    free - siblings * 50 - count.min(100) / 4 - tainted * 300 + preferred(pod, node)
+    free - siblings * 50 - count.min(100) / 4 - tainted * 300 + affinity_score(pod, node)
 }
 
-fn preferred(pod: Pod<'_>, node: Node<'_>) -> i64 {
+fn affinity_score(pod: Pod<'_>, node: Node<'_>) -> i64 {
     list(
         pod.json(),
         "spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution",
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reasons_read_as_the_scheduler_writes_them() {
+    fn failure_messages_match_upstream() {
         let nodes = [
             node("a", Some("node-role.kubernetes.io/control-plane")),
             node("b", None),

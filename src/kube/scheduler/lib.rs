@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use component::now;
+use component::Clock;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, at, text};
 use kube_api::resources;
@@ -56,6 +56,7 @@ const FLAGS: Table = Table {
 
 struct Scheduler {
     client: Client,
+    clock: Clock,
     events: Recorder,
     pods: Arc<Informer>,
     nodes: Arc<Informer>,
@@ -70,55 +71,48 @@ struct Scheduler {
 /// Runs `kube-scheduler`.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     component::run("kube-scheduler", args, FLAGS, |flags| {
-        Box::pin(schedule(flags))
+        Box::pin(schedule(flags, Clock::System))
     })
 }
 
-async fn schedule(flags: Flags) -> std::result::Result<(), String> {
+async fn schedule(flags: Flags, clock: Clock) -> std::result::Result<(), String> {
     let path = component::kubeconfig(&flags)?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-scheduler")?;
     component::health::serve(&flags, 10259).await?;
     if flags.switch("leader-elect", true) {
         tokio::select! {
-            () = kube_client::leader::lead(&client, "kube-scheduler", component::leadership_lost) => {}
+            () = kube_client::leader::lead(&client, clock, "kube-scheduler", component::leadership_lost) => {}
             () = component::terminated() => return Ok(()),
         }
     }
 
-    let scheduler = Arc::new(Scheduler {
-        events: Recorder::start(client.clone(), NAME),
-        client,
-        pods: Informer::new(&resources::PODS, ""),
-        nodes: Informer::new(&resources::NODES, ""),
-        claims: Informer::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
-        classes: Informer::new(&resources::STORAGE_CLASSES, ""),
-        volumes: Informer::new(&resources::PERSISTENT_VOLUMES, ""),
-        assumed: Mutex::new(HashMap::new()),
-        queue: Queue::new(),
-    });
-    start(&scheduler);
+    start(client, clock);
     component::terminated().await;
     Ok(())
 }
 
 /// Starts the informers and the scheduling loop.
-fn start(scheduler: &Arc<Scheduler>) {
+fn start(client: Client, clock: Clock) {
+    let scheduler = &Arc::new(Scheduler {
+        events: Recorder::start(client.clone(), clock, NAME),
+        client,
+        clock,
+        pods: Informer::new(&resources::PODS, ""),
+        nodes: Informer::new(&resources::NODES, ""),
+        claims: Informer::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
+        classes: Informer::new(&resources::STORAGE_CLASSES, ""),
+        volumes: Informer::new(&resources::PERSISTENT_VOLUMES, ""),
+        assumed: Mutex::default(),
+        queue: Queue::new(),
+    });
     let it = Arc::clone(scheduler);
     scheduler
         .pods
         .on_change(move |old, new| it.pod_changed(old.map(Pod), new.map(Pod)));
     let it = Arc::clone(scheduler);
     scheduler.nodes.on_change(move |old, new| {
-        let part = |node: Option<&Value>| {
-            node.map(|n| {
-                (
-                    at(n, "spec").clone(),
-                    at(n, "metadata.labels").clone(),
-                    at(n, "status.allocatable").clone(),
-                )
-            })
-        };
-        if part(old) != part(new) {
+        let changed = |path| old.map(|node| at(node, path)) != new.map(|node| at(node, path));
+        if changed("spec") || changed("metadata.labels") || changed("status.allocatable") {
             it.retry_all();
         }
     });
@@ -138,13 +132,7 @@ fn start(scheduler: &Arc<Scheduler>) {
         let it = Arc::clone(&it);
         async move { it.sync(&key).await }
     });
-    for store in [
-        &scheduler.pods,
-        &scheduler.nodes,
-        &scheduler.claims,
-        &scheduler.classes,
-        &scheduler.volumes,
-    ] {
+    for store in scheduler.informers() {
         tokio::spawn(Arc::clone(store).run(scheduler.client.clone()));
     }
 }
@@ -169,6 +157,16 @@ fn assigned<'a>(pods: &'a [Arc<Value>], assumed: &HashMap<String, String>) -> Ve
 }
 
 impl Scheduler {
+    fn informers(&self) -> [&Arc<Informer>; 5] {
+        [
+            &self.pods,
+            &self.nodes,
+            &self.claims,
+            &self.classes,
+            &self.volumes,
+        ]
+    }
+
     fn pod_changed(&self, old: Option<Pod<'_>>, new: Option<Pod<'_>>) {
         match new {
             Some(pod) if needs_node(pod) => {
@@ -206,11 +204,9 @@ impl Scheduler {
     }
 
     async fn sync(&self, key: &str) -> Result<()> {
-        self.pods.synced().await;
-        self.nodes.synced().await;
-        self.claims.synced().await;
-        self.classes.synced().await;
-        self.volumes.synced().await;
+        for store in self.informers() {
+            store.synced().await;
+        }
         let Some(pod) = self.pods.get(key).filter(|pod| needs_node(Pod(pod))) else {
             return Ok(());
         };
@@ -230,9 +226,10 @@ impl Scheduler {
             Ok(claims) => claims,
             Err(why) => {
                 let none = format!("0/{} nodes are available:", nodes.len());
-                let helpless = format!("{} Preemption is not helpful for scheduling", nodes.len());
-                let why = format!("{none} {why}. preemption: {none} {helpless}.");
-                return self.unschedulable(pod, &why).await;
+                let preemption =
+                    format!("{} Preemption is not helpful for scheduling", nodes.len());
+                let why = format!("{none} {why}. preemption: {none} {preemption}.");
+                return self.report_unschedulable(pod, &why).await;
             }
         };
         let volumes = self.volumes.all();
@@ -248,7 +245,7 @@ impl Scheduler {
         });
         let node = match node {
             Ok(node) => node,
-            Err(why) => return self.unschedulable(pod, &why).await,
+            Err(why) => return self.report_unschedulable(pod, &why).await,
         };
         // The volume controller completes these bindings.
         for volume in reservations(node).unwrap_or_default() {
@@ -281,7 +278,7 @@ impl Scheduler {
             }
             Err(error) => {
                 self.assumed.lock().remove(key);
-                if error.is_not_found() || error.is_conflict() {
+                if error.is_stale() {
                     return Ok(());
                 }
                 self.events.with_action("Scheduling").warning(
@@ -294,7 +291,7 @@ impl Scheduler {
         }
     }
 
-    async fn unschedulable(&self, pod: Pod<'_>, why: &str) -> Result<()> {
+    async fn report_unschedulable(&self, pod: Pod<'_>, why: &str) -> Result<()> {
         let pod = pod.json();
         self.events
             .with_action("Scheduling")
@@ -306,7 +303,7 @@ impl Scheduler {
             return Ok(());
         }
         let since = before.filter(|c| text(c, "status") == "False").map_or_else(
-            || kube_api::time::rfc3339(now()),
+            || self.clock.rfc3339(),
             |c| text(c, "lastTransitionTime").to_string(),
         );
         let mut new = pod.clone();
@@ -315,11 +312,7 @@ impl Scheduler {
             json!({"type": "PodScheduled", "status": "False",
             "reason": "Unschedulable", "message": why, "lastTransitionTime": since}),
         );
-        match self
-            .client
-            .update(&self.pods.resource, &new, "status")
-            .await
-        {
+        match self.client.update(&resources::PODS, &new, "status").await {
             Err(error) if error.is_not_found() => Ok(()),
             Err(error) if error.is_conflict() => {
                 self.queue

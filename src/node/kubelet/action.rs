@@ -78,13 +78,8 @@ impl Target {
                 .await
                 .map(drop)
         } else {
-            self.exec(
-                object::strings(hook, "exec.command")
-                    .map(str::to_owned)
-                    .collect(),
-                Duration::ZERO,
-            )
-            .await
+            let command = object::strings(hook, "exec.command").map(str::to_owned);
+            self.exec(command.collect(), Duration::ZERO).await
         };
         outcome.map_err(|(Failed(error) | Errored(error))| {
             let (message, name) = (format!("{title} failed"), text(&self.spec, "name"));

@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-const FIRST: Duration = Duration::from_secs(10);
-const LONGEST: Duration = Duration::from_secs(300);
+const INITIAL: Duration = Duration::from_secs(10);
+const MAX: Duration = Duration::from_secs(300);
 /// A container that has run this long starts over without a back-off.
 pub const RESET_AFTER: Duration = Duration::from_secs(600);
 
 /// The delay that follows `delay`.
 pub fn next(delay: Duration) -> Duration {
-    (delay * 2).clamp(FIRST, LONGEST)
+    (delay * 2).clamp(INITIAL, MAX)
 }
 
 #[cfg(test)]
@@ -18,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_doubles_up_to_five_minutes() {
+    fn the_delay_doubles_up_to_five_minutes() {
         let delays = std::iter::successors(Some(Duration::ZERO), |delay| Some(next(*delay)));
         let seconds: Vec<u64> = delays.take(8).map(|delay| delay.as_secs()).collect();
         assert_eq!(seconds, [0, 10, 20, 40, 80, 160, 300, 300]);

@@ -52,7 +52,7 @@ pub struct Access {
 }
 
 impl Access {
-    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+    fn from_flags(flags: &Flags, config: &Value) -> Result<Self, String> {
         // Without a file, the real kubelet keeps the open defaults of its flags.
         let is_open = config.is_null();
         let switch = |flag, field, default| {
@@ -105,7 +105,7 @@ pub struct Rotation {
 }
 
 impl Rotation {
-    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+    fn from_flags(flags: &Flags, config: &Value) -> Result<Self, String> {
         let size = flags
             .get("container-log-max-size")
             .or(config["containerLogMaxSize"].as_str());
@@ -318,7 +318,7 @@ impl Config {
     ///
     /// # Errors
     /// The real kubelet's message for an invalid flag or file.
-    pub fn read(flags: &Flags, hostname: &str) -> Result<Self, String> {
+    pub fn from_flags(flags: &Flags, hostname: &str) -> Result<Self, String> {
         let config = flags
             .get("config")
             .map_or(Ok(Value::Null), |path| load(path.as_ref()))?;
@@ -353,8 +353,8 @@ impl Config {
             manifests: path("staticPodPath", "pod-manifest-path"),
             file_check: file_check(flags, &config),
             client_ca: path("authentication.x509.clientCAFile", "client-ca-file"),
-            access: Access::read(flags, &config)?,
-            rotation: Rotation::read(flags, &config)?,
+            access: Access::from_flags(flags, &config)?,
+            rotation: Rotation::from_flags(flags, &config)?,
             port: number("port", "port", 10250)?,
             healthz_port: number("healthzPort", "healthz-port", 10248)?,
             runtime_endpoint: if endpoint.is_empty() {

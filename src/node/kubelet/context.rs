@@ -1,16 +1,20 @@
 //! What the kubelet's tasks share.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
+use component::Clock;
+use jiff::Timestamp;
 use kube_api::{object, resources::Resource};
 use serde_json::Value;
 use tokio::sync::watch;
 
-use crate::{config::Config, events::Recorder, runtime::Health};
+use crate::{config::Config, events::Recorder, paths::Paths, runtime::Health};
 
 pub struct Context {
     pub config: Config,
+    pub clock: Clock,
+    pub paths: Paths,
     pub client: kube_client::Client,
     pub runtime: cri::Client,
     pub recorder: Recorder,
@@ -20,6 +24,17 @@ pub struct Context {
 }
 
 impl Context {
+    /// The current time.
+    pub fn now(&self) -> Timestamp {
+        Timestamp::from_microsecond(self.clock.now_us()).unwrap_or_default()
+    }
+
+    /// The time since a timestamp of the runtime.
+    pub fn since(&self, time_ns: i64) -> Duration {
+        let elapsed_ns = self.now().as_nanosecond() - i128::from(time_ns);
+        Duration::from_nanos(elapsed_ns.try_into().unwrap_or(0))
+    }
+
     /// Gets the ConfigMap or Secret that `reference` names. It is null if it is missing and optional.
     pub async fn referenced(
         &self,
@@ -30,11 +45,7 @@ impl Context {
         let name = reference["secretName"]
             .as_str()
             .unwrap_or(object::text(reference, "name"));
-        match self
-            .client
-            .get_path(&kind.path(object::namespace(pod), name))
-            .await
-        {
+        match self.client.get(kind, object::namespace(pod), name).await {
             Ok(found) => Ok(found),
             Err(error) if !error.is_not_found() => Err(error.to_string()),
             Err(_) if object::flag(reference, "optional") => Ok(Value::Null),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use component::Clock;
 use kube_api::object;
 use kube_client::{Client, EventSink};
 use serde_json::{Value, json};
@@ -13,22 +14,23 @@ const DELAY: Duration = Duration::from_millis(20);
 #[derive(Clone)]
 pub struct Recorder {
     events: EventSink,
+    clock: Clock,
     node: String,
 }
 
 impl Recorder {
-    pub fn new(client: Client, node: &str) -> Self {
+    pub fn new(client: Client, clock: Clock, node: &str) -> Self {
         let events = EventSink::start(client, DELAY);
         Self {
             events,
+            clock,
             node: node.to_owned(),
         }
     }
 
     /// `kind` is `Normal` or `Warning`; `container` is empty for the Pod itself.
     pub fn record(&self, about: &Value, container: &str, kind: &str, reason: &str, message: &str) {
-        let now = jiff::Timestamp::now();
-        let seconds = kube_api::time::rfc3339(now.as_second());
+        let (now_us, seconds) = (self.clock.now_us(), self.clock.rfc3339());
         let namespace = match object::namespace(about) {
             "" => "default",
             namespace => namespace,
@@ -50,7 +52,7 @@ impl Recorder {
                 involved["fieldPath"] = json!(format!("spec.{field}{{{container}}}"));
             }
         }
-        let name = format!("{}.{:x}", object::name(about), now.as_nanosecond());
+        let name = format!("{}.{:x}", object::name(about), now_us * 1000);
         let event = json!({
             "apiVersion": "v1",
             "count": 1,

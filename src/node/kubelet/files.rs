@@ -6,23 +6,25 @@ use std::{
     time::Duration,
 };
 
+use component::Clock;
 use notify::{RecursiveMode, Watcher};
 use serde_json::Value;
 use tokio::sync::mpsc;
 
-use crate::manifest;
+use crate::manifest::{self, Error};
 
 /// The debounce delay for bursts of changes, such as an editor's rename and write.
-const SETTLE: Duration = Duration::from_millis(20);
+const DEBOUNCE: Duration = Duration::from_millis(20);
 
 /// How often to check whether the directory has been replaced.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_PERIOD: Duration = Duration::from_secs(1);
 
 /// Sends the full list of static Pods whenever it may have changed, until the receiver is dropped.
 pub async fn watch(
     dir: PathBuf,
     node: String,
     check_every: Duration,
+    clock: Clock,
     pods: mpsc::UnboundedSender<Vec<Value>>,
 ) {
     let (changed, mut changes) = mpsc::unbounded_channel();
@@ -49,14 +51,14 @@ pub async fn watch(
         {
             watched = Some(identity);
         }
-        if pods.send(read(&dir, &node)).is_err() {
+        if pods.send(read(&dir, &node, &clock.rfc3339())).is_err() {
             return;
         }
         let due = tokio::time::Instant::now() + check_every;
         loop {
-            match tokio::time::timeout(LOOK, changes.recv()).await {
+            match tokio::time::timeout(POLL_PERIOD, changes.recv()).await {
                 Ok(_) => {
-                    tokio::time::sleep(SETTLE).await;
+                    tokio::time::sleep(DEBOUNCE).await;
                     while changes.try_recv().is_ok() {}
                     break;
                 }
@@ -83,7 +85,7 @@ fn identity(dir: &Path) -> Option<(u64, u64)> {
 }
 
 /// Reads all manifests. Like the real kubelet, logs invalid files every time and skips them.
-fn read(dir: &Path, node: &str) -> Vec<Value> {
+fn read(dir: &Path, node: &str, now: &str) -> Vec<Value> {
     let mut files: Vec<PathBuf> = match std::fs::read_dir(dir) {
         Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
         Err(error) => {
@@ -100,7 +102,7 @@ fn read(dir: &Path, node: &str) -> Vec<Value> {
         }
     };
     files.sort();
-    let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
+
     let mut pods = Vec::new();
     for file in files {
         let name = file
@@ -113,22 +115,23 @@ fn read(dir: &Path, node: &str) -> Vec<Value> {
             continue;
         }
         let parsed = std::fs::read_to_string(&file)
-            .map_err(|error| error.to_string())
-            .and_then(|text| manifest::parse(&name, &text, node, &now));
+            .map_err(|error| Error::Parse(error.to_string()))
+            .and_then(|text| manifest::parse(&name, &text, node, now));
         match parsed {
             Ok(pod) => pods.push(pod),
-            Err(reason) => complain(&file, &reason),
+            Err(error) => log_error(&file, error),
         }
     }
     pods
 }
 
-fn complain(file: &Path, reason: &str) {
+fn log_error(file: &Path, error: Error) {
     let path = file.display().to_string();
-    // Validation errors are logged without the "couldn't parse" wrapper.
-    let error = match reason.starts_with("invalid pod: [") {
-        true => reason.to_owned(),
-        false => format!("{path}: couldn't parse as pod({reason}), please check config file"),
+    let error = match error {
+        Error::Invalid(errors) => format!("invalid pod: [{}]", errors.join(", ")),
+        Error::Parse(why) => {
+            format!("{path}: couldn't parse as pod({why}), please check config file")
+        }
     };
     go::klog::error_s(
         "Could not process manifest file",
@@ -144,7 +147,7 @@ mod tests {
                        - name: c\n    image: nginx\n";
 
     #[test]
-    fn files_that_are_no_pods_are_left_out() {
+    fn invalid_and_hidden_files_are_skipped() {
         let dir = tempfile::tempdir().unwrap();
         for (name, text) in [
             ("a.yaml", POD),
@@ -155,12 +158,12 @@ mod tests {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
         // As with the real kubelet, a backup copy is a second Pod of the same name.
-        assert_eq!(read(dir.path(), "node01").len(), 2);
-        assert!(read(&dir.path().join("absent"), "node01").is_empty());
+        assert_eq!(read(dir.path(), "node01", "").len(), 2);
+        assert!(read(&dir.path().join("absent"), "node01", "").is_empty());
     }
 
     #[tokio::test]
-    async fn a_folder_that_is_replaced_is_watched_again() {
+    async fn a_replaced_directory_is_watched_again() {
         let dir = tempfile::tempdir().unwrap();
         let manifests = dir.path().join("manifests");
         std::fs::create_dir(&manifests).unwrap();
@@ -169,6 +172,7 @@ mod tests {
             manifests.clone(),
             "node01".into(),
             Duration::from_secs(600),
+            Clock::System,
             sender,
         );
         tokio::spawn(watching);

@@ -9,16 +9,14 @@ use std::{
 };
 
 use kube_api::{object, resources};
-use kube_client::Change;
+use kube_client::{Change, Phase, Pod};
 use serde_json::Value;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
     context::Context,
     manifest::{CONFIG_MIRROR, CONFIG_SOURCE, is_static},
-    node::Known,
     pods::Pods,
-    state,
     status::StatusUpdate,
     worker::{Handle, Report},
 };
@@ -50,7 +48,8 @@ pub struct Kubelet {
     context: Arc<Context>,
     reports: mpsc::UnboundedSender<Report>,
     statuses: mpsc::UnboundedSender<StatusUpdate>,
-    node: watch::Receiver<Known>,
+    /// Empty until the node is registered.
+    node_uid: watch::Receiver<String>,
     published: Pods,
     /// By UID; a static Pod's is its hash.
     pods: HashMap<String, Entry>,
@@ -61,16 +60,11 @@ pub struct Kubelet {
     /// Mirror Pods that the API has, by namespace/name.
     mirrors: HashMap<String, Value>,
     /// Mirror Pods that are being created.
-    making: HashSet<String>,
+    creating_mirrors: HashSet<String>,
     /// The UIDs of the API's Pods that were not admitted.
     rejected: HashSet<String>,
     /// Whether the first Pod list has arrived from the API.
     listed: bool,
-}
-
-/// The current time in RFC 3339 format.
-fn now() -> String {
-    kube_api::time::rfc3339(jiff::Timestamp::now().as_second())
 }
 
 /// Starts the tasks that feed the loop, and runs it forever.
@@ -79,8 +73,8 @@ pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) 
     let (files, mut manifests) = mpsc::unbounded_channel();
     let (changes, mut changed) = mpsc::unbounded_channel();
     let (exits, mut exited) = mpsc::unbounded_channel();
-    let (statuses, pushes) = mpsc::unbounded_channel();
-    let (known, node) = watch::channel(Known::default());
+    let (statuses, updates) = mpsc::unbounded_channel();
+    let (registered, node_uid) = watch::channel(String::new());
     let Context {
         config,
         client,
@@ -92,6 +86,7 @@ pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) 
             config.manifests.clone(),
             config.node.clone(),
             config.file_check,
+            context.clock,
             files,
         ));
     } else {
@@ -103,19 +98,19 @@ pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) 
         config.node.clone(),
         changes,
     ));
-    tokio::spawn(crate::status::run(client.clone(), pushes));
-    tokio::spawn(crate::node::run(context.clone(), known));
+    tokio::spawn(crate::status::run(client.clone(), updates));
+    tokio::spawn(crate::node::run(context.clone(), registered));
     let mut kubelet = Kubelet {
         context,
         reports,
         statuses,
-        node,
+        node_uid,
         published,
         leftovers,
         pods: HashMap::new(),
         pending: Vec::new(),
         mirrors: HashMap::new(),
-        making: HashSet::new(),
+        creating_mirrors: HashSet::new(),
         rejected: HashSet::new(),
         listed: false,
     };
@@ -125,11 +120,11 @@ pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) 
             Some(pods) = manifests.recv() => kubelet.set_static(pods),
             Some(change) = changed.recv() => {
                 kubelet.check_affinity(&change).await;
-                kubelet.change(change);
+                kubelet.handle_change(change);
             }
-            Some(report) = reported.recv() => kubelet.receive(report),
+            Some(report) = reported.recv() => kubelet.handle_report(report),
             Some(uid) = exited.recv() => kubelet.wake(uid.as_deref()),
-            Ok(()) = kubelet.node.changed() => kubelet.make_mirrors(),
+            Ok(()) = kubelet.node_uid.changed() => kubelet.sync_mirrors(),
         }
     }
 }
@@ -147,7 +142,7 @@ impl Kubelet {
     /// Replaces the set of static Pods.
     fn set_static(&mut self, pods: Vec<Value>) {
         self.retain(true, &pods);
-        self.pending.retain(|pod| has(&pods, pod));
+        self.pending.retain(|pod| contains(&pods, pod));
         // Of several manifests with one name, the first gets to run.
         self.stop_leftovers(true, &|left| {
             let first = pods
@@ -155,13 +150,13 @@ impl Kubelet {
                 .find(|pod| object::key(pod) == object::key(left));
             first.is_some_and(|pod| object::uid(pod) == object::uid(left))
         });
-        self.leftovers.retain(|left| !has(&pods, left));
+        self.leftovers.retain(|left| !contains(&pods, left));
         for pod in pods {
             let runs = self
                 .pods
                 .get(object::uid(&pod))
                 .is_some_and(|entry| !entry.is_gone);
-            if !runs && !has(&self.pending, &pod) {
+            if !runs && !contains(&self.pending, &pod) {
                 self.pending.push(pod);
             }
         }
@@ -182,23 +177,23 @@ impl Kubelet {
                 self.start(Arc::new(pod));
             }
         }
-        self.make_mirrors();
+        self.sync_mirrors();
     }
 
     /// Stops the static Pods, or the others, that aren't in `wanted`.
-    fn retain(&mut self, of_files: bool, wanted: &[Value]) {
+    fn retain(&mut self, static_pods: bool, wanted: &[Value]) {
         let pods = self.pods.values().map(|entry| entry.pod.clone());
         for pod in pods
-            .filter(|pod| is_static(pod) == of_files && !has(wanted, pod))
+            .filter(|pod| is_static(pod) == static_pods && !contains(wanted, pod))
             .collect::<Vec<_>>()
         {
-            self.vanished(&pod);
+            self.remove(&pod);
         }
     }
 
-    fn stop_leftovers(&mut self, of_files: bool, is_wanted: &dyn Fn(&Value) -> bool) {
+    fn stop_leftovers(&mut self, static_pods: bool, is_wanted: &dyn Fn(&Value) -> bool) {
         for pod in std::mem::take(&mut self.leftovers) {
-            if is_static(&pod) != of_files {
+            if is_static(&pod) != static_pods {
                 self.leftovers.push(pod);
             } else if !is_wanted(&pod) && !self.pods.contains_key(object::uid(&pod)) {
                 self.spawn(Arc::new(pod), true);
@@ -207,9 +202,7 @@ impl Kubelet {
     }
 
     fn start(&mut self, pod: Arc<Value>) {
-        if object::is_deleting(&pod)
-            || state::is_terminal(&pod["status"])
-            || self.admit(&pod, is_static(&pod))
+        if object::is_deleting(&pod) || Pod(&pod).is_finished() || self.admit(&pod, is_static(&pod))
         {
             self.spawn(pod.clone(), false);
             self.publish(object::uid(&pod));
@@ -236,25 +229,25 @@ impl Kubelet {
         );
     }
 
-    fn receive(&mut self, report: Report) {
+    fn handle_report(&mut self, report: Report) {
         match report {
             Report::Status { uid, status } => {
                 if let Some(entry) = self.pods.get_mut(&uid) {
                     entry.status = status;
                 }
                 self.publish(&uid);
-                self.push(&uid);
+                self.queue_status(&uid);
             }
             Report::Stopped { uid } => {
                 if let Some(entry) = self.pods.get_mut(&uid) {
                     entry.is_stopped = true;
                 }
-                self.settle(&uid);
+                self.finish_termination(&uid);
             }
-            Report::MirrorCreated { name, again } => {
-                self.making.remove(&name);
-                if again {
-                    self.make_mirrors();
+            Report::MirrorCreated { name, retry } => {
+                self.creating_mirrors.remove(&name);
+                if retry {
+                    self.sync_mirrors();
                 }
             }
         }
@@ -270,14 +263,14 @@ impl Kubelet {
     }
 
     /// Queues a Pod's status for the API.
-    fn push(&self, uid: &str) {
+    fn queue_status(&self, uid: &str) {
         let Some(entry) = self.pods.get(uid).filter(|entry| !entry.is_gone) else {
             return;
         };
         // A Pod that an etcd restore has brought back must not be reported as ended.
         let is_back = entry.worker.is_stopping() && !object::is_deleting(&entry.pod);
         let subject = if is_static(&entry.pod) {
-            self.mirror_of(entry)
+            self.mirror_for(entry)
         } else {
             Some(&*entry.pod)
         };
@@ -295,7 +288,7 @@ impl Kubelet {
     }
 
     /// If a Pod has been torn down: completes its deletion, forgets it, or starts it again.
-    fn settle(&mut self, uid: &str) {
+    fn finish_termination(&mut self, uid: &str) {
         let Some(entry) = self.pods.get(uid).filter(|entry| entry.is_stopped) else {
             return;
         };
@@ -312,18 +305,18 @@ impl Kubelet {
         } else if !object::is_deleting(&pod) {
             self.pods.remove(uid);
             self.start(pod);
-        } else if grace_seconds(&pod) > 0 || !state::is_terminal(&pod["status"]) {
-            self.push(uid);
+        } else if grace_seconds(&pod) > 0 || !Pod(&pod).is_finished() {
+            self.queue_status(uid);
         }
     }
 
-    fn change(&mut self, change: Change) {
+    fn handle_change(&mut self, change: Change) {
         match change {
             Change::Listed(mut pods) => {
                 self.mirrors.clear();
                 self.rejected.clear();
                 self.retain(false, &pods);
-                self.stop_leftovers(false, &|left| has(&pods, left));
+                self.stop_leftovers(false, &|left| contains(&pods, left));
                 // Older Pods are admitted first, because they may be running already.
                 pods.sort_by_cached_key(|pod| {
                     object::text(pod, "metadata.creationTimestamp").to_owned()
@@ -332,24 +325,24 @@ impl Kubelet {
                     let uid = object::uid(&pod).to_owned();
                     self.apply(pod);
                     // The API may have lost earlier status updates.
-                    self.push(&uid);
+                    self.queue_status(&uid);
                 }
                 self.listed = true;
-                self.make_mirrors();
+                self.sync_mirrors();
             }
             Change::Applied(pod) => self.apply(pod),
             Change::Deleted(pod) if object::annotation(&pod, CONFIG_MIRROR).is_empty() => {
-                self.vanished(&pod)
+                self.remove(&pod)
             }
             Change::Deleted(mirror) => {
                 self.mirrors.remove(&object::key(&mirror));
-                self.make_mirrors();
+                self.sync_mirrors();
             }
         }
     }
 
     /// Stops a Pod that its source no longer has.
-    fn vanished(&mut self, pod: &Value) {
+    fn remove(&mut self, pod: &Value) {
         let uid = object::uid(pod);
         self.rejected.remove(uid);
         self.published.remove(uid);
@@ -357,7 +350,7 @@ impl Kubelet {
             entry.is_gone = true;
             entry.worker.stop(grace_seconds(pod));
         }
-        self.settle(uid);
+        self.finish_termination(uid);
     }
 
     fn apply(&mut self, mut pod: Value) {
@@ -378,19 +371,17 @@ impl Kubelet {
         }
         // Detect a status that was overwritten by a controller or an etcd restore.
         let ours = serde_json::json!({"status": entry.status()});
-        let phase = &pod["status"]["phase"];
-        let differs = *phase != ours["status"]["phase"]
-            || object::is_condition_true(&pod, "Ready")
-                != object::is_condition_true(&ours, "Ready");
-        if differs && phase != "Pending" {
-            self.push(uid);
+        let (ours, theirs) = (Pod(&ours), Pod(&pod));
+        let differs = ours.phase() != theirs.phase() || ours.is_ready() != theirs.is_ready();
+        if differs && !theirs.is_in(Phase::Pending) {
+            self.queue_status(uid);
         }
         self.publish(uid);
-        self.settle(uid);
+        self.finish_termination(uid);
     }
 }
 
-fn has(pods: &[Value], pod: &Value) -> bool {
+fn contains(pods: &[Value], pod: &Value) -> bool {
     pods.iter()
         .any(|other| object::uid(other) == object::uid(pod))
 }
@@ -398,7 +389,7 @@ fn has(pods: &[Value], pod: &Value) -> bool {
 fn grace_seconds(pod: &Value) -> u64 {
     pod["metadata"]["deletionGracePeriodSeconds"]
         .as_u64()
-        .unwrap_or(state::grace_seconds(pod))
+        .unwrap_or(Pod(pod).grace_seconds())
 }
 
 fn path(pod: &Value) -> String {

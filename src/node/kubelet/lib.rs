@@ -27,15 +27,16 @@ mod worker;
 
 use std::{ffi::OsString, process::ExitCode, sync::Arc, time::Duration};
 
+use component::Clock;
 use kube_client::Client;
 use tokio::sync::watch;
 
-use crate::{config::Config, context::Context, pods::Pods};
+use crate::{config::Config, context::Context, paths::Paths, pods::Pods};
 
 /// How long to wait for blocking tasks on exit.
-const LAST_LIMIT: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The `kubelet` program; `args[0]` is its name.
+/// Runs `kubelet`; `args[0]` is its name.
 pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
     let args: Vec<String> = args
         .into_iter()
@@ -53,48 +54,44 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let hostname = nix::unistd::gethostname().unwrap_or_default();
-    let config = match flags.and_then(|flags| Config::read(&flags, &hostname.to_string_lossy())) {
-        Ok(config) => config,
-        Err(reason) => {
-            go::klog::error_s("command failed", &[("err", &reason)]);
-            return ExitCode::FAILURE;
-        }
-    };
+    let config =
+        match flags.and_then(|flags| Config::from_flags(&flags, &hostname.to_string_lossy())) {
+            Ok(config) => config,
+            Err(reason) => return fail(&reason),
+        };
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .max_blocking_threads(4)
         .enable_all()
         .build();
-    let runtime = match runtime {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            go::klog::error_s("command failed", &[("err", &error.to_string())]);
-            return ExitCode::FAILURE;
-        }
-    };
-    let code = match runtime.block_on(run(config)) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(reason) => {
-            go::klog::error_s("command failed", &[("err", &reason)]);
-            ExitCode::FAILURE
-        }
-    };
-    // A container that is being started or removed must not delay the exit.
-    runtime.shutdown_timeout(LAST_LIMIT);
-    code
+    let outcome = runtime
+        .map_err(|error| error.to_string())
+        .and_then(|runtime| {
+            let outcome = runtime.block_on(run(config, Clock::System));
+            // A container that is being started or removed must not delay the exit.
+            runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+            outcome
+        });
+    outcome.map_or_else(|reason| fail(&reason), |()| ExitCode::SUCCESS)
+}
+
+fn fail(reason: &str) -> ExitCode {
+    go::klog::error_s("command failed", &[("err", reason)]);
+    ExitCode::FAILURE
 }
 
 /// Runs until SIGTERM. The containers keep running after that.
-async fn run(config: Config) -> Result<(), String> {
+async fn run(config: Config, clock: Clock) -> Result<(), String> {
     let client = Client::new(kube_client::Config {
         timeout: Some(Duration::from_secs(10)),
-        ..access(&config)?
+        ..client_config(&config)?
     });
     let failed = |why: String| format!("failed to run Kubelet: {why}");
     let (runtime, health) = runtime::connect(&config.runtime_endpoint)
         .await
         .map_err(failed)?;
-    let leftovers = runtime::leftovers(&runtime)
+    let paths = Paths("/".into());
+    let leftovers = runtime::leftovers(&runtime, &paths)
         .await
         .map_err(|error| failed(cri::describe(error)))?;
     let mut terminate = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())
@@ -104,21 +101,19 @@ async fn run(config: Config) -> Result<(), String> {
     let pods = Pods::default();
     tokio::spawn(runtime::monitor(runtime.clone(), health_sender));
     tokio::spawn(pods::watch_services(client.clone(), services_sender));
-    tokio::spawn(server::run(
-        config.clone(),
-        client.clone(),
-        pods.clone(),
-        runtime.clone(),
-    ));
-    let recorder = events::Recorder::new(client.clone(), &config.node);
+
+    let recorder = events::Recorder::new(client.clone(), clock, &config.node);
     let context = Arc::new(Context {
         config,
+        clock,
+        paths,
         client,
         runtime,
         recorder,
         health,
         services,
     });
+    tokio::spawn(server::run(context.clone(), pods.clone()));
     go::klog::info_s("Started kubelet", &[]);
     tokio::select! {
         () = kubelet::run(context, pods, leftovers) => {}
@@ -129,7 +124,7 @@ async fn run(config: Config) -> Result<(), String> {
 
 /// Checks the client CA and loads the kubeconfig. On failure the kubelet exits, and its unit keeps
 /// restarting it.
-fn access(config: &Config) -> Result<kube_client::Config, String> {
+fn client_config(config: &Config) -> Result<kube_client::Config, String> {
     let stat = |path: &std::path::Path| std::fs::metadata(path).map_err(|error| go::errno(&error));
     if let Err(why) = stat(&config.client_ca)
         && !config.client_ca.as_os_str().is_empty()

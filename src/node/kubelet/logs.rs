@@ -11,9 +11,7 @@ use cri::log::{Options, Reader};
 use kube_api::object;
 use serde_json::Value;
 
-use crate::{config::Rotation, paths};
-
-const LINKS: &str = "/var/log/containers";
+use crate::{context::Context, paths::Paths};
 
 /// The log of one run of a container.
 pub struct Log {
@@ -22,16 +20,19 @@ pub struct Log {
 }
 
 impl Log {
-    pub fn new(pod: &Value, container: &str, attempt: u32, id: &str) -> Self {
+    pub fn new(paths: &Paths, pod: &Value, container: &str, attempt: u32, id: &str) -> Self {
         let (name, namespace) = (object::name(pod), object::namespace(pod));
+        let link = format!("{name}_{namespace}_{container}-{id}.log");
         Self {
-            file: paths::log_dir(pod).join(format!("{container}/{attempt}.log")),
-            link: format!("{LINKS}/{name}_{namespace}_{container}-{id}.log").into(),
+            file: paths
+                .log_dir(pod)
+                .join(format!("{container}/{attempt}.log")),
+            link: paths.log_links().join(link),
         }
     }
 
     pub fn create_link(&self) {
-        let _ = fs::create_dir_all(LINKS);
+        let _ = self.link.parent().map(fs::create_dir_all);
         let _ = std::os::unix::fs::symlink(&self.file, &self.link);
     }
 
@@ -50,7 +51,8 @@ impl Log {
     }
 
     /// Renames the file if it is too large. Returns whether the runtime must reopen it.
-    pub fn rotate(&self, rotation: Rotation) -> bool {
+    pub fn rotate(&self, context: &Context) -> bool {
+        let rotation = context.config.rotation;
         let Ok(metadata) = fs::metadata(&self.file) else {
             return true;
         };
@@ -60,9 +62,7 @@ impl Log {
         for file in self.rotated().iter().rev().skip(rotation.max_files - 2) {
             let _ = fs::remove_file(file);
         }
-        let extension = jiff::Timestamp::now()
-            .strftime("log.%Y%m%d-%H%M%S")
-            .to_string();
+        let extension = context.now().strftime("log.%Y%m%d-%H%M%S").to_string();
         fs::rename(&self.file, self.file.with_extension(extension)).is_ok()
     }
 

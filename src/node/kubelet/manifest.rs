@@ -15,37 +15,38 @@ pub fn is_static(pod: &Value) -> bool {
     object::annotation(pod, CONFIG_SOURCE) == "file"
 }
 
+/// Why a file isn't a valid static Pod.
+#[derive(Debug)]
+pub enum Error {
+    Parse(String),
+    /// The validation errors.
+    Invalid(Vec<String>),
+}
+
 /// Parses a manifest. `now` is when the file was seen, in RFC 3339 format.
-///
-/// # Errors
-/// A log message that says why the file isn't a valid static Pod.
-pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, String> {
-    let mut documents = go::yaml::parse_documents(text).map_err(|error| error.to_string())?;
+pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Error> {
+    let mut documents = go::yaml::parse_documents(text).map_err(|e| Error::Parse(e.to_string()))?;
     documents.retain(|document| !document.is_null());
     if documents.len() != 1 {
-        return Err(format!(
-            "expected one Pod, found {} documents",
-            documents.len()
-        ));
+        let message = format!("expected one Pod, found {} documents", documents.len());
+        return Err(Error::Parse(message));
     }
     let mut pod = documents.remove(0);
-    if object::text(&pod, "apiVersion") != "v1" || object::text(&pod, "kind") != "Pod" {
-        return Err(format!(
-            "invalid pod: apiVersion {:?}, kind {:?}",
-            object::text(&pod, "apiVersion"),
-            object::text(&pod, "kind")
-        ));
+    let invalid = |why: &str| Err(Error::Parse(format!("invalid pod: {why}")));
+    let [version, kind] = ["apiVersion", "kind"].map(|field| object::text(&pod, field));
+    if (version, kind) != ("v1", "Pod") {
+        return invalid(&format!("apiVersion {version:?}, kind {kind:?}"));
     }
     let name = object::name(&pod).to_owned();
     if name.is_empty() {
-        return Err("invalid pod: metadata.name: Required value".into());
+        return invalid("metadata.name: Required value");
     }
     if object::list(&pod, "spec.containers").is_empty() {
-        return Err("invalid pod: spec.containers: Required value".into());
+        return invalid("spec.containers: Required value");
     }
-    let mistakes = mistakes(&pod);
-    if !mistakes.is_empty() {
-        return Err(format!("invalid pod: [{}]", mistakes.join(", ")));
+    let errors = validate(&pod);
+    if !errors.is_empty() {
+        return Err(Error::Invalid(errors));
     }
     // Hash the parsed Pod, so that editing a comment doesn't restart it. Include the file name, so
     // that two identical files are two Pods.
@@ -79,15 +80,15 @@ pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Str
 }
 
 /// A Pod's validation errors (Kubernetes 1.32 `pkg/apis/core/validation`).
-fn mistakes(pod: &Value) -> Vec<String> {
-    let mut mistakes = Vec::new();
+fn validate(pod: &Value) -> Vec<String> {
+    let mut errors = Vec::new();
     let volumes: Vec<&str> = object::list(pod, "spec.volumes")
         .iter()
         .map(|volume| object::text(volume, "name"))
         .collect();
     for (index, name) in volumes.iter().enumerate() {
         if volumes[..index].contains(name) {
-            mistakes.push(format!(
+            errors.push(format!(
                 "spec.volumes[{index}].name: Duplicate value: {name:?}"
             ));
         }
@@ -96,21 +97,21 @@ fn mistakes(pod: &Value) -> Vec<String> {
         let path = format!("spec.containers[{index}]");
         for key in ["name", "image"] {
             if object::text(container, key).is_empty() {
-                mistakes.push(format!("{path}.{key}: Required value"));
+                errors.push(format!("{path}.{key}: Required value"));
             }
         }
         for (at, mount) in object::list(container, "volumeMounts").iter().enumerate() {
             let name = object::text(mount, "name");
             let path = format!("{path}.volumeMounts[{at}]");
             if !volumes.contains(&name) {
-                mistakes.push(format!("{path}.name: Not found: {name:?}"));
+                errors.push(format!("{path}.name: Not found: {name:?}"));
             }
             if object::text(mount, "mountPath").is_empty() {
-                mistakes.push(format!("{path}.mountPath: Required value"));
+                errors.push(format!("{path}.mountPath: Required value"));
             }
         }
     }
-    mistakes
+    errors
 }
 
 /// Builds the mirror Pod for a static Pod.
@@ -142,7 +143,7 @@ mod tests {
                        spec:\n  containers:\n  - name: etcd\n    image: registry.k8s.io/etcd:3.5.16-0\n";
 
     #[test]
-    fn a_static_pod_is_named_after_its_node_and_identified_by_its_text() {
+    fn the_name_has_the_node_and_the_uid_hashes_the_content() {
         let pod = parse("etcd.yaml", POD, "controlplane", "now").unwrap();
         assert_eq!(object::name(&pod), "etcd-controlplane");
         let edited = parse(
@@ -170,11 +171,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_pod_is_refused_with_words() {
-        for (text, says) in [
+    fn invalid_manifests_are_rejected() {
+        for (text, expected) in [
             ("", "found 0 documents"),
             ("a: [", ""),
-            ("kind: Service\napiVersion: v1\n", "kind \"Service\""),
+            ("kind: Service\napiVersion: v1\n", r#"kind \"Service\""#),
             ("kind: Pod\napiVersion: v1\n", "metadata.name"),
             (
                 "kind: Pod\napiVersion: v1\nmetadata: {name: x}\n",
@@ -187,11 +188,11 @@ mod tests {
             (
                 "kind: Pod\napiVersion: v1\nmetadata: {name: x}\nspec: {containers: [{name: x, \
                  image: nginx, volumeMounts: [{name: data, mountPath: /x}]}]}\n",
-                "invalid pod: [spec.containers[0].volumeMounts[0].name: Not found: \"data\"]",
+                "Invalid([\"spec.containers[0].volumeMounts[0].name: Not found: \\\"data\\\"\"])",
             ),
         ] {
-            let error = parse("x.yaml", text, "node01", "now").unwrap_err();
-            assert!(error.contains(says), "{text:?}: {error}");
+            let error = format!("{:?}", parse("x.yaml", text, "node01", "now").unwrap_err());
+            assert!(error.contains(expected), "{text:?}: {error}");
         }
     }
 }

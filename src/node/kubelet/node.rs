@@ -3,19 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use kube_api::object;
-use kube_api::resources;
-use kube_client::Client;
+use kube_api::resources::{LEASES, NODES};
+use kube_client::{ConditionStatus, Node, Result};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use crate::{config::Config, context::Context, events::Recorder, runtime::Health};
-
-/// The fields of the Node object that the kubelet needs.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Known {
-    /// Empty until the node is registered.
-    pub uid: String,
-}
+use crate::{context::Context, events::Recorder, runtime::Health};
 
 /// How often the lease is renewed, and the status with it.
 const HEARTBEAT: Duration = Duration::from_secs(10);
@@ -24,15 +17,10 @@ const HEARTBEAT: Duration = Duration::from_secs(10);
 /// cluster does. Without the file, the controller manager assigns one.
 const POD_CIDR_FILE: &str = "/var/lib/kubedrill/pod-cidr";
 
-/// Registers the node, sends heartbeats, and publishes changes to `known`. As with the real
+/// Registers the node, sends heartbeats, and publishes its UID. As with the real
 /// kubelet, a deleted Node isn't registered again until the kubelet restarts.
-pub async fn run(context: Arc<Context>, known: watch::Sender<Known>) {
-    let Context {
-        client,
-        config,
-        recorder,
-        ..
-    } = &*context;
+pub async fn run(context: Arc<Context>, uid: watch::Sender<String>) {
+    let config = &context.config;
     let mut changes = context.health.clone();
     let mut previous = None;
     let mut pause = Duration::from_millis(20);
@@ -40,15 +28,11 @@ pub async fn run(context: Arc<Context>, known: watch::Sender<Known>) {
     loop {
         let registered = previous.is_some();
         let health = changes.borrow_and_update().clone();
-        let outcome = heartbeat(client, config, &health, &known, registered).await;
+        let outcome = heartbeat(&context, &health, &uid, registered).await;
         match outcome {
             Ok(node) => {
-                record_events(
-                    recorder,
-                    previous.as_ref(),
-                    &node,
-                    health.problem().is_none(),
-                );
+                let is_ready = health.problem().is_none();
+                record_events(&context.recorder, previous.as_ref(), &node, is_ready);
                 previous = Some(node);
                 (pause, failures) = (Duration::from_millis(20), 0);
                 let _ = tokio::time::timeout(HEARTBEAT, changes.changed()).await;
@@ -97,7 +81,7 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value, is
             "Updated Node Allocatable limit across pods",
         );
     }
-    let was_ready = object::is_condition_true(node, "Ready");
+    let was_ready = Node(node).readiness() == Some(ConditionStatus::True);
     if was_ready && !is_ready {
         status_is("NodeNotReady");
     }
@@ -107,7 +91,7 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value, is
         status_is("NodeHasSufficientPID");
         status_is("NodeReady");
     }
-    let is_cordoned = |node: &Value| object::flag(node, "spec.unschedulable");
+    let is_cordoned = |node: &Value| Node(node).is_unschedulable();
     match (previous.is_some_and(is_cordoned), is_cordoned(node)) {
         (false, true) => status_is("NodeNotSchedulable"),
         (true, false) => status_is("NodeSchedulable"),
@@ -117,52 +101,36 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value, is
 
 /// Returns the Node as it was before the heartbeat.
 async fn heartbeat(
-    client: &Client,
-    config: &Config,
+    context: &Context,
     health: &Health,
-    known: &watch::Sender<Known>,
+    uid: &watch::Sender<String>,
     registered: bool,
-) -> Result<Value, kube_client::Error> {
-    let path = resources::NODES.path("", &config.node);
-    let node = match client.get_path(&path).await {
-        Ok(node) => node,
+) -> Result<Value> {
+    let (client, name) = (&context.client, &context.config.node);
+    let node = match client.get(&NODES, "", name).await {
         Err(error) if error.is_not_found() && !registered => {
-            go::klog::info_s("Attempting to register node", &[("node", &config.node)]);
-            let node = client
-                .post_path(
-                    &resources::NODES.path("", ""),
-                    &registration(config, health),
-                )
-                .await?;
-            go::klog::info_s("Successfully registered node", &[("node", &config.node)]);
+            go::klog::info_s("Attempting to register node", &[("node", name)]);
+            let new = registration(context, health);
+            let node = client.create(&NODES, "", new).await?;
+            go::klog::info_s("Successfully registered node", &[("node", name)]);
             node
         }
-        Err(error) => return Err(error),
+        found => found?,
     };
-    let now = Known {
-        uid: object::uid(&node).to_owned(),
-    };
-    known.send_if_modified(|known| {
-        let changed = *known != now;
-        *known = now;
-        changed
-    });
-    let status = json!({ "status": status(config, health, object::at(&node, "status")) });
-    client
-        .patch_path(&format!("{path}/status"), &status)
-        .await?;
-    renew_lease(client, config, object::uid(&node)).await?;
+    if *uid.borrow() != object::uid(&node) {
+        uid.send_replace(object::uid(&node).to_owned());
+    }
+    let status = json!({ "status": status(context, health, &node["status"]) });
+    client.patch(&NODES, "", name, "status", &status).await?;
+    renew_lease(context, object::uid(&node)).await?;
     Ok(node)
 }
 
-async fn renew_lease(
-    client: &Client,
-    config: &Config,
-    uid: &str,
-) -> Result<(), kube_client::Error> {
-    let leases = &resources::LEASES.path("kube-node-lease", "");
+async fn renew_lease(context: &Context, uid: &str) -> Result<()> {
+    let Context { client, config, .. } = context;
+    let leases = &LEASES.path("kube-node-lease", "");
     let path = format!("{leases}/{}", config.node);
-    let now = kube_api::time::rfc3339_micro(jiff::Timestamp::now().as_microsecond());
+    let now = kube_api::time::rfc3339_micro(context.clock.now_us());
     let spec = json!({
         "holderIdentity": config.node, "leaseDurationSeconds": 40, "renewTime": now,
     });
@@ -187,7 +155,8 @@ async fn renew_lease(
     }
 }
 
-fn registration(config: &Config, health: &Health) -> Value {
+fn registration(context: &Context, health: &Health) -> Value {
+    let config = &context.config;
     let labels = json!({
         "beta.kubernetes.io/arch": "amd64",
         "beta.kubernetes.io/os": "linux",
@@ -196,8 +165,6 @@ fn registration(config: &Config, health: &Health) -> Value {
         "kubernetes.io/os": "linux",
     });
     let mut node = json!({
-        "apiVersion": "v1",
-        "kind": "Node",
         "metadata": {
             "annotations": {
                 "volumes.kubernetes.io/controller-managed-attach-detach": "true",
@@ -206,7 +173,7 @@ fn registration(config: &Config, health: &Health) -> Value {
             "name": config.node,
         },
         "spec": {},
-        "status": status(config, health, &Value::Null),
+        "status": status(context, health, &Value::Null),
     });
     let cidr = read(POD_CIDR_FILE);
     if !cidr.is_empty() {
@@ -219,8 +186,8 @@ fn registration(config: &Config, health: &Health) -> Value {
 }
 
 /// The node's status. Unchanged conditions keep their transition times.
-fn status(config: &Config, health: &Health, old: &Value) -> Value {
-    let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
+fn status(context: &Context, health: &Health, old: &Value) -> Value {
+    let (config, now) = (&context.config, context.clock.rfc3339());
     let condition = |kind: &str, holds: bool, reason: &str, message: &str| {
         let status = if holds { "True" } else { "False" };
         let before = object::list(old, "conditions")

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use serde_json::Value;
 use tokio::{
     sync::Notify,
     task::JoinSet,
@@ -20,13 +21,33 @@ const EAGER_STATIC: Duration = Duration::from_secs(10);
 const EAGER_CRITICAL: Duration = Duration::from_secs(10);
 const EAGER_PERIOD: Duration = Duration::from_millis(25);
 
+/// Events use these names.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Kind {
+    Startup,
+    Liveness,
+    Readiness,
+}
+
+impl Kind {
+    /// The name in field names and messages.
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// A container's probe of this kind; null if it has none.
+    pub fn spec(self, container: &Value) -> &Value {
+        &container[self.name() + "Probe"]
+    }
+}
+
 /// What a container's probes have found so far.
 #[derive(Clone, Copy, Default, PartialEq)]
-pub struct Findings {
+pub struct ProbeResults {
     pub started: bool,
     pub ready: bool,
-    /// `startup` or `liveness`, once that probe has failed for good.
-    pub failed: Option<&'static str>,
+    /// The startup or liveness probe, once it has failed for good.
+    pub failed: Option<Kind>,
 }
 
 /// The probes of one run of a container. Dropping this stops them.
@@ -38,28 +59,36 @@ pub struct Probes {
 struct Prober {
     target: Target,
     started_at: Instant,
-    findings: Mutex<Findings>,
+    results: Mutex<ProbeResults>,
     changed: Arc<Notify>,
     terminating: Notify,
 }
 
 impl Probes {
     /// `age` is how long the container has been running, and `known` what an earlier kubelet found.
-    pub fn start(target: Target, age: Duration, mut known: Findings, changed: Arc<Notify>) -> Self {
+    pub fn start(
+        target: Target,
+        age: Duration,
+        mut known: ProbeResults,
+        changed: Arc<Notify>,
+    ) -> Self {
         known.started |= target.spec["startupProbe"].is_null();
         known.ready |= target.spec["readinessProbe"].is_null();
         let started_at = Instant::now().checked_sub(age).unwrap_or_else(Instant::now);
         let prober = Arc::new(Prober {
             target,
             started_at,
-            findings: Mutex::new(known),
+            results: Mutex::new(known),
             changed,
             terminating: Notify::new(),
         });
         let (mut task, own) = (JoinSet::new(), prober.clone());
         task.spawn(async move {
-            if known.started || own.run_until_terminating("Startup").await {
-                tokio::join!(own.run_until_terminating("Liveness"), own.run("Readiness"));
+            if known.started || own.run_until_terminating(Kind::Startup).await {
+                tokio::join!(
+                    own.run_until_terminating(Kind::Liveness),
+                    own.run(Kind::Readiness)
+                );
             }
         });
         Self {
@@ -73,13 +102,13 @@ impl Probes {
         self.prober.terminating.notify_one();
     }
 
-    pub fn findings(&self) -> Findings {
-        *self.prober.findings.lock()
+    pub fn results(&self) -> ProbeResults {
+        *self.prober.results.lock()
     }
 }
 
 impl Prober {
-    async fn run_until_terminating(&self, kind: &str) -> bool {
+    async fn run_until_terminating(&self, kind: Kind) -> bool {
         tokio::select! {
             passed = self.run(kind) => passed,
             () = self.terminating.notified() => false,
@@ -87,8 +116,8 @@ impl Prober {
     }
 
     /// Repeats a probe until its result is final, and returns that result.
-    async fn run(&self, kind: &str) -> bool {
-        let probe = &self.target.spec[format!("{}Probe", kind.to_lowercase())];
+    async fn run(&self, kind: Kind) -> bool {
+        let probe = kind.spec(&self.target.spec);
         if probe.is_null() {
             return true;
         }
@@ -96,10 +125,10 @@ impl Prober {
             |field: &str, default| probe[field].as_u64().filter(|n| *n > 0).unwrap_or(default);
         let seconds = |field, default| Duration::from_secs(number(field, default));
         let (delay, mut eager) = (seconds("initialDelaySeconds", 0), EAGER);
-        if kind != "Liveness" && crate::manifest::is_static(&self.target.pod) {
+        if kind != Kind::Liveness && crate::manifest::is_static(&self.target.pod) {
             eager = self.started_at.elapsed() + delay.max(EAGER_STATIC);
         } else {
-            if kind != "Liveness"
+            if kind != Kind::Liveness
                 && self.target.pod["spec"]["priorityClassName"] == "system-cluster-critical"
             {
                 eager = EAGER_CRITICAL;
@@ -123,7 +152,7 @@ impl Prober {
                 } else {
                     number("failureThreshold", 3)
                 };
-                if streak.1 >= threshold && self.conclude(kind, passed) {
+                if streak.1 >= threshold && self.publish(kind, passed) {
                     return passed;
                 }
             }
@@ -132,13 +161,15 @@ impl Prober {
     }
 
     /// Records a failure's event. Returns whether the probe passed, if it counts.
-    fn report(&self, kind: &str, outcome: Result<(), Failure>) -> Option<bool> {
+    fn report(&self, kind: Kind, outcome: Result<(), Failure>) -> Option<bool> {
         let (passed, message) = match outcome {
             Ok(()) => return Some(true),
-            Err(Failure::Failed(output)) => (Some(false), format!("{kind} probe failed: {output}")),
+            Err(Failure::Failed(output)) => {
+                (Some(false), format!("{kind:?} probe failed: {output}"))
+            }
             Err(Failure::Errored(error)) => (
                 None,
-                format!("{kind} probe errored and resulted in unknown state: {error}"),
+                format!("{kind:?} probe errored and resulted in unknown state: {error}"),
             ),
         };
         self.target.record("Warning", "Unhealthy", &message);
@@ -146,18 +177,17 @@ impl Prober {
     }
 
     /// Publishes a result that has reached its threshold. Returns whether it is final.
-    fn conclude(&self, kind: &str, passed: bool) -> bool {
-        let mut findings = self.findings.lock();
-        let before = *findings;
+    fn publish(&self, kind: Kind, passed: bool) -> bool {
+        let mut results = self.results.lock();
+        let before = *results;
         match (kind, passed) {
-            ("Readiness", _) => findings.ready = passed,
-            (_, true) => findings.started = true,
-            ("Startup", false) => findings.failed = Some("startup"),
-            (_, false) => findings.failed = Some("liveness"),
+            (Kind::Readiness, _) => results.ready = passed,
+            (_, true) => results.started = true,
+            (_, false) => results.failed = Some(kind),
         }
-        if *findings != before {
+        if *results != before {
             self.changed.notify_one();
         }
-        kind == "Startup" || (kind == "Liveness" && !passed)
+        kind == Kind::Startup || (kind == Kind::Liveness && !passed)
     }
 }

@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use cri::{Client, method, v1};
+use cri::{Client, method, method::Method, v1};
 use serde_json::{Value, json};
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, sleep, timeout},
 };
 
-use crate::manifest::CONFIG_SOURCE;
+use crate::{manifest::CONFIG_SOURCE, paths::Paths};
 
 /// The label that ties sandboxes and containers to their Pod.
 pub const POD_UID: &str = "io.kubernetes.pod.uid";
@@ -17,7 +17,7 @@ pub const POD_UID: &str = "io.kubernetes.pod.uid";
 pub const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
 
 /// How long the runtime may be unreachable, at startup and later. It restarts much faster.
-const PATIENCE: Duration = Duration::from_secs(3);
+const DOWN_AFTER: Duration = Duration::from_secs(3);
 const STATUS_PERIOD: Duration = Duration::from_secs(1);
 /// A kubelet that starts without a Pod network checks more often at first, because a lab's start
 /// may be waiting for it.
@@ -73,7 +73,7 @@ pub async fn connect(endpoint: &str) -> Result<(Client, Health), String> {
                     },
                 ));
             }
-            Err(_) if began.elapsed() < PATIENCE => sleep(began.elapsed() / 8).await,
+            Err(_) if began.elapsed() < DOWN_AFTER => sleep(began.elapsed() / 8).await,
             Err(error) => {
                 return Err(format!(
                     "validate service connection: validate CRI v1 runtime API for endpoint {endpoint:?}: {}",
@@ -85,12 +85,10 @@ pub async fn connect(endpoint: &str) -> Result<(Client, Health), String> {
 }
 
 async fn network_error(client: &Client) -> cri::Result<Option<String>> {
-    let response = timeout(
-        STATUS_TIMEOUT,
-        client.call(method::STATUS, &v1::StatusRequest::default()),
-    )
-    .await
-    .map_err(|_| cri::Status::deadline_exceeded("context deadline exceeded"))??;
+    let request = v1::StatusRequest::default();
+    let response = timeout(STATUS_TIMEOUT, client.call(method::STATUS, &request))
+        .await
+        .map_err(|_| cri::Status::deadline_exceeded("context deadline exceeded"))??;
     let conditions = response.status.unwrap_or_default().conditions;
     let failed = conditions
         .iter()
@@ -135,7 +133,7 @@ pub async fn monitor(client: Client, health: watch::Sender<Health>) {
             Some(_) => {}
             None => next_log = started,
         }
-        now.is_down = last_seen.elapsed() > PATIENCE;
+        now.is_down = last_seen.elapsed() > DOWN_AFTER;
         if *health.borrow() != now {
             health.send_replace(now);
         }
@@ -167,6 +165,18 @@ pub async fn watch_events(client: Client, changed: mpsc::UnboundedSender<Option<
     }
 }
 
+/// Calls a method that takes the ID of a sandbox or a container.
+pub async fn call_with_id(
+    client: &Client,
+    method: Method<v1::Id, v1::Empty>,
+    id: &str,
+) -> cri::Result<()> {
+    client
+        .call(method, &v1::Id { id: id.into() })
+        .await
+        .map(drop)
+}
+
 /// The sandboxes and containers of one Pod, or of all, newest first.
 pub async fn list(
     client: &Client,
@@ -177,38 +187,26 @@ pub async fn list(
         label_selector: label_selector.clone(),
         ..Default::default()
     });
-    let mut sandboxes = client
-        .call(
-            method::LIST_POD_SANDBOX,
-            &v1::ListPodSandboxRequest { filter },
-        )
-        .await?
-        .items;
+    let request = v1::ListPodSandboxRequest { filter };
+    let mut sandboxes = client.call(method::LIST_POD_SANDBOX, &request).await?.items;
     let filter = Some(v1::ContainerFilter {
         label_selector,
         ..Default::default()
     });
-    let mut containers = client
-        .call(
-            method::LIST_CONTAINERS,
-            &v1::ListContainersRequest { filter },
-        )
-        .await?
-        .containers;
+    let request = v1::ListContainersRequest { filter };
+    let response = client.call(method::LIST_CONTAINERS, &request).await?;
+    let mut containers = response.containers;
     sandboxes.sort_by_key(|sandbox| -sandbox.created_at);
     containers.sort_by_key(|container| -container.created_at);
     Ok((sandboxes, containers))
 }
 
 /// The Pods that an earlier kubelet left behind, with just enough of their specs to stop them.
-pub async fn leftovers(client: &Client) -> cri::Result<Vec<Value>> {
+pub async fn leftovers(client: &Client, paths: &Paths) -> cri::Result<Vec<Value>> {
     let (sandboxes, containers) = list(client, None).await?;
     let mut pods = BTreeMap::new();
-    for entry in std::fs::read_dir(crate::paths::PODS)
-        .into_iter()
-        .flatten()
-        .flatten()
-    {
+    let entries = std::fs::read_dir(paths.pods());
+    for entry in entries.into_iter().flatten().flatten() {
         let uid = entry.file_name().to_string_lossy().into_owned();
         pods.insert(uid.clone(), json!({"metadata": {"uid": uid}}));
     }

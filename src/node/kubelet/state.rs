@@ -5,14 +5,15 @@
 mod container;
 
 use kube_api::object;
+use kube_client::Phase;
 use serde_json::{Value, json};
 
-use container::explain;
-pub use container::{Container, Problem, Role, Run, is_recursively_read_only, specs};
+use container::with_reason;
+pub use container::{Container, Problem, Reason, Role, Run, is_recursively_read_only, specs};
 
 /// Whether a status is that of a Pod that will never run again.
 pub fn is_terminal(status: &Value) -> bool {
-    matches!(object::text(status, "phase"), "Succeeded" | "Failed")
+    Phase::from_status(status).is_some_and(Phase::is_terminal)
 }
 
 /// A Pod as messages name it: `name_namespace(uid)`.
@@ -28,13 +29,6 @@ pub fn full_name(pod: &Value) -> String {
 /// The number of a container's or sandbox's next run. It stays within what `restartCount` can hold.
 pub fn next_attempt(attempt: u32) -> u32 {
     attempt.saturating_add(1).min(i32::MAX.cast_unsigned())
-}
-
-/// The seconds that a Pod's containers get to stop, unless its deletion says otherwise.
-pub fn grace_seconds(pod: &Value) -> u64 {
-    pod["spec"]["terminationGracePeriodSeconds"]
-        .as_u64()
-        .unwrap_or(30)
 }
 
 #[derive(Default)]
@@ -54,7 +48,7 @@ pub struct PodState {
 
 /// Whether a condition holds, its reason and its message.
 type Condition = (bool, &'static str, String);
-const HOLDS: Condition = (true, "", String::new());
+const SATISFIED: Condition = (true, "", String::new());
 
 impl PodState {
     pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Container> {
@@ -83,20 +77,20 @@ impl PodState {
         })
     }
 
-    fn phase(&self) -> &'static str {
+    fn phase(&self) -> Phase {
         let mut regular = self.with_role(Role::Regular);
         match self.is_terminated {
             true if self.failure.is_none() && regular.all(|one| one.exit_code() == Some(0)) => {
-                "Succeeded"
+                Phase::Succeeded
             }
-            true => "Failed",
-            false if regular.all(|one| one.current.is_some()) => "Running",
-            false => "Pending",
+            true => Phase::Failed,
+            false if regular.all(|one| one.current.is_some()) => Phase::Running,
+            false => Phase::Pending,
         }
     }
 
     /// A condition that holds unless a container `fails` it.
-    fn unless(
+    fn condition_unless(
         &self,
         reason: &'static str,
         adjective: &str,
@@ -109,7 +103,7 @@ impl PodState {
             .map(Container::name)
             .collect();
         if names.is_empty() {
-            return HOLDS;
+            return SATISFIED;
         }
         (
             false,
@@ -119,16 +113,16 @@ impl PodState {
     }
 
     fn initialized(&self) -> Condition {
-        if self.phase() == "Succeeded" {
+        if self.phase() == Phase::Succeeded {
             return (true, "PodCompleted", String::new());
         }
         if self
             .with_role(Role::Regular)
             .any(|one| one.current.is_some())
         {
-            return HOLDS;
+            return SATISFIED;
         }
-        self.unless("ContainersNotInitialized", "incomplete", |one| {
+        self.condition_unless("ContainersNotInitialized", "incomplete", |one| {
             match one.role {
                 Role::Init => one.exit_code() != Some(0),
                 role => role == Role::Sidecar && !one.started,
@@ -138,28 +132,23 @@ impl PodState {
 
     fn conditions(&self, pod: &Value) -> [(&'static str, Condition); 5] {
         let containers = match self.phase() {
-            "Succeeded" => (false, "PodCompleted", String::new()),
-            "Failed" => (false, "PodFailed", String::new()),
-            _ => self.unless("ContainersNotReady", "unready", |one| {
+            Phase::Succeeded => (false, "PodCompleted", String::new()),
+            Phase::Failed => (false, "PodFailed", String::new()),
+            _ => self.condition_unless("ContainersNotReady", "unready", |one| {
                 matches!(one.role, Role::Regular | Role::Sidecar) && !one.ready
             }),
         };
+        let has_sandbox = (self.sandbox.is_some(), "", String::new());
+        let ready = match containers.0 {
+            true => readiness_gates(pod),
+            false => containers.clone(),
+        };
         [
-            (
-                "PodReadyToStartContainers",
-                (self.sandbox.is_some(), "", String::new()),
-            ),
+            ("PodReadyToStartContainers", has_sandbox),
             ("Initialized", self.initialized()),
-            (
-                "Ready",
-                if containers.0 {
-                    readiness_gates(pod)
-                } else {
-                    containers.clone()
-                },
-            ),
+            ("Ready", ready),
             ("ContainersReady", containers),
-            ("PodScheduled", HOLDS),
+            ("PodScheduled", SATISFIED),
         ]
     }
 
@@ -176,11 +165,11 @@ impl PodState {
             let before = object::list(old, "conditions").iter().find(|one| one["type"] == kind && one["status"] == status);
             let since = before.and_then(|one| one["lastTransitionTime"].as_str()).unwrap_or(now);
             let condition = json!({"lastProbeTime": null, "lastTransitionTime": since, "status": status, "type": kind});
-            with_generation(explain(condition, reason, &message))
+            with_generation(with_reason(condition, reason, &message))
         });
         let mut status = with_generation(json!({
             "conditions": conditions, "hostIP": self.host_ip, "hostIPs": [{"ip": self.host_ip}],
-            "phase": self.phase(), "startTime": old["startTime"].as_str().unwrap_or(now),
+            "phase": format!("{:?}", self.phase()), "startTime": old["startTime"].as_str().unwrap_or(now),
         }));
         if !self.pod_ip.is_empty() {
             status["podIP"] = json!(self.pod_ip);
@@ -202,7 +191,9 @@ impl PodState {
             }
         }
         match &self.failure {
-            Some((reason, message)) if self.is_terminated => explain(status, reason, message),
+            Some((reason, message)) if self.is_terminated => {
+                with_reason(status, &reason.to_string(), message)
+            }
             _ => status,
         }
     }
@@ -240,7 +231,7 @@ fn readiness_gates(pod: &Value) -> Condition {
         );
     }
     if messages.is_empty() {
-        HOLDS
+        SATISFIED
     } else {
         (false, "ReadinessGatesNotReady", messages.join(", "))
     }
@@ -262,15 +253,15 @@ mod tests {
     #[test]
     fn the_restart_policy_decides_when_a_pod_ends() {
         for (policy, role, code, phase) in [
-            ("Always", Role::Regular, 0, "Running"),
-            ("OnFailure", Role::Regular, 0, "Succeeded"),
-            ("OnFailure", Role::Regular, 1, "Running"),
-            ("Never", Role::Regular, 0, "Succeeded"),
-            ("Never", Role::Regular, 1, "Failed"),
-            ("Always", Role::Init, 1, "Pending"),
-            ("Never", Role::Init, 0, "Pending"),
-            ("Never", Role::Init, 1, "Failed"),
-            ("Never", Role::Sidecar, 1, "Pending"),
+            ("Always", Role::Regular, 0, Phase::Running),
+            ("OnFailure", Role::Regular, 0, Phase::Succeeded),
+            ("OnFailure", Role::Regular, 1, Phase::Running),
+            ("Never", Role::Regular, 0, Phase::Succeeded),
+            ("Never", Role::Regular, 1, Phase::Failed),
+            ("Always", Role::Init, 1, Phase::Pending),
+            ("Never", Role::Init, 0, Phase::Pending),
+            ("Never", Role::Init, 1, Phase::Failed),
+            ("Never", Role::Sidecar, 1, Phase::Pending),
         ] {
             let mut state = PodState {
                 containers: vec![exited(role, code)],

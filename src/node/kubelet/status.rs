@@ -17,64 +17,64 @@ pub struct StatusUpdate {
     pub is_final: bool,
 }
 
-/// Pushes until the sender is gone.
-pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<StatusUpdate>) {
+/// Writes updates until the sender is dropped.
+pub async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpdate>) {
     let mut queue: VecDeque<StatusUpdate> = VecDeque::new();
     loop {
         if queue.is_empty() {
-            queue.extend(pushes.recv().await);
+            queue.extend(updates.recv().await);
         }
-        while let Ok(push) = pushes.try_recv() {
-            match queue.iter_mut().find(|queued| queued.uid == push.uid) {
-                Some(queued) => *queued = push,
-                None => queue.push_back(push),
+        while let Ok(update) = updates.try_recv() {
+            match queue.iter_mut().find(|queued| queued.uid == update.uid) {
+                Some(queued) => *queued = update,
+                None => queue.push_back(update),
             }
         }
-        let Some(push) = queue.pop_front() else {
+        let Some(update) = queue.pop_front() else {
             return;
         };
-        let Err(error) = write(&client, &push).await else {
+        let Err(error) = write(&client, &update).await else {
             continue;
         };
         match error.code().map(|code| code.as_u16()) {
             // The Pod is gone, and with it the node's right to read it.
             Some(403 | 404) => {}
-            Some(409) => queue.push_back(push),
+            Some(409) => queue.push_back(update),
             Some(400 | 422) => go::klog::info_s(
                 "Failed to update status for pod",
-                &[("podUID", &push.uid), ("err", &error.to_string())],
+                &[("podUID", &update.uid), ("err", &error.to_string())],
             ),
             _ => {
-                queue.push_back(push);
+                queue.push_back(update);
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
         }
     }
 }
 
-async fn write(client: &Client, push: &StatusUpdate) -> kube_client::Result<()> {
-    let pod = client.get_path(&push.path).await?;
-    if object::uid(&pod) != push.uid {
+async fn write(client: &Client, update: &StatusUpdate) -> kube_client::Result<()> {
+    let pod = client.get_path(&update.path).await?;
+    if object::uid(&pod) != update.uid {
         return Ok(());
     }
     // Keep the conditions that others own, such as DisruptionTarget and readiness gates.
-    let ours = object::list(&push.status, "conditions");
+    let ours = object::list(&update.status, "conditions");
     let mut conditions = object::list(&pod, "status.conditions").to_vec();
     conditions.retain(|theirs| ours.iter().all(|our| our["type"] != theirs["type"]));
     conditions.extend_from_slice(ours);
-    let mut patch = json!({"metadata": {"resourceVersion": object::resource_version(&pod)}, "status": push.status});
+    let mut patch = json!({"metadata": {"resourceVersion": object::resource_version(&pod)}, "status": update.status});
     patch["status"]["conditions"] = conditions.into();
     let patched = client
-        .patch_path(&format!("{}/status", push.path), &patch)
+        .patch_path(&format!("{}/status", update.path), &patch)
         .await;
     // A status that is invalid must not leave the Pod terminating forever.
     let is_settled = patched
         .as_ref()
         .err()
         .is_none_or(|error| error.code().is_some_and(|code| code == 422));
-    if is_settled && push.is_final && object::is_deleting(&pod) {
+    if is_settled && update.is_final && object::is_deleting(&pod) {
         client
-            .delete_path(&push.path, &delete_options(&push.uid))
+            .delete_path(&update.path, &delete_options(&update.uid))
             .await?;
     }
     patched.map(drop)

@@ -19,7 +19,7 @@ use sandbox::container::{mount_tmpfs, remove_tree, unmount};
 use serde_json::Value;
 use tokio::sync::watch;
 
-use crate::{context::Context, downward::quantity, paths, state};
+use crate::{context::Context, downward::quantity, paths::Paths, state};
 pub use files::usage_bytes;
 use projection::Projection;
 
@@ -76,7 +76,7 @@ pub async fn manage(
             let outcome = match projection::plugin(spec) {
                 Some(plugin) => {
                     let projection = projections.entry(name.into()).or_default();
-                    let path = directory(&pod, plugin, spec);
+                    let path = directory(&context.paths, &pod, plugin, spec);
                     let updated = projection.update(&context, &pod, spec, &path).await;
                     updated
                         .map(|()| projected(&pod, name, path))
@@ -148,8 +148,8 @@ fn is_used(pod: &Value, volume: &Value) -> bool {
     })
 }
 
-fn directory(pod: &Value, plugin: &str, spec: &Value) -> PathBuf {
-    paths::pod_dir(pod).join(format!(
+fn directory(paths: &Paths, pod: &Value, plugin: &str, spec: &Value) -> PathBuf {
+    paths.pod_dir(pod).join(format!(
         "volumes/kubernetes.io~{plugin}/{}",
         text(spec, "name")
     ))
@@ -172,7 +172,7 @@ async fn set_up(context: &Context, pod: &Value, spec: &Value) -> Result<Volume, 
         .as_object()
         .and_then(|spec| spec.keys().find(|key| *key != "name"));
     let path = match kind.map_or("emptyDir", String::as_str) {
-        "emptyDir" => empty_dir(pod, spec).map_err(|error| go::errno(&error)),
+        "emptyDir" => empty_dir(&context.paths, pod, spec).map_err(|error| go::errno(&error)),
         "hostPath" => host::host_path(&spec["hostPath"]),
         "persistentVolumeClaim" | "ephemeral" => return host::claim(context, pod, spec).await,
         other => Err(format!("kubedrill does not support {other} volumes")),
@@ -200,8 +200,8 @@ fn memory_limit_bytes(pod: &Value) -> Option<u64> {
     (limit > 0 && (all || is_limited(&pod["spec"]))).then_some(limit)
 }
 
-fn empty_dir(pod: &Value, spec: &Value) -> io::Result<PathBuf> {
-    let path = directory(pod, "empty-dir", spec);
+fn empty_dir(paths: &Paths, pod: &Value, spec: &Value) -> io::Result<PathBuf> {
+    let path = directory(paths, pod, "empty-dir", spec);
     let mut is_new = !path.exists();
     fs::create_dir_all(&path)?;
     if spec["emptyDir"]["medium"] == "Memory" {
@@ -210,24 +210,26 @@ fn empty_dir(pod: &Value, spec: &Value) -> io::Result<PathBuf> {
     }
     if is_new {
         files::set_mode(&path, 0o777)?;
-        files::share(&path, fs_group(pod), 0o660)?;
+        files::set_group(&path, fs_group(pod), 0o660)?;
     }
     Ok(path)
 }
 
 /// What a volume takes of the node's disk, if it is an `emptyDir`.
-pub fn disk_bytes(pod: &Value, spec: &Value) -> u64 {
+pub fn disk_bytes(paths: &Paths, pod: &Value, spec: &Value) -> u64 {
     if spec["emptyDir"]["medium"] == "Memory" {
         return 0;
     }
-    usage_bytes(&directory(pod, "empty-dir", spec))
+    usage_bytes(&directory(paths, pod, "empty-dir", spec))
 }
 
 /// The eviction message if an `emptyDir` has outgrown its `sizeLimit`.
-pub fn exceeded_limit(pod: &Value) -> Option<String> {
+pub fn exceeded_limit(paths: &Paths, pod: &Value) -> Option<String> {
+    let exceeds =
+        |spec| size_limit_bytes(spec).is_some_and(|limit| disk_bytes(paths, pod, spec) > limit);
     let spec = list(pod, "spec.volumes")
         .iter()
-        .find(|spec| size_limit_bytes(spec).is_some_and(|limit| disk_bytes(pod, spec) > limit))?;
+        .find(|spec| exceeds(spec))?;
     Some(format!(
         "Usage of EmptyDir volume {} exceeds the limit {}. ",
         spec["name"], spec["emptyDir"]["sizeLimit"]
@@ -235,8 +237,8 @@ pub fn exceeded_limit(pod: &Value) -> Option<String> {
 }
 
 /// Removes a Pod's directory with the volumes in it. Blocks.
-pub fn tear_down(pod: &Value) {
-    let dir = paths::pod_dir(pod);
+pub fn tear_down(paths: &Paths, pod: &Value) {
+    let dir = paths.pod_dir(pod);
     for plugin in files::children(&dir.join("volumes")) {
         files::children(&plugin)
             .iter()

@@ -12,6 +12,7 @@ use std::{sync::Arc, time::Duration};
 
 use cri::v1;
 use kube_api::object;
+use kube_client::Pod;
 use serde_json::Value;
 use tokio::{
     sync::{Notify, mpsc, watch},
@@ -42,10 +43,10 @@ pub enum Report {
     Stopped {
         uid: String,
     },
-    /// An attempt to create a mirror Pod has finished; `again` asks for a retry.
+    /// An attempt to create a mirror Pod has finished; `retry` asks for a retry.
     MirrorCreated {
         name: String,
-        again: bool,
+        retry: bool,
     },
 }
 
@@ -70,10 +71,10 @@ impl Handle {
             wake: Arc::default(),
         };
         let host_ip = context.config.address.to_string();
-        let pod_ip = if object::flag(&pod, "spec.hostNetwork") {
+        let pod_ip = if Pod(&pod).uses_host_network() {
             &host_ip
         } else {
-            object::text(&pod, "status.podIP")
+            Pod(&pod).ip()
         };
         let (mounted, volumes) = watch::channel(None);
         let worker = Worker {
@@ -175,12 +176,6 @@ struct Worker {
     next_sync: Instant,
 }
 
-/// The time since a timestamp of the runtime.
-fn since(time_ns: i64) -> Duration {
-    let elapsed_ns = jiff::Timestamp::now().as_nanosecond() - i128::from(time_ns);
-    Duration::from_nanos(elapsed_ns.try_into().unwrap_or(0))
-}
-
 impl Worker {
     async fn run(mut self, mounted: watch::Sender<Option<Volumes>>) {
         let mut volume_manager = JoinSet::new();
@@ -197,8 +192,8 @@ impl Worker {
             tokio::time::sleep(RETRY).await;
         }
         volume_manager.shutdown().await;
-        let pod = self.pod.clone();
-        let _ = tokio::task::spawn_blocking(move || volumes::tear_down(&pod)).await;
+        let (context, pod) = (self.context.clone(), self.pod.clone());
+        let _ = tokio::task::spawn_blocking(move || volumes::tear_down(&context.paths, &pod)).await;
         // A Pod that has finished keeps its containers and logs until it is deleted.
         if self.grace_seconds.wait_for(Option::is_some).await.is_ok() {
             self.remove().await;
@@ -227,6 +222,10 @@ impl Worker {
                 () = tokio::time::sleep_until(self.next_sync) => {}
             }
         }
+    }
+
+    fn runtime(&self) -> &cri::Client {
+        &self.context.runtime
     }
 
     fn is_stopping(&self) -> bool {
@@ -260,12 +259,8 @@ impl Worker {
     fn refresh_spec(&mut self) {
         self.pod = self.pods.borrow_and_update().clone();
         for (role, spec) in state::specs(&self.pod) {
-            let Some(index) = self
-                .state
-                .containers
-                .iter()
-                .position(|one| one.spec["name"] == spec["name"])
-            else {
+            let mut known = self.state.containers.iter();
+            let Some(index) = known.position(|one| one.spec["name"] == spec["name"]) else {
                 self.state.containers.push(Container {
                     role,
                     spec: spec.clone(),
@@ -287,7 +282,7 @@ impl Worker {
         if self.state.is_between_runs() {
             return;
         }
-        let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
+        let now = self.context.clock.rfc3339();
         let status = self.state.status(&self.pod, &self.status, &now);
         if status != self.status && !state::is_terminal(&self.status) {
             self.status = status.clone();

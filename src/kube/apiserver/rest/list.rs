@@ -151,7 +151,7 @@ impl Page {
                 .await
             {
                 Err(EtcdError::Compacted) => return Err(expired(start)),
-                Err(EtcdError::Other(why)) if why.ends_with("is a future revision") => {
+                Err(EtcdError::FutureRevision) => {
                     return Err(Failure::future_version(
                         revision,
                         etcd.revision(&self.prefix).await?,

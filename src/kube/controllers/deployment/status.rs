@@ -1,195 +1,138 @@
 //! The status of a Deployment: counts and conditions, without IO.
 
-use component::now;
-use kube_api::object::{self, at, flag, int, list, set, text};
+use kube_api::object::{self, at, list, text};
+use kube_api::time::rfc3339;
 use serde_json::{Value, json};
 
-use super::super::rollout;
-use super::replicas;
+use crate::rollout;
+use crate::views::{Deployment, ReplicaSet, time_at};
+use crate::workload::set_counts;
+
+fn sum<'a>(sets: &'a [Value], count: fn(ReplicaSet<'a>) -> i64) -> i64 {
+    sets.iter().map(ReplicaSet).map(count).sum()
+}
 
 /// Whether the rollout is complete: all replicas are updated and available.
-pub(super) fn complete(deployment: &Value, sets: &[Value], new: usize) -> bool {
-    let wanted = replicas(deployment);
-    let sum = |path: &str| sets.iter().map(|s| int(s, path).unwrap_or(0)).sum::<i64>();
-    int(&sets[new], "status.replicas").unwrap_or(0) == wanted
-        && sum("status.replicas") == wanted
-        && sum("status.availableReplicas") == wanted
-        && int(&sets[new], "spec.replicas").unwrap_or(0) == wanted
+pub(super) fn is_complete(deployment: Deployment<'_>, sets: &[Value], new: usize) -> bool {
+    let (new, wanted) = (ReplicaSet(&sets[new]), deployment.replicas());
+    new.replicas() == wanted
+        && new.current_replicas() == wanted
+        && sum(sets, ReplicaSet::current_replicas) == wanted
+        && sum(sets, ReplicaSet::available_replicas) == wanted
 }
 
-/// The condition with the transition time kept if the status is the same.
-fn condition(
-    before: Option<&Value>,
-    kind: &str,
-    status: &str,
-    reason: &str,
-    message: &str,
-) -> Value {
-    let time = kube_api::time::rfc3339(now());
-    let same_status = before.is_some_and(|c| text(c, "status") == status);
-    let same = same_status
-        && before.is_some_and(|c| text(c, "reason") == reason && text(c, "message") == message);
-    let keep = |field: &str| before.map_or(String::new(), |c| text(c, field).to_string());
-    json!({"type": kind, "status": status, "reason": reason, "message": message,
-        "lastUpdateTime": if same { keep("lastUpdateTime") } else { time.clone() },
-        "lastTransitionTime": if same_status { keep("lastTransitionTime") } else { time }})
+/// What a Deployment's status is computed from.
+pub(super) struct Rollout<'a> {
+    /// The version that this sync has acted on.
+    pub deployment: Deployment<'a>,
+    /// The latest version, which has the previous status.
+    pub current: &'a Value,
+    pub sets: &'a [Value],
+    /// The index of the ReplicaSet with the Deployment's template.
+    pub new: Option<usize>,
+    /// Whether this sync has created it.
+    pub is_new: bool,
+    pub now: i64,
 }
 
-/// The status that the ReplicaSets add up to.
-pub(super) fn status_of(
-    current: &Value,
-    deployment: &Value,
-    sets: &[Value],
-    new: Option<usize>,
-    progress: Option<(&str, String)>,
-) -> Value {
-    let sum = |path: &str| sets.iter().map(|s| int(s, path).unwrap_or(0)).sum::<i64>();
-    let (total, ready, usable) = (
-        sum("status.replicas"),
-        sum("status.readyReplicas"),
-        sum("status.availableReplicas"),
-    );
-    let updated = new.map_or(0, |i| int(&sets[i], "status.replicas").unwrap_or(0));
-    let wanted = replicas(deployment);
-    let mut status = json!({"observedGeneration": at(deployment, "metadata.generation")});
-    let unavailable = (sum("spec.replicas") - usable).max(0);
-    for (field, count) in [
-        ("replicas", total),
-        ("updatedReplicas", updated),
-        ("readyReplicas", ready),
-        ("availableReplicas", usable),
-        ("unavailableReplicas", unavailable),
-    ] {
-        if count > 0 {
-            status[field] = json!(count);
-        }
-    }
-    if let Some(count) = int(current, "status.collisionCount") {
-        status["collisionCount"] = json!(count);
-    }
-    let available = if usable >= wanted - rollout::limits(deployment).unavailable {
-        condition(
-            object::condition(current, "Available"),
-            "Available",
-            "True",
-            "MinimumReplicasAvailable",
-            "Deployment has minimum availability.",
-        )
-    } else {
-        condition(
-            object::condition(current, "Available"),
-            "Available",
-            "False",
-            "MinimumReplicasUnavailable",
-            "Deployment does not have minimum availability.",
-        )
-    };
-    let mut conditions = vec![available];
-    conditions.extend(progressing(
-        current, deployment, sets, new, &status, progress,
-    ));
-    let failed = sets
-        .iter()
-        .find_map(|s| object::condition(s, "ReplicaFailure"));
-    if let Some(failed) = failed {
-        conditions.push(condition(
-            object::condition(current, "ReplicaFailure"),
-            "ReplicaFailure",
-            "True",
-            text(failed, "reason"),
-            text(failed, "message"),
-        ));
-    }
-    // Conditions keep their places.
-    let order: Vec<&str> = list(current, "status.conditions")
-        .iter()
-        .map(|c| text(c, "type"))
-        .collect();
-    conditions.sort_by_key(|c| {
-        order
-            .iter()
-            .position(|t| *t == text(c, "type"))
-            .unwrap_or(usize::MAX)
-    });
-    status["conditions"] = json!(conditions);
-    status
-}
-
-fn progressing(
-    current: &Value,
-    deployment: &Value,
-    sets: &[Value],
-    new: Option<usize>,
-    status: &Value,
-    progress: Option<(&str, String)>,
-) -> Option<Value> {
-    let before = object::condition(current, "Progressing");
-    let deadline = int(deployment, "spec.progressDeadlineSeconds")?;
-    if flag(deployment, "spec.paused") {
-        return Some(condition(
-            before,
-            "Progressing",
-            "Unknown",
-            "DeploymentPaused",
-            "Deployment is paused",
-        ));
-    }
-    let Some(index) = new else {
-        return before.cloned();
-    };
-    let name = object::name(&sets[index]);
-    if let Some((reason, message)) = progress {
-        return Some(condition(before, "Progressing", "True", reason, &message));
-    }
-    if complete(deployment, sets, index) {
-        let message = format!("ReplicaSet \"{name}\" has successfully progressed.");
-        return Some(condition(
-            before,
-            "Progressing",
-            "True",
-            "NewReplicaSetAvailable",
-            &message,
-        ));
-    }
-    // A finished roll-out stays finished while Pods come and go.
-    let finished = before.is_some_and(|c| {
-        text(c, "reason") == "NewReplicaSetAvailable"
-            && text(c, "message").contains(&format!("\"{name}\""))
-    });
-    if finished {
-        return before.cloned();
-    }
-    let moved = [
-        "updatedReplicas",
-        "readyReplicas",
-        "availableReplicas",
-        "replicas",
-    ]
-    .iter()
-    .any(|field| at(current, &format!("status.{field}")) != at(status, field));
-    let message = format!("ReplicaSet \"{name}\" is progressing.");
-    if moved || before.is_none() || before.is_some_and(|c| text(c, "reason") == "DeploymentPaused")
-    {
-        let mut fresh = condition(before, "Progressing", "True", "ReplicaSetUpdated", &message);
-        set(
-            &mut fresh,
-            "lastUpdateTime",
-            json!(kube_api::time::rfc3339(now())),
+impl Rollout<'_> {
+    pub fn status(&self) -> Value {
+        let (deployment, sets) = (self.deployment, self.sets);
+        let available = sum(sets, ReplicaSet::available_replicas);
+        let unavailable = sum(sets, ReplicaSet::replicas) - available;
+        let updated = self
+            .new
+            .map(|new| ReplicaSet(&sets[new]).current_replicas());
+        let mut status = json!({"observedGeneration": at(deployment.0, "metadata.generation")});
+        set_counts(
+            &mut status,
+            &[
+                ("replicas", sum(sets, ReplicaSet::current_replicas)),
+                ("updatedReplicas", updated.unwrap_or(0)),
+                ("readyReplicas", sum(sets, ReplicaSet::ready_replicas)),
+                ("availableReplicas", available),
+                ("unavailableReplicas", unavailable.max(0)),
+            ],
         );
-        return Some(fresh);
+        object::copy(&self.current["status"], &mut status, "collisionCount");
+        let minimum = deployment.replicas() - rollout::limits(deployment).unavailable;
+        let mut conditions = vec![if available >= minimum {
+            let message = "Deployment has minimum availability.";
+            self.condition("Available", "True", "MinimumReplicasAvailable", message)
+        } else {
+            let message = "Deployment does not have minimum availability.";
+            self.condition("Available", "False", "MinimumReplicasUnavailable", message)
+        }];
+        conditions.extend(self.progressing(&status));
+        let failure = |set| object::condition(set, "ReplicaFailure");
+        if let Some(failure) = sets.iter().find_map(failure) {
+            let (reason, message) = (text(failure, "reason"), text(failure, "message"));
+            conditions.push(self.condition("ReplicaFailure", "True", reason, message));
+        }
+        // Conditions keep their order.
+        let before = list(self.current, "status.conditions");
+        conditions.sort_by_key(|new| {
+            let position = before.iter().position(|old| old["type"] == new["type"]);
+            position.unwrap_or(usize::MAX)
+        });
+        status["conditions"] = json!(conditions);
+        status
     }
-    let since = before
-        .and_then(|c| kube_api::time::parse(text(c, "lastUpdateTime")))
-        .unwrap_or_else(now);
-    if now() > since + deadline {
-        let message = format!("ReplicaSet \"{name}\" has timed out progressing.");
-        return Some(condition(
-            before,
-            "Progressing",
-            "False",
-            "ProgressDeadlineExceeded",
-            &message,
-        ));
+
+    /// A condition that keeps its previous times as far as it hasn't changed.
+    fn condition(&self, kind: &str, status: &str, reason: &str, message: &str) -> Value {
+        let same_status = object::condition(self.current, kind).filter(|c| c["status"] == status);
+        let same = same_status.filter(|c| c["reason"] == reason && c["message"] == message);
+        let now = rfc3339(self.now);
+        json!({"type": kind, "status": status, "reason": reason, "message": message,
+            "lastUpdateTime": same.map_or(&*now, |c| text(c, "lastUpdateTime")),
+            "lastTransitionTime": same_status.map_or(&*now, |c| text(c, "lastTransitionTime"))})
     }
-    before.cloned()
+
+    fn progressing(&self, status: &Value) -> Option<Value> {
+        let before = object::condition(self.current, "Progressing");
+        let deadline_s = self.deployment.progress_deadline_s()?;
+        let condition = |status, reason, message: &str| {
+            Some(self.condition("Progressing", status, reason, message))
+        };
+        if self.deployment.is_paused() {
+            return condition("Unknown", "DeploymentPaused", "Deployment is paused");
+        }
+        let Some(new) = self.new else {
+            return before.cloned();
+        };
+        let name = object::name(&self.sets[new]);
+        if self.is_new {
+            let message = format!("Created new replica set \"{name}\"");
+            return condition("True", "NewReplicaSetCreated", &message);
+        }
+        // A finished rollout stays finished while Pods come and go.
+        let finished = format!("ReplicaSet \"{name}\" has successfully progressed.");
+        if is_complete(self.deployment, self.sets, new)
+            || before.is_some_and(|c| c["message"] == *finished)
+        {
+            return condition("True", "NewReplicaSetAvailable", &finished);
+        }
+        let counts = [
+            "updatedReplicas",
+            "readyReplicas",
+            "availableReplicas",
+            "replicas",
+        ];
+        let has_changed = |count: &&str| self.current["status"][count] != status[count];
+        if counts.iter().any(has_changed)
+            || before.is_none_or(|c| c["reason"] == "DeploymentPaused")
+        {
+            let message = format!("ReplicaSet \"{name}\" is progressing.");
+            let mut updated = condition("True", "ReplicaSetUpdated", &message)?;
+            updated["lastUpdateTime"] = json!(rfc3339(self.now));
+            return Some(updated);
+        }
+        let since = before.and_then(|c| time_at(c, "lastUpdateTime"));
+        if self.now > since.unwrap_or(self.now) + deadline_s {
+            let message = format!("ReplicaSet \"{name}\" has timed out progressing.");
+            return condition("False", "ProgressDeadlineExceeded", &message);
+        }
+        before.cloned()
+    }
 }

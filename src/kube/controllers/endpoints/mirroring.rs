@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::resources::{ENDPOINTS, SERVICES};
-use kube_client::{Queue, Result, work};
+use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
 use super::slices::{Manager, Slices};
@@ -19,13 +19,11 @@ const MANAGER: Manager = Manager {
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
-    let (queue, shared) = (Queue::new(), Arc::clone(shared));
+    let queue = Queue::new();
     enqueue_changes(&shared.store(&SERVICES), &queue);
     enqueue_changes(&shared.store(&ENDPOINTS), &queue);
-    MANAGER.watch(&shared, &queue);
-    work("endpointslicemirroring", &queue, 1, move |key| {
-        sync(Arc::clone(&shared), key)
-    });
+    MANAGER.watch(shared, &queue);
+    shared.work("endpointslicemirroring", &queue, 1, sync);
 }
 
 async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::resources::{ENDPOINT_SLICES, NODES, PODS, SERVICES};
-use kube_client::{Pod, Queue, Result, work};
+use kube_client::{Pod, Queue, Result};
 use serde_json::{Value, json};
 
 use super::{
-    TRIGGER_TIME, delete, describe_pod, group, inherited_labels, push, selected_pods,
-    service_queue, target_port, trigger_time, write,
+    TRIGGER_TIME, describe_pod, group, inherited_labels, push, selected_pods, service_queue,
+    target_port, trigger_time, write,
 };
 use crate::{Shared, owner};
 
@@ -22,11 +22,9 @@ const MANAGER: Manager = Manager {
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
-    let (queue, shared) = (service_queue(shared), Arc::clone(shared));
-    MANAGER.watch(&shared, &queue);
-    work("endpointslice", &queue, 2, move |key| {
-        sync(Arc::clone(&shared), key)
-    });
+    let queue = service_queue(shared);
+    MANAGER.watch(shared, &queue);
+    shared.work("endpointslice", &queue, 2, sync);
 }
 
 async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
@@ -53,11 +51,8 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
         let ports = list(&service, "spec.ports")
             .iter()
             .filter_map(|port| target_port(port, pod));
-        wanted.add(
-            text(pod, "status.podIP"),
-            ports.collect(),
-            endpoint(pod, &service, &node),
-        );
+        let endpoint = endpoint(pod, &service, &node);
+        wanted.add(Pod(pod).ip(), ports.collect(), endpoint);
     }
     if pods.is_empty() {
         // A placeholder tells clients that the Service has been processed.
@@ -161,7 +156,7 @@ impl Manager {
             write(shared, &store, &new).await?;
         }
         for old in spare {
-            delete(shared, &store, &old).await?;
+            shared.delete(&ENDPOINT_SLICES, &old, "").await?;
         }
         Ok(())
     }

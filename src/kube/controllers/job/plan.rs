@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use kube_api::object::{self, flag, int, is_condition_true, list, text};
+use kube_api::object::{self, int, is_condition_true, list, text};
 use kube_api::time::rfc3339;
-use kube_client::Pod;
+use kube_client::{Pod, RestartPolicy};
 use serde_json::{Value, json};
 
 use super::indexes::Indexes;
 use super::pod::{self, FailureAction};
-use crate::replicaset::rank;
-use crate::time_at;
+use crate::replicaset::deletion_rank;
+use crate::views::Job;
 use crate::workload::{BURST, count, set_or_omit};
 
-/// The conditions that seal a Job's fate while its Pods may still be running.
+/// The conditions that decide a Job's outcome while its Pods may still be running.
 const SUCCEEDING: &str = "SuccessCriteriaMet";
 const FAILING: &str = "FailureTarget";
 const UNCOUNTED: &str = "status.uncountedTerminatedPods";
@@ -36,7 +36,7 @@ pub struct Plan<'a> {
 /// When each Pod failed that did so since the last success, by its UID.
 pub type Failures = BTreeMap<String, i64>;
 
-/// The caller keeps `failures` between syncs, because those Pods may be gone by then.
+/// The caller keeps `failures` between syncs, because filter Pods may be gone by then.
 pub fn plan<'a>(
     job: &Value,
     pods: &'a [Arc<Value>],
@@ -46,18 +46,18 @@ pub fn plan<'a>(
     let mut state = State::new(job, pods, now);
     let mut plan = Plan::default();
     let retry_at = state.back_off(failures);
-    if !flag(job, "spec.suspend") {
+    if !Job(job).is_suspended() {
         object::set_default(&mut state.job, "status.startTime", json!(rfc3339(now)));
     }
-    if let Some((kind, reason, message)) = state.verdict() {
+    if let Some((kind, reason, message)) = state.decide() {
         state.set_condition(kind, "True", reason, &message);
     }
-    if state.fate().is_some() {
+    if state.decision().is_some() {
         plan.terminate.clone_from(&state.active);
     } else if !object::is_deleting(job) {
         state.report_suspension();
         state.scale(&mut plan, retry_at);
-        plan.wake_at.extend(state.deadline());
+        plan.wake_at.extend(state.job().deadline());
     }
     plan.release = state.releasable();
     state.update_counters(&plan.release);
@@ -92,25 +92,25 @@ struct State<'a> {
 impl<'a> State<'a> {
     fn new(job: &Value, pods: &'a [Arc<Value>], now: i64) -> Self {
         let mut pods: Vec<&Value> = pods.iter().map(Arc::as_ref).collect();
-        pods.sort_by_cached_key(|pod| rank(pod));
-        let those = |test: &dyn Fn(&Value) -> bool| -> Vec<&Value> {
+        pods.sort_by_cached_key(|pod| deletion_rank(pod));
+        let filter = |test: &dyn Fn(&Value) -> bool| -> Vec<&Value> {
             pods.iter().copied().filter(|pod| test(pod)).collect()
         };
         let indexed = text(job, "spec.completionMode") == "Indexed";
         let uncounted =
             ["succeeded", "failed"].map(|field| object::strings(object::at(job, UNCOUNTED), field));
         let uncounted: HashSet<&str> = uncounted.into_iter().flatten().collect();
-        let completions = int(job, "spec.completions").unwrap_or(0);
+        let completions = Job(job).completions().unwrap_or(0);
         let mut state = Self {
             job: job.clone(),
             now,
             indexed,
-            active: those(&|pod| Pod(pod).is_active()),
-            terminating: those(&|pod| object::is_deleting(pod) && !Pod(pod).is_finished()),
-            unreported: those(&|pod| {
+            active: filter(&|pod| Pod(pod).is_active()),
+            terminating: filter(&|pod| object::is_deleting(pod) && !Pod(pod).is_finished()),
+            unreported: filter(&|pod| {
                 pod::is_tracked(pod)
                     && !uncounted.contains(object::uid(pod))
-                    && (!indexed || pod::index(job, pod).is_some())
+                    && (!indexed || pod::index(Job(job), pod).is_some())
             }),
             completed_indexes: Indexes::parse(text(job, "status.completedIndexes"), completions),
             failed_indexes: Indexes::parse(text(job, "status.failedIndexes"), completions),
@@ -118,13 +118,13 @@ impl<'a> State<'a> {
             pods,
         };
         if indexed {
-            state.update_indexes(job);
+            state.update_indexes(Job(job));
         }
         state
     }
 
-    fn update_indexes(&mut self, job: &Value) {
-        let limit = int(job, "spec.backoffLimitPerIndex");
+    fn update_indexes(&mut self, job: Job<'_>) {
+        let limit = job.backoff_limit_per_index();
         let attempts = |pod| pod::index_failures(job, pod).iter().sum::<i64>();
         for &pod in &self.unreported {
             let Some(index) = pod::index(job, pod).filter(|index| !self.is_settled(*index)) else {
@@ -157,10 +157,14 @@ impl<'a> State<'a> {
     fn taken_indexes(&self, pods: &[&Value]) -> Indexes {
         let mut taken = self.completed_indexes.clone();
         taken.extend(&self.failed_indexes);
-        for index in pods.iter().filter_map(|pod| pod::index(&self.job, pod)) {
+        for index in pods.iter().filter_map(|pod| pod::index(self.job(), pod)) {
             taken.insert(index);
         }
         taken
+    }
+
+    fn job(&self) -> Job<'_> {
+        Job(&self.job)
     }
 
     fn spec(&self, field: &str) -> Option<i64> {
@@ -168,12 +172,13 @@ impl<'a> State<'a> {
     }
 
     /// The counter that a Pod adds to, if any. A failing Job's running Pods count as failed.
-    fn counter_of(&self, pod: &Value) -> Option<&'static str> {
+    fn counter_for(&self, pod: &Value) -> Option<&'static str> {
         if pod::has_succeeded(pod) {
             return (!self.indexed).then_some("succeeded");
         }
-        let failed = pod::has_failed(&self.job, pod) || self.fate() == Some(FAILING);
-        (failed && pod::failure_action(&self.job, pod) != FailureAction::Ignore).then_some("failed")
+        let failed = pod::has_failed(self.job(), pod) || self.decision() == Some(FAILING);
+        (failed && pod::failure_action(self.job(), pod) != FailureAction::Ignore)
+            .then_some("failed")
     }
 
     /// What a counter will be when all finished Pods are counted.
@@ -186,20 +191,20 @@ impl<'a> State<'a> {
             + count(
                 self.unreported
                     .iter()
-                    .filter(|pod| self.counter_of(pod) == Some(counter)),
+                    .filter(|pod| self.counter_for(pod) == Some(counter)),
             )
     }
 
     /// Updates the record of failures, and returns when the next Pod may start.
     fn back_off(&self, failures: &mut Failures) -> Option<i64> {
-        if self.spec("backoffLimitPerIndex").is_some() {
+        if self.job().backoff_limit_per_index().is_some() {
             return None;
         }
         let mut last_success = None;
         for pod in &self.unreported {
             if pod::has_succeeded(pod) {
                 last_success = last_success.max(Some(pod::finished_at(pod)));
-            } else if pod::has_failed(&self.job, pod) {
+            } else if pod::has_failed(self.job(), pod) {
                 failures.insert(object::uid(pod).to_owned(), pod::finished_at(pod));
             }
         }
@@ -208,29 +213,23 @@ impl<'a> State<'a> {
         Some(last + delay_seconds(count(failures.keys())))
     }
 
-    fn fate(&self) -> Option<&'static str> {
+    fn decision(&self) -> Option<&'static str> {
         [SUCCEEDING, FAILING]
             .into_iter()
             .find(|kind| is_condition_true(&self.job, kind))
     }
 
-    fn deadline(&self) -> Option<i64> {
-        let start = time_at(&self.job, "status.startTime")?;
-        let seconds = self.spec("activeDeadlineSeconds")?;
-        (!flag(&self.job, "spec.suspend")).then_some(start.saturating_add(seconds))
-    }
-
     /// The type, reason and message of the condition that now ends the Job, if any.
-    fn verdict(&self) -> Option<(&'static str, &'static str, String)> {
-        if self.fate().is_some() {
+    fn decide(&self) -> Option<(&'static str, &'static str, String)> {
+        if self.decision().is_some() {
             return None;
         }
         for pod in self
             .pods
             .iter()
-            .filter(|pod| pod::has_failed(&self.job, pod))
+            .filter(|pod| pod::has_failed(self.job(), pod))
         {
-            if let FailureAction::FailJob(message) = pod::failure_action(&self.job, pod) {
+            if let FailureAction::FailJob(message) = pod::failure_action(self.job(), pod) {
                 return Some((FAILING, "PodFailurePolicy", message));
             }
         }
@@ -242,7 +241,7 @@ impl<'a> State<'a> {
             let message = format!("Matched rules at index {position}");
             return Some((SUCCEEDING, "SuccessPolicy", message));
         }
-        let enough = self.total("succeeded") >= self.spec("completions").unwrap_or(1);
+        let enough = self.total("succeeded") >= self.job().completions().unwrap_or(1);
         let message = "Reached expected number of succeeded pods";
         (enough && self.active.is_empty())
             .then(|| (SUCCEEDING, "CompletionsReached", message.into()))
@@ -255,28 +254,21 @@ impl<'a> State<'a> {
         let restarts: i64 = containers
             .filter_map(|status| int(status, "restartCount"))
             .sum();
-        let in_place = text(&self.job, "spec.template.spec.restartPolicy") == "OnFailure";
-        let lost = self.failed_indexes.count();
-        let settled = lost + self.completed_indexes.count();
+        let in_place = Pod(self.job().template()).restart_policy() == RestartPolicy::OnFailure;
+        let failed = self.failed_indexes.count();
+        let settled = failed + self.completed_indexes.count();
+        let deadline = self.job().deadline();
+        let max_failed = self.spec("maxFailedIndexes");
         if self.total("failed") > limit || in_place && restarts >= limit.max(1) {
-            Some((
-                "BackoffLimitExceeded",
-                "Job has reached the specified backoff limit",
-            ))
-        } else if self.deadline().is_some_and(|deadline| deadline <= self.now) {
-            Some((
-                "DeadlineExceeded",
-                "Job was active longer than specified deadline",
-            ))
-        } else if self
-            .spec("maxFailedIndexes")
-            .is_some_and(|most| lost > most)
-        {
-            Some((
-                "MaxFailedIndexesExceeded",
-                "Job has exceeded the specified maximal number of failed indexes",
-            ))
-        } else if lost > 0 && Some(settled) >= self.spec("completions") {
+            let message = "Job has reached the specified backoff limit";
+            Some(("BackoffLimitExceeded", message))
+        } else if deadline.is_some_and(|deadline| deadline <= self.now) {
+            let message = "Job was active longer than specified deadline";
+            Some(("DeadlineExceeded", message))
+        } else if max_failed.is_some_and(|most| failed > most) {
+            let message = "Job has exceeded the specified maximal number of failed indexes";
+            Some(("MaxFailedIndexesExceeded", message))
+        } else if failed > 0 && Some(settled) >= self.job().completions() {
             Some(("FailedIndexes", "Job has failed indexes"))
         } else {
             None
@@ -289,7 +281,7 @@ impl<'a> State<'a> {
         let Some(listed) = rule["succeededIndexes"].as_str() else {
             return self.completed_indexes.count() >= needed.max(1);
         };
-        let listed = Indexes::parse(listed, self.spec("completions").unwrap_or(0));
+        let listed = Indexes::parse(listed, self.job().completions().unwrap_or(0));
         self.completed_indexes.overlap(&listed) >= needed.min(listed.count()).max(1)
     }
 
@@ -302,7 +294,7 @@ impl<'a> State<'a> {
 
     fn report_suspension(&mut self) {
         let was_suspended = is_condition_true(&self.job, "Suspended");
-        match (was_suspended, flag(&self.job, "spec.suspend")) {
+        match (was_suspended, self.job().is_suspended()) {
             (false, true) => {
                 self.set_condition("Suspended", "True", "JobSuspended", "Job suspended");
                 object::remove(&mut self.job, "status.startTime");
@@ -315,8 +307,8 @@ impl<'a> State<'a> {
     /// How many Pods should be active.
     fn wanted(&self) -> usize {
         let parallelism = self.spec("parallelism").unwrap_or(1);
-        let wanted = match (self.spec("completions"), self.total("succeeded")) {
-            _ if flag(&self.job, "spec.suspend") => 0,
+        let wanted = match (self.job().completions(), self.total("succeeded")) {
+            _ if self.job().is_suspended() => 0,
             (Some(completions), succeeded) => parallelism.min(completions - succeeded),
             (None, 0) => parallelism,
             // A work queue is drained once any Pod succeeds; the others may finish.
@@ -326,7 +318,7 @@ impl<'a> State<'a> {
     }
 
     fn scale(&self, plan: &mut Plan<'a>, retry_at: Option<i64>) {
-        let (job, wanted) = (&self.job, self.wanted());
+        let (job, wanted) = (self.job(), self.wanted());
         let (mut kept, mut seen) = (Vec::new(), HashSet::new());
         for &pod in self.active.iter().rev() {
             let useful =
@@ -337,7 +329,7 @@ impl<'a> State<'a> {
                 plan.surplus.push(pod);
             }
         }
-        if pod::awaits_termination(job) {
+        if job.awaits_termination() {
             kept.extend(&self.terminating);
         }
         let missing = wanted.saturating_sub(kept.len()).min(BURST);
@@ -347,7 +339,7 @@ impl<'a> State<'a> {
         if retry_at > Some(self.now) {
             plan.wake_at.extend(retry_at);
         } else if self.indexed {
-            let (taken, completions) = (self.taken_indexes(&kept), self.spec("completions"));
+            let (taken, completions) = (self.taken_indexes(&kept), self.job().completions());
             for index in taken.missing(completions.unwrap_or(0)).take(missing) {
                 self.start_index(plan, index);
             }
@@ -358,21 +350,21 @@ impl<'a> State<'a> {
 
     fn start_index(&self, plan: &mut Plan<'a>, index: i64) {
         let last = self.retries.get(&index);
-        let failures = last.map_or([0, 0], |pod| pod::index_failures(&self.job, pod));
+        let failures = last.map_or([0, 0], |pod| pod::index_failures(self.job(), pod));
         match last.map(|pod| pod::finished_at(pod) + delay_seconds(failures.iter().sum())) {
             Some(time) if time > self.now => plan.wake_at.push(time),
             _ => plan
                 .create
-                .push(pod::new_indexed(&self.job, index, failures)),
+                .push(pod::new_indexed(self.job(), index, failures)),
         }
     }
 
     fn releasable(&self) -> Vec<&'a Value> {
-        let ending = self.fate().is_some() || object::is_deleting(&self.job);
+        let ending = self.decision().is_some() || object::is_deleting(&self.job);
         let held: HashSet<_> = self.retries.values().map(|pod| object::uid(pod)).collect();
         let mut pods = self.pods.clone();
         pods.retain(|pod| {
-            let done = pod::has_succeeded(pod) || pod::has_failed(&self.job, pod);
+            let done = pod::has_succeeded(pod) || pod::has_failed(self.job(), pod);
             pod::is_tracked(pod) && (ending || done && !held.contains(object::uid(pod)))
         });
         pods
@@ -387,7 +379,7 @@ impl<'a> State<'a> {
             let (mut waiting, released): (Vec<_>, Vec<_>) =
                 listed.partition(|uid| releasing.contains(uid));
             for pod in &self.unreported {
-                if releasing.contains(object::uid(pod)) && self.counter_of(pod) == Some(counter) {
+                if releasing.contains(object::uid(pod)) && self.counter_for(pod) == Some(counter) {
                     waiting.push(object::uid(pod));
                 }
             }
@@ -405,7 +397,7 @@ impl<'a> State<'a> {
             set_or_omit(&mut status, "succeeded", json!(completed.count()));
             set_or_omit(&mut status, "completedIndexes", json!(completed.text()));
         }
-        if self.spec("backoffLimitPerIndex").is_some() {
+        if self.job().backoff_limit_per_index().is_some() {
             status["failedIndexes"] = json!(self.failed_indexes.text());
         }
         self.job["status"] = status;
@@ -415,13 +407,19 @@ impl<'a> State<'a> {
     fn finish(&mut self) {
         let counted = *object::at(&self.job, UNCOUNTED) == json!({});
         let quiet = counted && self.active.is_empty() && self.terminating.is_empty();
-        let fate = self.fate().filter(|_| quiet);
-        let Some(fate) = fate.and_then(|kind| object::condition(&self.job, kind).cloned()) else {
+        let decision = self.decision().filter(|_| quiet);
+        let Some(decision) = decision.and_then(|kind| object::condition(&self.job, kind).cloned())
+        else {
             return;
         };
-        let succeeded = fate["type"] == SUCCEEDING;
+        let succeeded = decision["type"] == SUCCEEDING;
         let kind = if succeeded { "Complete" } else { "Failed" };
-        self.set_condition(kind, "True", text(&fate, "reason"), text(&fate, "message"));
+        self.set_condition(
+            kind,
+            "True",
+            text(&decision, "reason"),
+            text(&decision, "message"),
+        );
         if succeeded {
             self.job["status"]["completionTime"] = json!(rfc3339(self.now));
         }

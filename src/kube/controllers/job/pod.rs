@@ -1,12 +1,13 @@
 //! What a single Pod means to its Job, and what a new one looks like.
 
-use kube_api::object::{self, annotation, at, int, list, set_annotation, text};
+use kube_api::object::{self, annotation, int, list, set_annotation, text};
 use kube_api::resources::JOBS;
 use kube_client::{Phase, Pod};
 use serde_json::{Value, json};
 
 use crate::adoption::JOB_FINALIZER;
-use crate::{deleted_at, owner, template, time_at};
+use crate::template;
+use crate::views::{Job, deleted_at, has_finalizer, time_at};
 
 const INDEX: &str = "batch.kubernetes.io/job-completion-index";
 const INDEX_VARIABLE: &str = "JOB_COMPLETION_INDEX";
@@ -16,21 +17,16 @@ const IGNORED_FAILURES: &str = "batch.kubernetes.io/job-index-ignored-failure-co
 const MAX_PREFIX: usize = 58;
 
 pub fn is_tracked(pod: &Value) -> bool {
-    object::strings(pod, "metadata.finalizers").any(|name| name == JOB_FINALIZER)
+    has_finalizer(pod, JOB_FINALIZER)
 }
 
 pub fn has_succeeded(pod: &Value) -> bool {
     Pod(pod).is_in(Phase::Succeeded)
 }
 
-/// Whether the Job replaces a deleted Pod only after it has stopped.
-pub fn awaits_termination(job: &Value) -> bool {
-    text(job, "spec.podReplacementPolicy") == "Failed"
-}
-
-pub fn has_failed(job: &Value, pod: &Value) -> bool {
+pub fn has_failed(job: Job<'_>, pod: &Value) -> bool {
     Pod(pod).is_in(Phase::Failed)
-        || object::is_deleting(pod) && !has_succeeded(pod) && !awaits_termination(job)
+        || object::is_deleting(pod) && !has_succeeded(pod) && !job.awaits_termination()
 }
 
 fn number(pod: &Value, key: &str) -> Option<i64> {
@@ -38,12 +34,12 @@ fn number(pod: &Value, key: &str) -> Option<i64> {
 }
 
 /// The completion index; `None` if it is missing or out of range.
-pub fn index(job: &Value, pod: &Value) -> Option<i64> {
-    number(pod, INDEX).filter(|index| Some(*index) < int(job, "spec.completions"))
+pub fn index(job: Job<'_>, pod: &Value) -> Option<i64> {
+    number(pod, INDEX).filter(|index| Some(*index) < job.completions())
 }
 
 /// How often the index of a failed Pod has failed, including this time: counted and ignored.
-pub fn index_failures(job: &Value, pod: &Value) -> [i64; 2] {
+pub fn index_failures(job: Job<'_>, pod: &Value) -> [i64; 2] {
     let mut counts = [FAILURES, IGNORED_FAILURES].map(|key| number(pod, key).unwrap_or(0));
     counts[usize::from(failure_action(job, pod) == FailureAction::Ignore)] += 1;
     counts
@@ -79,8 +75,11 @@ pub enum FailureAction {
 }
 
 /// The action of the first matching rule in `podFailurePolicy`, or else `Count`.
-pub fn failure_action(job: &Value, pod: &Value) -> FailureAction {
-    for (position, rule) in list(job, "spec.podFailurePolicy.rules").iter().enumerate() {
+pub fn failure_action(job: Job<'_>, pod: &Value) -> FailureAction {
+    for (position, rule) in list(job.0, "spec.podFailurePolicy.rules")
+        .iter()
+        .enumerate()
+    {
         if let Some(cause) = match_exit_code(rule, pod).or_else(|| match_condition(rule, pod)) {
             return match text(rule, "action") {
                 "Ignore" => FailureAction::Ignore,
@@ -121,9 +120,8 @@ fn push(object: &mut Value, path: &str, item: Value) {
     object::set(object, path, items);
 }
 
-pub fn new(job: &Value) -> Value {
-    let (namespace, name) = (object::namespace(job), object::name(job));
-    let mut pod = template::pod(at(job, "spec.template"), namespace, name, owner(job, &JOBS));
+pub fn new(job: Job<'_>) -> Value {
+    let mut pod = template::pod(job.template(), job.0, &JOBS);
     if !is_tracked(&pod) {
         push(&mut pod, "metadata.finalizers", json!(JOB_FINALIZER));
     }
@@ -131,14 +129,14 @@ pub fn new(job: &Value) -> Value {
 }
 
 /// A Pod for an index that has had these [`index_failures`].
-pub fn new_indexed(job: &Value, index: i64, [counted, ignored]: [i64; 2]) -> Value {
-    let (mut pod, name, index) = (new(job), object::name(job), index.to_string());
+pub fn new_indexed(job: Job<'_>, index: i64, [counted, ignored]: [i64; 2]) -> Value {
+    let (mut pod, name, index) = (new(job), object::name(job.0), index.to_string());
     let room = MAX_PREFIX - index.len() - 2;
     pod["metadata"]["generateName"] = json!(format!("{name:.room$}-{index}-"));
     pod["metadata"]["labels"][INDEX] = json!(index);
     pod["spec"]["hostname"] = json!(format!("{name}-{index}"));
     set_annotation(&mut pod, INDEX, &index);
-    if int(job, "spec.backoffLimitPerIndex").is_some() {
+    if job.backoff_limit_per_index().is_some() {
         set_annotation(&mut pod, FAILURES, &counted.to_string());
     }
     if ignored > 0 {

@@ -1,19 +1,17 @@
 //! Decides a StatefulSet's next steps and its status, without IO.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+
 use std::sync::Arc;
 
-use kube_api::object::{self, at, int, is_deleting, text};
+use kube_api::object::{self, at, is_deleting};
 use kube_client::{Phase, Pod};
 use serde_json::{Value, json};
 
-use crate::available;
 use crate::history::REVISION_LABEL;
 use crate::rollout::resolve;
+use crate::views::{StatefulSet, min_ready_s};
 use crate::workload::{BURST, count, set_counts};
-
-const PARTITION: &str = "spec.updateStrategy.rollingUpdate.partition";
 
 /// The numbers are ordinals.
 pub enum Step<'a> {
@@ -25,48 +23,24 @@ pub enum Step<'a> {
 
 type ByOrdinal<'a> = BTreeMap<i64, &'a Value>;
 
-/// `None` unless the Pod is named after the set.
-pub fn ordinal(set: &Value, pod: &Value) -> Option<i64> {
-    let (prefix, number) = object::name(pod).rsplit_once('-')?;
-    number.parse().ok().filter(|_| prefix == object::name(set))
-}
-
-/// The ordinals that should exist.
-pub fn ordinals(set: &Value) -> Range<i64> {
-    let start = int(set, "spec.ordinals.start").unwrap_or(0);
-    start..start + replicas(set)
-}
-
-fn replicas(set: &Value) -> i64 {
-    int(set, "spec.replicas").unwrap_or(1)
-}
-
-fn is_rolling(set: &Value) -> bool {
-    text(set, "spec.updateStrategy.type") != "OnDelete"
-}
-
-/// Whether a new Pod gets the current revision instead of the one being rolled out.
-pub fn is_held_back(set: &Value, ordinal: i64) -> bool {
-    let held = int(set, PARTITION).or(int(set, "status.currentReplicas"));
-    is_rolling(set) && ordinal < ordinals(set).start + held.unwrap_or(0)
-}
-
-fn is_available(set: &Value, pod: &Value, now: i64) -> bool {
-    available(pod, int(set, "spec.minReadySeconds").unwrap_or(0), now).is_ok()
-}
-
 /// Fills gaps from the bottom, scales down from the top, and then rolls out the revision `update`.
 /// Unless the policy is `Parallel`, each step waits for the one before it to take effect.
-pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) -> Vec<Step<'a>> {
-    let ordered = text(set, "spec.podManagementPolicy") != "Parallel";
-    let is_up = |pod: &Value| Pod(pod).is_active() && is_available(set, pod, now);
+pub fn steps<'a>(
+    set: StatefulSet<'_>,
+    pods: &'a [Arc<Value>],
+    update: &str,
+    now: i64,
+) -> Vec<Step<'a>> {
+    let ordered = set.is_ordered();
+    let is_up =
+        |pod: &Value| Pod(pod).is_active() && Pod(pod).is_available(min_ready_s(set.0), now);
     let numbered = pods
         .iter()
-        .filter_map(|pod| Some((ordinal(set, pod)?, pod.as_ref())));
+        .filter_map(|pod| Some((set.ordinal(pod)?, pod.as_ref())));
     let (kept, surplus): (ByOrdinal<'_>, ByOrdinal<'_>) =
-        numbered.partition(|(ordinal, _)| ordinals(set).contains(ordinal));
+        numbered.partition(|(ordinal, _)| set.ordinals().contains(ordinal));
     let mut steps = Vec::new();
-    for ordinal in ordinals(set).take(kept.len() + BURST) {
+    for ordinal in set.ordinals().take(kept.len() + BURST) {
         let pod = kept.get(&ordinal).copied();
         match pod {
             None => steps.push(Step::Create(ordinal)),
@@ -95,13 +69,13 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
         }
     }
 
-    let limit = at(set, "spec.updateStrategy.rollingUpdate.maxUnavailable");
-    let down = replicas(set) - count(kept.values().filter(|pod| is_up(pod)));
-    let mut budget = resolve(limit, replicas(set), false).max(1) - down;
-    let first = ordinals(set).start + int(set, PARTITION).unwrap_or(0);
+    let limit = at(set.0, "spec.updateStrategy.rollingUpdate.maxUnavailable");
+    let down = set.replicas() - count(kept.values().filter(|pod| is_up(pod)));
+    let mut budget = resolve(limit, set.replicas(), false).max(1) - down;
+    let first = set.ordinals().start + set.partition().unwrap_or(0);
     for (_, &pod) in kept.range(first..).rev() {
         let outdated = Pod(pod).is_active() && object::label(pod, REVISION_LABEL) != update;
-        if is_rolling(set) && outdated && (budget > 0 || !is_up(pod)) {
+        if set.is_rolling() && outdated && (budget > 0 || !is_up(pod)) {
             budget -= i64::from(is_up(pod));
             steps.push(Step::Delete(pod));
         }
@@ -110,7 +84,13 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
 }
 
 /// `current` and `update` name the revisions before and after the rollout.
-pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now: i64) -> Value {
+pub fn status(
+    set: StatefulSet<'_>,
+    pods: &[Arc<Value>],
+    current: &str,
+    update: &str,
+    now: i64,
+) -> Value {
     let at_revision = |name| {
         count(
             pods.iter()
@@ -121,12 +101,12 @@ pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now
         pods.iter()
             .filter(|pod| Pod(pod).is_in(Phase::Running) && Pod(pod).is_ready())
     };
-    let rolled_out = [count(pods), count(ready()), at_revision(update)] == [replicas(set); 3];
+    let rolled_out = [count(pods), count(ready()), at_revision(update)] == [set.replicas(); 3];
     let current = if rolled_out { update } else { current };
     let mut status = json!({
-        "availableReplicas": count(ready().filter(|pod| is_available(set, pod, now))),
+        "availableReplicas": count(ready().filter(|pod| Pod(pod).is_available(min_ready_s(set.0), now))),
         "currentRevision": current,
-        "observedGeneration": at(set, "metadata.generation"),
+        "observedGeneration": at(set.0, "metadata.generation"),
         "replicas": pods.len(),
         "updateRevision": update,
     });
@@ -138,7 +118,7 @@ pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now
             ("updatedReplicas", at_revision(update)),
         ],
     );
-    object::copy(&set["status"], &mut status, "conditions");
+    object::copy(&set.0["status"], &mut status, "conditions");
     status
 }
 
@@ -148,7 +128,7 @@ mod tests {
     use crate::workload::samples::{NOW, pods, with_spec};
 
     #[test]
-    fn pods_come_and_go_in_order() {
+    fn pods_are_created_and_deleted_in_order() {
         const PARALLEL: &str = "podManagementPolicy: Parallel";
         const TWO: &str = "updateStrategy: {rollingUpdate: {maxUnavailable: 2}}";
         let parallel_two = format!("{PARALLEL}, {TWO}");
@@ -176,7 +156,7 @@ mod tests {
         ];
         for (spec, state, expected) in table {
             let (set, pods) = (with_spec(&format!("replicas: 3, {spec}")), pods(state));
-            let found = steps(&set, &pods, "new", NOW)
+            let found = steps(StatefulSet(&set), &pods, "new", NOW)
                 .into_iter()
                 .filter_map(|step| match step {
                     Step::Create(ordinal) => Some(format!("+{ordinal}")),

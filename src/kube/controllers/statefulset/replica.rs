@@ -13,15 +13,9 @@ const OWNERS: &str = "metadata.ownerReferences";
 
 /// The Pod for an ordinal, from the template in a ControllerRevision.
 pub fn pod(set: &Value, ordinal: i64, revision: &Value) -> Value {
-    let (namespace, prefix) = (object::namespace(set), object::name(set));
     let template = at(revision, "data.spec.template");
-    let mut pod = PODS.with_type_meta(&template::pod(
-        template,
-        namespace,
-        prefix,
-        owner(set, &STATEFUL_SETS),
-    ));
-    let name = format!("{prefix}-{ordinal}");
+    let mut pod = PODS.with_type_meta(&template::pod(template, set, &STATEFUL_SETS));
+    let name = format!("{}-{ordinal}", object::name(set));
     let revision_label = format!("metadata.labels.{REVISION_LABEL}");
     object::set(&mut pod, &revision_label, json!(object::name(revision)));
     object::set(&mut pod, "metadata.name", json!(name));

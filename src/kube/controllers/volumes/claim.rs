@@ -163,21 +163,21 @@ impl Binder {
     }
 
     fn note(&self, claim: &Value, reason: &str, message: &str) {
-        if let Some(claim) = self.untold(claim, message) {
+        if let Some(claim) = self.unreported(claim, message) {
             self.events.normal(&claim, reason, message);
         }
     }
 
     fn warn(&self, claim: &Value, reason: &str, message: &str) {
-        if let Some(claim) = self.untold(claim, message) {
+        if let Some(claim) = self.unreported(claim, message) {
             self.events.warning(&claim, reason, message);
         }
     }
 
     /// The subject of an event, unless it already has one with this message.
-    fn untold(&self, claim: &Value, message: &str) -> Option<Value> {
+    fn unreported(&self, claim: &Value, message: &str) -> Option<Value> {
         let key = (object::uid(claim).to_owned(), message.to_owned());
-        let is_new = self.told.lock().insert(key);
+        let is_new = self.reported.lock().insert(key);
         is_new.then(|| self.claims.resource.with_type_meta(claim))
     }
 }

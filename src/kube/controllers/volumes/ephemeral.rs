@@ -30,7 +30,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
     for volume in volumes(&pod) {
         if let Err(error) = ensure_claim(&shared, &pod, volume).await {
             let message = format!("ephemeral volume {}: {error}", text(volume, "name"));
-            let events = shared.events.of("ephemeral_volume");
+            let events = shared.events.for_component("ephemeral_volume");
             events.warning(&PODS.with_type_meta(&pod), "FailedBinding", message);
             return Err(error);
         }

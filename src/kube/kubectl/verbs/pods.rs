@@ -96,7 +96,7 @@ pub async fn for_argument(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value
     );
     while pods.is_empty() {
         if Some(start.elapsed()) >= timeout {
-            return Err(super::until::timed_out());
+            return Err(crate::error::Error::TimedOut);
         }
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
         pods = by_selector(cx, &selector, &namespace).await?;

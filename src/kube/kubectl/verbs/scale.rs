@@ -127,7 +127,7 @@ async fn wait_for_replicas(cx: &Cx, item: &Item, replicas: i64) -> Outcome {
         })
     });
     match waiting.await {
-        Err(Error::Message(_)) => fail(format!(
+        Err(Error::TimedOut) => fail(format!(
             "timed out waiting for {} to be synced",
             go::quote(&item.name)
         )),

@@ -21,7 +21,7 @@ pub enum Verdict {
 /// state, `None` when the object does not exist.
 ///
 /// # Errors
-/// A request or the observer fails, or the wait ends with [`timed_out`].
+/// A request or the observer fails, or the wait ends with [`Error::TimedOut`].
 pub async fn object(
     cx: &Cx,
     item: &Item,
@@ -52,7 +52,7 @@ pub async fn object(
             .finish();
         let watching = follow(cx, &path, &mut observe);
         match tokio::time::timeout_at(deadline, watching).await {
-            Err(_) => return Err(timed_out()),
+            Err(_) => return Err(Error::TimedOut),
             Ok(Ok(true)) => return Ok(()),
             // The watch ended or its start is too old: look again.
             Ok(Ok(false)) => {}
@@ -60,7 +60,7 @@ pub async fn object(
             Ok(Err(e)) => return Err(e),
         }
         if Instant::now() >= deadline {
-            return Err(timed_out());
+            return Err(Error::TimedOut);
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
@@ -94,11 +94,6 @@ async fn follow(
     Ok(false)
 }
 
-/// kubectl's timeout error.
-pub fn timed_out() -> Error {
-    Error::Message("timed out waiting for the condition".to_owned())
-}
-
 /// Waits until the object with that UID (any, if empty) is gone.
 ///
 /// # Errors
@@ -113,8 +108,8 @@ pub async fn deleted(cx: &Cx, item: &Item, uid: &str, limit: Duration) -> Outcom
     })
     .await
     .map_err(|e| match e {
-        Error::Message(message) => {
-            Error::Message(format!("{message} on {}/{}", item.res.plural, item.name))
+        Error::Message(_) | Error::TimedOut => {
+            Error::Message(format!("{e} on {}/{}", item.res.plural, item.name))
         }
         other => other,
     })

@@ -202,7 +202,7 @@ async fn wait_for_creation(
             return Ok((items, errors));
         }
         if tokio::time::Instant::now() >= deadline {
-            return Err(until::timed_out());
+            return Err(Error::TimedOut);
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
@@ -243,31 +243,21 @@ async fn wait_for_one(
             item.res.plural, item.name
         ));
     }
-    let mut seen = Value::Null;
-    let mut existed = false;
+    let mut seen = None;
     let waiting = until::object(cx, item, left, |state| match state {
-        None if existed => fail(""),
-        None => fail("\0"),
-        Some(object) => {
-            existed = true;
-            if condition.is_met(object)? {
-                seen = object.clone();
-                Ok(Verdict::Done)
-            } else {
-                Ok(Verdict::NotYet)
-            }
+        Some(object) if !condition.is_met(object)? => Ok(Verdict::NotYet),
+        _ => {
+            seen = state.cloned();
+            Ok(Verdict::Done)
         }
     });
-    match waiting.await {
-        Ok(()) => results.print(&item.res, &seen, "condition met"),
-        // The observer's two sentinels: the object was deleted, or never existed.
-        Err(Error::Message(m)) if m.is_empty() || m == "\0" => {
+    match (waiting.await, seen) {
+        (Ok(()), Some(object)) => results.print(&item.res, &object, "condition met"),
+        (Ok(()), None) => {
             Err(source::missing_namespace_error(cx, &item.namespace, not_found(item)).await)
         }
-        Err(Error::Message(m)) if m.starts_with("timed out") => {
-            fail(format!("{m} on {}/{}", item.res.plural, item.name))
-        }
-        Err(e) => Err(e),
+        (Err(e @ Error::TimedOut), _) => fail(format!("{e} on {}/{}", item.res.plural, item.name)),
+        (Err(e), _) => Err(e),
     }
 }
 

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::{Kubelet, path};
 use crate::{
+    context::Context,
     manifest::{self, CONFIG_MIRROR},
     state,
     status::StatusUpdate,
@@ -64,17 +65,11 @@ impl Kubelet {
         {
             return;
         }
-        let node = self
-            .context
-            .client
-            .get_path(&resources::NODES.path("", &self.context.config.node))
-            .await;
+        let Context { client, config, .. } = &*self.context;
+        let node = client.get(&resources::NODES, "", &config.node).await;
         if node.is_ok_and(|node| !placement::affinity_matches(pod, &node)) {
-            self.reject(
-                pod,
-                false,
-                failed("NodeAffinity", placement::AFFINITY_MISMATCH),
-            );
+            let rejection = failed("NodeAffinity", placement::AFFINITY_MISMATCH);
+            self.reject(pod, false, rejection);
         }
     }
 
@@ -90,21 +85,21 @@ impl Kubelet {
         if is_static {
             return;
         }
-        let push = StatusUpdate {
+        let update = StatusUpdate {
             path: path(pod),
             is_final: false,
             uid: object::uid(pod).to_owned(),
             status: json!({
-                "phase": "Failed", "reason": reason, "startTime": super::now(),
+                "phase": "Failed", "reason": reason, "startTime": self.context.clock.rfc3339(),
                 "observedGeneration": pod["metadata"]["generation"],
                 "message": format!("Pod was rejected: {message}"),
             }),
         };
-        self.rejected.insert(push.uid.clone());
+        self.rejected.insert(update.uid.clone());
         let statuses = self.statuses.clone();
         tokio::spawn(async move {
             tokio::time::sleep(REPORT_DELAY).await;
-            let _ = statuses.send(push);
+            let _ = statuses.send(update);
         });
     }
 }

@@ -13,14 +13,14 @@ use crate::{
 };
 
 /// The delay before retrying a failed request.
-const AGAIN: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 impl Kubelet {
     /// The mirror of this exact version of the Pod, if the API has it.
-    pub(super) fn mirror_of(&self, one: &Entry) -> Option<&Value> {
+    pub(super) fn mirror_for(&self, entry: &Entry) -> Option<&Value> {
         self.mirrors
-            .get(&object::key(&one.pod))
-            .filter(|mirror| object::annotation(mirror, CONFIG_HASH) == object::uid(&one.pod))
+            .get(&object::key(&entry.pod))
+            .filter(|mirror| object::annotation(mirror, CONFIG_HASH) == object::uid(&entry.pod))
     }
 
     /// Deletes a Pod from the API at once, in the background.
@@ -32,8 +32,8 @@ impl Kubelet {
             // After a longer outage, the relist triggers another attempt.
             for _ in 0..50 {
                 match client.delete_path(&path, &options).await {
-                    Err(error) if error.code().is_none_or(|code| code.is_server_error()) => {
-                        tokio::time::sleep(AGAIN).await;
+                    Err(error) if error.is_temporary() => {
+                        tokio::time::sleep(RETRY_DELAY).await;
                     }
                     _ => return,
                 }
@@ -45,10 +45,9 @@ impl Kubelet {
         let name = object::key(&mirror);
         let hash = object::annotation(&mirror, CONFIG_HASH).to_owned();
         let uid = object::uid(&mirror).to_owned();
-        let runs = self
-            .pods
-            .get(&hash)
-            .is_some_and(|one| manifest::is_static(&one.pod) && object::key(&one.pod) == name);
+        let runs = self.pods.get(&hash).is_some_and(|entry| {
+            manifest::is_static(&entry.pod) && object::key(&entry.pod) == name
+        });
         let wanted = runs || self.pending.iter().any(|pod| object::uid(pod) == hash);
         let deleting = object::is_deleting(&mirror);
         if !wanted || deleting {
@@ -60,41 +59,42 @@ impl Kubelet {
         }
         let known = self.mirrors.insert(name, mirror);
         if known.is_none_or(|known| object::uid(&known) != uid) {
-            self.push(&hash);
+            self.queue_status(&hash);
         }
     }
 
     /// Ensures that every static Pod has an up-to-date mirror.
-    pub(super) fn make_mirrors(&mut self) {
-        let node_uid = self.node.borrow().uid.clone();
+    pub(super) fn sync_mirrors(&mut self) {
+        let node_uid = self.node_uid.borrow().clone();
         if !self.listed || node_uid.is_empty() {
             return;
         }
         let mut absent = Vec::new();
-        for one in self.pods.values() {
-            if !manifest::is_static(&one.pod) || one.is_gone || self.mirror_of(one).is_some() {
+        for entry in self.pods.values() {
+            if !manifest::is_static(&entry.pod) || entry.is_gone || self.mirror_for(entry).is_some()
+            {
                 continue;
             }
-            match self.mirrors.get(&object::key(&one.pod)) {
+            match self.mirrors.get(&object::key(&entry.pod)) {
                 Some(mirror) => self.delete(mirror, object::uid(mirror)),
-                None => absent.push(manifest::mirror(&one.pod, &node_uid)),
+                None => absent.push(manifest::mirror(&entry.pod, &node_uid)),
             }
         }
         for mirror in absent {
-            if self.making.insert(object::key(&mirror)) {
-                self.make_mirror(mirror);
+            if self.creating_mirrors.insert(object::key(&mirror)) {
+                self.create_mirror(mirror);
             }
         }
     }
 
-    fn make_mirror(&self, mirror: Value) {
+    fn create_mirror(&self, mirror: Value) {
         let client = self.context.client.clone();
         let reports = self.reports.clone();
         tokio::spawn(async move {
             let namespace = object::namespace(&mirror);
             let collection = resources::PODS.path(namespace, "");
             let name = object::key(&mirror);
-            let again = match client.post_path(&collection, &mirror).await {
+            let retry = match client.post_path(&collection, &mirror).await {
                 Ok(_) => false,
                 // It already exists; the watch will deliver it.
                 Err(error) if error.is_conflict() => false,
@@ -104,11 +104,11 @@ impl Kubelet {
                         "Failed creating a mirror pod",
                         &[("err", &error), ("pod", &name)],
                     );
-                    tokio::time::sleep(AGAIN).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                     true
                 }
             };
-            let _ = reports.send(Report::MirrorCreated { name, again });
+            let _ = reports.send(Report::MirrorCreated { name, retry });
         });
     }
 }

@@ -3,7 +3,7 @@
 //! Source: `pkg/kubelet/server/auth.go` of Kubernetes 1.37.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use http::{Request, StatusCode, header};
 use kube_api::object::{flag, text};
@@ -14,7 +14,7 @@ use rustls_pki_types::UnixTime;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::config::Config;
+use crate::context::Context;
 
 const TOKEN_REVIEW: (&str, &str) = ("authentication.k8s.io/v1", "TokenReview");
 const ACCESS_REVIEW: (&str, &str) = ("authorization.k8s.io/v1", "SubjectAccessReview");
@@ -23,26 +23,25 @@ const REVIEW_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_CACHED: usize = 256;
 
 /// The status and the body of the response.
-type Refusal = (StatusCode, String);
+type Denial = (StatusCode, String);
 
-pub struct Guard {
-    config: Config,
-    client: kube_client::Client,
+pub struct Authorizer {
+    context: Arc<Context>,
     pub roots: Roots,
     /// The status of each review and its expiry, by its spec.
     cache: Mutex<BTreeMap<String, (Value, Instant)>>,
 }
 
-impl Guard {
+impl Authorizer {
     /// Fails if the client CA is unreadable.
-    pub fn new(config: &Config, client: &kube_client::Client) -> Result<Self, String> {
+    pub fn new(context: Arc<Context>) -> Result<Self, String> {
+        let config = &context.config;
         let roots = match config.client_ca.as_os_str().is_empty() {
             true => Roots::from_pem(&[]),
             false => Roots::load(&config.client_ca)?,
         };
         Ok(Self {
-            config: config.clone(),
-            client: client.clone(),
+            context,
             roots,
             cache: Mutex::default(),
         })
@@ -53,9 +52,9 @@ impl Guard {
         &self,
         request: &Request<Incoming>,
         chain: &[Certificate],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Denial> {
         match self.authenticate(request, chain).await {
-            Ok(Some(_)) if self.config.access.always_allow => return Ok(()),
+            Ok(Some(_)) if self.context.config.access.always_allow => return Ok(()),
             Ok(Some(user)) => return self.authorize(request, &user).await,
             Ok(None) => {}
             Err(error) => go::klog::error_s(
@@ -72,7 +71,7 @@ impl Guard {
         request: &Request<Incoming>,
         chain: &[Certificate],
     ) -> Result<Option<Value>, String> {
-        let access = &self.config.access;
+        let access = &self.context.config.access;
         let certified = self.certified_user(chain);
         if matches!(certified, Ok(Some(_))) {
             return certified;
@@ -94,8 +93,9 @@ impl Guard {
         let [leaf, rest @ ..] = chain else {
             return Ok(None);
         };
+        let now = UnixTime::since_unix_epoch(self.context.since(0));
         self.roots
-            .verify_client(leaf, rest, UnixTime::now())
+            .verify_client(leaf, rest, now)
             .map_err(|error| format!("verifying certificate failed: {error}"))?;
         let (_, parsed) =
             x509_parser::parse_x509_certificate(leaf).map_err(|error| error.to_string())?;
@@ -109,7 +109,7 @@ impl Guard {
         Ok(name.map(|name| json!({"username": name, "groups": groups})))
     }
 
-    async fn authorize(&self, request: &Request<Incoming>, user: &Value) -> Result<(), Refusal> {
+    async fn authorize(&self, request: &Request<Incoming>, user: &Value) -> Result<(), Denial> {
         let verb = match request.method().as_str() {
             "GET" => "get",
             "POST" => "create",
@@ -133,7 +133,7 @@ impl Guard {
                 "extra": user["extra"],
                 "resourceAttributes": {
                     "verb": verb, "version": "v1", "resource": "nodes", "subresource": subresource,
-                    "name": self.config.node,
+                    "name": self.context.config.node,
                 },
             });
             let status = self.review(ACCESS_REVIEW, spec).await.map_err(|error| {
@@ -163,14 +163,14 @@ impl Guard {
         }
         let path = format!("/apis/{version}/{}s", kind.to_lowercase());
         let review = json!({"apiVersion": version, "kind": kind, "spec": spec});
-        let answer =
-            tokio::time::timeout(REVIEW_TIMEOUT, self.client.post_path(&path, &review)).await;
+        let answer = self.context.client.post_path(&path, &review);
+        let answer = tokio::time::timeout(REVIEW_TIMEOUT, answer).await;
         let answer = answer.or(Err("context deadline exceeded"))?;
         let status = answer.map_err(|error| error.to_string())?["status"].clone();
         let ttl = if flag(&status, "allowed") {
-            self.config.access.authorized_ttl
+            self.context.config.access.authorized_ttl
         } else if flag(&status, "authenticated") {
-            self.config.access.token_ttl
+            self.context.config.access.token_ttl
         } else {
             return Ok(status);
         };

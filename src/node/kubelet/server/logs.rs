@@ -10,15 +10,17 @@ use kube_api::object::{self, text};
 use serde_json::Value;
 
 use super::{Body, Query, full};
+use crate::context::Context;
 
 const CHUNK_BYTES: usize = 32 << 10;
 
 pub async fn serve(
-    runtime: &cri::Client,
+    context: &Context,
     pod: &Value,
     container: &str,
     query: &Query,
 ) -> Response<Body> {
+    let runtime = &context.runtime;
     let url = match container_id(pod, container, query.flag("previous")) {
         Ok(url) => url,
         Err(message) => return full(StatusCode::BAD_REQUEST, message),
@@ -33,7 +35,7 @@ pub async fn serve(
         );
     };
     let path = response.status.unwrap_or_default().log_path;
-    let reader = match Reader::open(&path, options(query)) {
+    let reader = match Reader::open(&path, options(query, context.now())) {
         Ok(reader) => reader,
         Err(error) => return full(StatusCode::OK, error.to_string()),
     };
@@ -51,9 +53,9 @@ pub async fn serve(
 }
 
 /// The API server has validated the parameters.
-fn options(query: &Query) -> Options {
+fn options(query: &Query, now: Timestamp) -> Options {
     let since = match query.get("sinceSeconds").parse() {
-        Ok(seconds) => Timestamp::now().checked_sub(SignedDuration::from_secs(seconds)),
+        Ok(seconds) => now.checked_sub(SignedDuration::from_secs(seconds)),
         Err(_) => query.get("sinceTime").parse(),
     };
     Options {

@@ -13,8 +13,8 @@ use net::http::{Body, Handler, Incoming, Server};
 use net::tls::{self, ClientAuth, ServerConfig};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::{config::Config, pods::Pods};
-use auth::Guard;
+use crate::{context::Context, pods::Pods};
+use auth::Authorizer;
 
 /// A response with a fixed body.
 fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
@@ -25,8 +25,8 @@ fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
 
 /// Serves HTTPS on all interfaces and `/healthz` on loopback, forever. If the HTTPS port is in use
 /// or a certificate is unreadable, logs the error and retries.
-pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtime: cri::Client) {
-    let node = Arc::new((pods, runtime));
+pub async fn run(context: Arc<Context>, pods: Pods) {
+    let (config, node) = (&context.config, Arc::new((context.clone(), pods)));
     let handler: Handler = Arc::new(move |request| {
         let node = node.clone();
         Box::pin(async move { route(request, &node.0, &node.1).await })
@@ -34,27 +34,23 @@ pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtim
     if config.healthz_port != 0 {
         tokio::spawn(health(config.healthz_port));
     }
-    let mut told = String::new();
+    let mut logged = String::new();
     loop {
-        match serve(&config, &client, handler.clone()).await {
+        match serve(&context, handler.clone()).await {
             Ok(()) => {}
-            Err(error) if error == told => {}
+            Err(error) if error == logged => {}
             Err(error) => {
                 go::klog::error_s("Failed to listen and serve", &[("err", &error)]);
-                told = error;
+                logged = error;
             }
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
-async fn serve(
-    config: &Config,
-    client: &kube_client::Client,
-    handler: Handler,
-) -> Result<(), String> {
-    let guard = Arc::new(Guard::new(config, client)?);
-    let tls = tls(&guard)?;
+async fn serve(context: &Arc<Context>, handler: Handler) -> Result<(), String> {
+    let (config, authorizer) = (&context.config, Arc::new(Authorizer::new(context.clone())?));
+    let tls = tls(&authorizer)?;
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, config.port))
         .await
         .map_err(|error| {
@@ -70,7 +66,7 @@ async fn serve(
                 tokio::spawn(connection(
                     stream,
                     tls.clone(),
-                    guard.clone(),
+                    authorizer.clone(),
                     handler.clone(),
                 ));
             }
@@ -80,31 +76,36 @@ async fn serve(
     }
 }
 
-async fn connection(stream: TcpStream, tls: ServerConfig, guard: Arc<Guard>, handler: Handler) {
+async fn connection(
+    stream: TcpStream,
+    tls: ServerConfig,
+    authorizer: Arc<Authorizer>,
+    handler: Handler,
+) {
     // A failure here only costs latency.
     let _ = stream.set_nodelay(true);
     let Ok(accepted) = tls::accept(tls, Box::new(stream)).await else {
         return;
     };
     let chain = Arc::new(accepted.certificates);
-    let guarded: Handler = Arc::new(move |request| {
-        let (guard, chain, handler) = (guard.clone(), chain.clone(), handler.clone());
+    let authorized: Handler = Arc::new(move |request| {
+        let (authorizer, chain, handler) = (authorizer.clone(), chain.clone(), handler.clone());
         Box::pin(async move {
-            match guard.check(&request, &chain).await {
+            match authorizer.check(&request, &chain).await {
                 Ok(()) => handler(request).await,
                 Err((status, message)) => full(status, message),
             }
         })
     });
-    Server::default().serve(accepted.stream, guarded).await;
+    Server::default().serve(accepted.stream, authorized).await;
 }
 
-fn tls(guard: &Guard) -> Result<ServerConfig, String> {
+fn tls(authorizer: &Authorizer) -> Result<ServerConfig, String> {
     let dir = Path::new("/var/lib/kubelet/pki");
     let pair = tls::load_key_pair(&dir.join("kubelet.crt"), &dir.join("kubelet.key"))?;
-    let clients = match guard.roots.is_empty() {
+    let clients = match authorizer.roots.is_empty() {
         true => ClientAuth::None,
-        false => ClientAuth::Request(guard.roots.clone()),
+        false => ClientAuth::Request(authorizer.roots.clone()),
     };
     Ok(tls::server(pair, clients))
 }
@@ -158,7 +159,7 @@ impl Query {
     }
 }
 
-async fn route(request: Request<Incoming>, pods: &Pods, runtime: &cri::Client) -> Response<Body> {
+async fn route(request: Request<Incoming>, context: &Context, pods: &Pods) -> Response<Body> {
     let path = request.uri().path().to_owned();
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let (verb, namespace, name, container) = match parts[..] {
@@ -187,8 +188,9 @@ async fn route(request: Request<Incoming>, pods: &Pods, runtime: &cri::Client) -
         return full(StatusCode::NOT_FOUND, "pod does not exist");
     };
     let query = Query::parse(request.uri().query().unwrap_or_default());
+    let runtime = &context.runtime;
     let url = match verb {
-        "containerLogs" => return logs::serve(runtime, &pod, container, &query).await,
+        "containerLogs" => return logs::serve(context, &pod, container, &query).await,
         "exec" => streams::exec(runtime, &pod, container, &query).await,
         "attach" => streams::attach(runtime, &pod, container, &query).await,
         _ => streams::port_forward(runtime, &pod).await,

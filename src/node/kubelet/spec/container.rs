@@ -4,6 +4,7 @@ use std::{fs, io, os::unix::fs::PermissionsExt, path::Path};
 
 use cri::v1::{self, MountPropagation};
 use kube_api::object::{self, list, text};
+use kube_client::Pod;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
@@ -11,7 +12,7 @@ use super::{
     env::{self, Environment, expand},
     pod_labels, sandbox, security, string_map,
 };
-use crate::{context::Context, downward::quantity, paths, runtime, state, volumes::Volumes};
+use crate::{context::Context, downward::quantity, runtime, state, volumes::Volumes};
 
 /// The annotation with the [`hash`] of the spec that a container was created from.
 pub const HASH: &str = "io.kubernetes.container.hash";
@@ -57,7 +58,7 @@ impl Inputs<'_> {
         };
         let mut labels = pod_labels(pod);
         labels.insert("io.kubernetes.container.name".into(), name.into());
-        fs::create_dir_all(paths::log_dir(pod).join(name)).map_err(|error| {
+        fs::create_dir_all(self.context.paths.log_dir(pod).join(name)).map_err(|error| {
             format!(
                 "create container log directory for container {name} failed: {}",
                 go::errno(&error)
@@ -121,7 +122,7 @@ impl Inputs<'_> {
             ("io.kubernetes.container.terminationMessagePolicy", policy),
             (
                 runtime::GRACE_PERIOD,
-                &state::grace_seconds(self.pod).to_string(),
+                &Pod(self.pod).grace_seconds().to_string(),
             ),
         ])
     }
@@ -132,11 +133,12 @@ impl Inputs<'_> {
             mounts.push(self.volume_mount(mount, env)?);
         }
         let hosts = sandbox::hosts_file(&self.context.config, self.pod);
-        let message = paths::termination_log(self.pod, text(self.spec, "name"), self.attempt);
+        let paths = &self.context.paths;
+        let message = paths.termination_log(self.pod, text(self.spec, "name"), self.attempt);
         for (target, file, contents, mode) in [
             (
                 "/etc/hosts",
-                paths::pod_dir(self.pod).join("etc-hosts"),
+                paths.pod_dir(self.pod).join("etc-hosts"),
                 hosts.as_str(),
                 0o644,
             ),

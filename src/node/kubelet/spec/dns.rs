@@ -2,6 +2,7 @@
 
 use cri::v1::DnsConfig;
 use kube_api::object::{self, list, text};
+use kube_client::Pod;
 use serde_json::Value;
 
 use super::strings;
@@ -16,10 +17,10 @@ pub fn config(
     pod: &Value,
     warn: &dyn Fn(&str, &str),
 ) -> Result<DnsConfig, String> {
-    let mut dns = of_node(&config.resolv_conf)?;
+    let mut dns = read_resolv_conf(&config.resolv_conf)?;
     let policy = text(pod, "spec.dnsPolicy");
     let uses_cluster = match policy {
-        "" | "ClusterFirst" => !object::flag(pod, "spec.hostNetwork"),
+        "" | "ClusterFirst" => !Pod(pod).uses_host_network(),
         _ => policy == "ClusterFirstWithHostNet",
     };
     if policy == "None" {
@@ -76,7 +77,7 @@ fn merge(dns: &mut DnsConfig, extra: &Value) {
     }
 }
 
-fn of_node(path: &str) -> Result<DnsConfig, String> {
+fn read_resolv_conf(path: &str) -> Result<DnsConfig, String> {
     let text = match path {
         "" => "nameserver 127.0.0.1".into(),
         _ => std::fs::read_to_string(path)

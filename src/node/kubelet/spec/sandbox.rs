@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use cri::v1;
 use kube_api::object::{self, list, text};
+use kube_client::Pod;
 use serde_json::Value;
 
 use super::{pod_labels, security, strings};
-use crate::{config::Config, paths};
+use crate::{config::Config, context::Context};
 
 const LOOPBACK_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n\
     fe00::0\tip6-localnet\nfe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
 
 pub fn config(
-    config: &Config,
+    context: &Context,
     pod: &Value,
     attempt: u32,
     dns: v1::DnsConfig,
@@ -27,8 +28,8 @@ pub fn config(
     let mut labels = map("metadata.labels");
     labels.extend(pod_labels(pod));
 
-    let hostname = match host_names(config, pod) {
-        _ if object::flag(pod, "spec.hostNetwork") => String::new(),
+    let hostname = match host_names(&context.config, pod) {
+        _ if Pod(pod).uses_host_network() => String::new(),
         (_, Some(full)) if object::flag(pod, "spec.setHostnameAsFQDN") => full,
         (short, _) => short,
     };
@@ -44,7 +45,7 @@ pub fn config(
             attempt,
         }),
         hostname,
-        log_directory: paths::log_dir(pod).display().to_string(),
+        log_directory: context.paths.log_dir(pod).display().to_string(),
         dns_config: Some(dns),
         port_mappings: ports.map(port_mapping).collect(),
         labels,
@@ -96,13 +97,13 @@ fn host_names(config: &Config, pod: &Value) -> (String, Option<String>) {
 
 /// The `/etc/hosts` of a Pod that has its address.
 pub fn hosts_file(config: &Config, pod: &Value) -> String {
-    let mut hosts = if object::flag(pod, "spec.hostNetwork") {
+    let mut hosts = if Pod(pod).uses_host_network() {
         let node = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
         format!("# Kubernetes-managed hosts file (host network).\n{node}")
     } else {
         let (short, full) = host_names(config, pod);
         let (address, full) = (
-            text(pod, "status.podIP"),
+            Pod(pod).ip(),
             full.map(|full| full + "\t").unwrap_or_default(),
         );
         format!("# Kubernetes-managed hosts file.\n{LOOPBACK_HOSTS}{address}\t{full}{short}\n")

@@ -2,6 +2,7 @@
 
 use cri::v1::{self, ContainerState};
 use kube_api::{object, time};
+use kube_client::{Pod, RestartPolicy};
 use serde_json::{Value, json};
 
 const ID_PREFIX: &str = "containerd://";
@@ -112,12 +113,12 @@ impl Run {
             "containerID": format!("{ID_PREFIX}{}", status.id), "exitCode": status.exit_code,
             "startedAt": started, "finishedAt": (status.finished_at != 0).then_some(finished),
         });
-        json!({"terminated": explain(end, &status.reason, &status.message)})
+        json!({"terminated": with_reason(end, &status.reason, &status.message)})
     }
 }
 
 /// Adds a reason and a message, unless they are empty.
-pub(super) fn explain(mut value: Value, reason: &str, message: &str) -> Value {
+pub(super) fn with_reason(mut value: Value, reason: &str, message: &str) -> Value {
     for (field, text) in [("reason", reason), ("message", message)] {
         if !text.is_empty() {
             value[field] = text.into();
@@ -126,8 +127,33 @@ pub(super) fn explain(mut value: Value, reason: &str, message: &str) -> Value {
     value
 }
 
+/// Why a container or a sandbox can't start, or why a Pod is ended. The API uses these names.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Reason {
+    CrashLoopBackOff,
+    CreateContainerConfigError,
+    CreateContainerError,
+    RunContainerError,
+    PostStartHookError,
+    InvalidImageName,
+    ImageInspectError,
+    ErrImageNeverPull,
+    ErrImagePull,
+    ImagePullBackOff,
+    NetworkNotReady,
+    FailedCreatePodSandBox,
+    DeadlineExceeded,
+    Evicted,
+}
+
+impl std::fmt::Display for Reason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
 /// A reason and a message.
-pub type Problem = (&'static str, String);
+pub type Problem = (Reason, String);
 
 #[derive(Default)]
 pub struct Container {
@@ -188,15 +214,11 @@ impl Container {
         rule?["action"].as_str()
     }
 
-    pub fn restart_policy<'a>(&'a self, pod: &'a Value) -> &'a str {
-        match (
-            self.role,
-            self.spec["restartPolicy"]
-                .as_str()
-                .unwrap_or(object::text(pod, "spec.restartPolicy")),
-        ) {
-            (Role::Ephemeral, _) => "Never",
-            (Role::Init, "Always") => "OnFailure",
+    pub fn restart_policy(&self, pod: &Value) -> RestartPolicy {
+        let own = RestartPolicy::from_spec(&self.spec);
+        match (self.role, own.unwrap_or(Pod(pod).restart_policy())) {
+            (Role::Ephemeral, _) => RestartPolicy::Never,
+            (Role::Init, RestartPolicy::Always) => RestartPolicy::OnFailure,
             (_, policy) => policy,
         }
     }
@@ -207,7 +229,7 @@ impl Container {
             && self.rule_action().is_none()
             && matches!(
                 (self.restart_policy(pod), self.exit_code()),
-                ("Never", Some(_)) | ("OnFailure", Some(0))
+                (RestartPolicy::Never, Some(_)) | (RestartPolicy::OnFailure, Some(0))
             )
     }
 
@@ -215,7 +237,8 @@ impl Container {
     pub(super) fn status(&self, initial: &Value) -> Value {
         let (state, last) = match (&self.waiting, &self.current) {
             (Some((reason, message)), run) => {
-                (json!({"waiting": explain(json!({}), reason, message)}), run)
+                let waiting = with_reason(json!({}), &reason.to_string(), message);
+                (json!({"waiting": waiting}), run)
             }
             (None, Some(run)) => (run.state(), &self.previous),
             (None, None) => (initial.clone(), &None),
@@ -232,14 +255,10 @@ impl Container {
         if self.role != Role::Ephemeral {
             status["started"] = self.started.into();
         }
-        if let Some(Run {
-            status: run,
-            attempt,
-            ..
-        }) = &self.current
-        {
+        if let Some(current) = &self.current {
+            let run = &current.status;
             status["containerID"] = format!("{ID_PREFIX}{}", run.id).into();
-            status["restartCount"] = (*attempt).into();
+            status["restartCount"] = current.attempt.into();
             status["imageID"] = run.image_ref.as_str().into();
             if let Some(image) = &run.image {
                 status["image"] = image.image.as_str().into();

@@ -50,7 +50,7 @@ pub fn usage_bytes(root: &Path) -> u64 {
 }
 
 /// Gives a tree to the Pod's `fsGroup`, if it has one, and adds the permission bits `access`.
-pub fn share(root: &Path, group: Option<u32>, access: u32) -> io::Result<()> {
+pub fn set_group(root: &Path, group: Option<u32>, access: u32) -> io::Result<()> {
     for (path, metadata) in group.map(|_| walk(root)).unwrap_or_default() {
         // This fails where the lab has only one group, which then owns everything anyway.
         let _ = lchown(&path, None, group);
@@ -63,10 +63,13 @@ pub fn share(root: &Path, group: Option<u32>, access: u32) -> io::Result<()> {
 }
 
 /// Replaces all files at once: they are links through `..data` into a timestamped directory.
-pub fn write_atomically(dir: &Path, files: &Files, group: Option<u32>) -> io::Result<()> {
-    let stamp = jiff::Timestamp::now()
-        .strftime("..%Y_%m_%d_%H_%M_%S.%9f")
-        .to_string();
+pub fn write_atomically(
+    dir: &Path,
+    files: &Files,
+    group: Option<u32>,
+    now: jiff::Timestamp,
+) -> io::Result<()> {
+    let stamp = now.strftime("..%Y_%m_%d_%H_%M_%S.%9f").to_string();
     let (new, old) = (dir.join(&stamp), fs::read_link(dir.join(DATA)));
     let is_local = |name: &str| {
         Path::new(name)
@@ -90,7 +93,7 @@ pub fn write_atomically(dir: &Path, files: &Files, group: Option<u32>) -> io::Re
         }
         set_mode(&path, *mode)?;
     }
-    share(dir, group, 0o440)?;
+    set_group(dir, group, 0o440)?;
     let temporary = dir.join("..data_tmp");
     let _ = fs::remove_file(&temporary);
     symlink(&stamp, &temporary)?;
@@ -107,7 +110,7 @@ pub fn write_atomically(dir: &Path, files: &Files, group: Option<u32>) -> io::Re
 }
 
 /// Whether a volume already has exactly these files.
-pub fn has(dir: &Path, files: &Files) -> bool {
+pub fn is_current(dir: &Path, files: &Files) -> bool {
     dir.join(DATA).canonicalize().is_ok_and(|data| {
         walk(&data)
             .iter()

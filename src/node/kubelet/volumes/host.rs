@@ -70,7 +70,7 @@ pub async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volum
                 "MountVolume.NewMounter initialization failed for volume {name:?} : path {path:?} does not exist"
             ));
         }
-        Some(path) => files::share(path.as_ref(), fs_group(pod), 0o660)
+        Some(path) => files::set_group(path.as_ref(), fs_group(pod), 0o660)
             .map(|()| path.into())
             .map_err(|error| go::errno(&error)),
         None if source["hostPath"].is_object() => host_path(&source["hostPath"]),
@@ -83,18 +83,15 @@ pub async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volum
 }
 
 async fn bound_volume(context: &Context, namespace: &str, claim: &str) -> Result<Value, String> {
-    let claim = context
-        .client
-        .get_path(&PERSISTENT_VOLUME_CLAIMS.path(namespace, claim))
+    let client = &context.client;
+    let claim = client
+        .get(&PERSISTENT_VOLUME_CLAIMS, namespace, claim)
         .await;
     let claim = claim.map_err(|error| format!("failed to fetch PVC from API server: {error}"))?;
     if text(&claim, "status.phase") != "Bound" {
         return Err("PVC is not bound".into());
     }
     let name = text(&claim, "spec.volumeName");
-    let volume = context
-        .client
-        .get_path(&PERSISTENT_VOLUMES.path("", name))
-        .await;
+    let volume = client.get(&PERSISTENT_VOLUMES, "", name).await;
     volume.map_err(|error| format!("failed to fetch PV {name} from API server: {error}"))
 }

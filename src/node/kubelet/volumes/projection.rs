@@ -93,16 +93,22 @@ impl Projection {
             _ => return Err(format!("[{}]", errors.join(", "))),
         }
         if self.written.as_ref() != Some(&files) {
-            write(pod, spec, dir, &files).map_err(|error| go::errno(&error))?;
+            write(context, pod, spec, dir, &files).map_err(|error| go::errno(&error))?;
             self.written = Some(files);
         }
         Ok(())
     }
 }
 
-fn write(pod: &Value, spec: &Value, dir: &Path, files: &Files) -> io::Result<()> {
+fn write(
+    context: &Context,
+    pod: &Value,
+    spec: &Value,
+    dir: &Path,
+    files: &Files,
+) -> io::Result<()> {
     // After a restart of the kubelet, a `subPath` may still be using them.
-    if files::has(dir, files) {
+    if files::is_current(dir, files) {
         return Ok(());
     }
     fs::create_dir_all(dir)?;
@@ -111,7 +117,7 @@ fn write(pod: &Value, spec: &Value, dir: &Path, files: &Files) -> io::Result<()>
     } else {
         sandbox::container::mount_tmpfs(dir, super::memory_limit_bytes(pod))?;
     }
-    files::write_atomically(dir, files, fs_group(pod))
+    files::write_atomically(dir, files, fs_group(pod), context.now())
 }
 
 /// What a source needs from the API, and how long that may be cached.

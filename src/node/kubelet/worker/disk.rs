@@ -6,7 +6,7 @@ use cri::{method, v1};
 use kube_api::{object, pod_resources, quantity::Quantity};
 
 use super::Worker;
-use crate::{downward::quantity, paths, volumes};
+use crate::{downward::quantity, volumes};
 
 const RESOURCE: &str = "ephemeral-storage";
 
@@ -17,12 +17,13 @@ fn exceeds(bytes: u64, limit: Quantity) -> bool {
 impl Worker {
     /// The eviction message if an `emptyDir`, the Pod or a container has outgrown its limit.
     pub(super) async fn exceeded_disk_limit(&self) -> Option<String> {
-        if let Some(message) = volumes::exceeded_limit(&self.pod) {
+        let paths = &self.context.paths;
+        if let Some(message) = volumes::exceeded_limit(paths, &self.pod) {
             return Some(message);
         }
         let pod_limit = *pod_resources::limits(&self.pod).get(RESOURCE)?;
         let mut total: u64 = (object::list(&self.pod, "spec.volumes").iter())
-            .map(|spec| volumes::disk_bytes(&self.pod, spec))
+            .map(|spec| volumes::disk_bytes(paths, &self.pod, spec))
             .sum();
         let mut message = None;
         for container in &self.state.containers {
@@ -31,7 +32,7 @@ impl Worker {
             };
             let name = container.name();
             let used = self.layer_bytes(&run.status.id).await.unwrap_or(0)
-                + volumes::usage_bytes(&paths::log_dir(&self.pod).join(name));
+                + volumes::usage_bytes(&paths.log_dir(&self.pod).join(name));
             total += used;
             let limit = quantity(&container.spec["resources"]["limits"][RESOURCE]);
             if let Some(limit) = limit.filter(|limit| exceeds(used, *limit)) {
@@ -50,7 +51,7 @@ impl Worker {
 
     /// The size of a container's writable layer.
     async fn layer_bytes(&self, id: &str) -> Option<u64> {
-        let (runtime, id) = (&self.context.runtime, v1::Id { id: id.into() });
+        let (runtime, id) = (self.runtime(), v1::Id { id: id.into() });
         let response = runtime.call(method::CONTAINER_STATS, &id).await.ok()?;
         Some(response.stats?.writable_layer?.used_bytes?.value)
     }

@@ -5,13 +5,15 @@ use cri::{
     v1::{self, ContainerState, PodSandboxState},
 };
 use kube_api::object;
+use kube_client::Pod;
+use serde_json::Value;
 
-use super::{Worker, since};
+use super::Worker;
 use crate::{
     logs::{self, Log},
-    paths,
-    probe::{Findings, Probes},
-    runtime,
+    paths::Paths,
+    probe::{ProbeResults, Probes},
+    runtime::{self, call_with_id},
     state::Run,
 };
 
@@ -32,7 +34,7 @@ fn name_and_attempt(container: &v1::Container) -> (&str, u32) {
 impl Worker {
     pub(super) async fn observe(&mut self) -> cri::Result<()> {
         (self.sandboxes, self.containers) =
-            runtime::list(&self.context.runtime, Some(object::uid(&self.pod))).await?;
+            runtime::list(self.runtime(), Some(object::uid(&self.pod))).await?;
         let ready = self
             .sandboxes
             .first()
@@ -40,18 +42,12 @@ impl Worker {
         let ready = ready.map(|sandbox| sandbox.id.clone());
         if let Some(id) = &ready
             && ready != self.state.sandbox
-            && !object::flag(&self.pod, "spec.hostNetwork")
+            && !Pod(&self.pod).uses_host_network()
         {
-            let response = self
-                .context
-                .runtime
-                .call(method::POD_SANDBOX_STATUS, &inspect(id))
-                .await?;
-            self.state.pod_ip = response
-                .status
-                .and_then(|status| status.network)
-                .unwrap_or_default()
-                .ip;
+            let (runtime, request) = (self.runtime(), inspect(id));
+            let response = runtime.call(method::POD_SANDBOX_STATUS, &request).await?;
+            let network = response.status.and_then(|status| status.network);
+            self.state.pod_ip = network.unwrap_or_default().ip;
         }
         self.state.sandbox = ready;
         if let Some(newest) = self.sandboxes.first().and_then(|one| one.metadata.as_ref()) {
@@ -80,11 +76,8 @@ impl Worker {
             {
                 continue;
             }
-            let response = self
-                .context
-                .runtime
-                .call(method::CONTAINER_STATUS, &inspect(&listed.id))
-                .await?;
+            let (runtime, request) = (&self.context.runtime, inspect(&listed.id));
+            let response = runtime.call(method::CONTAINER_STATUS, &request).await?;
             let mut run = Run {
                 status: response.status.unwrap_or_default(),
                 attempt,
@@ -94,7 +87,7 @@ impl Worker {
             if run.is_running() {
                 container.waiting = None;
             } else {
-                add_termination_message(&self.pod, &container.spec, &mut run);
+                add_termination_message(&self.context.paths, &self.pod, &container.spec, &mut run);
             }
             let replaced = container.current.replace(run);
             if is_new {
@@ -118,7 +111,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Starts or ends a container's probes, and takes over their findings.
+    /// Starts or ends a container's probes, and takes over their results.
     pub(super) fn observe_probes(&mut self, index: usize) {
         let container = &self.state.containers[index];
         match container.running() {
@@ -133,7 +126,7 @@ impl Worker {
                     reported[field] == true
                         && object::text(reported, "containerID").ends_with(&run.status.id)
                 };
-                let known = Findings {
+                let known = ProbeResults {
                     started: was("started"),
                     ready: was("ready"),
                     failed: None,
@@ -141,7 +134,7 @@ impl Worker {
                 let target = self.target(index, &run.status.id);
                 self.slots[index].probes = Some(Probes::start(
                     target,
-                    since(run.status.started_at),
+                    self.context.since(run.status.started_at),
                     known,
                     self.wake.clone(),
                 ));
@@ -151,7 +144,7 @@ impl Worker {
         let found = self.slots[index]
             .probes
             .as_ref()
-            .map(Probes::findings)
+            .map(Probes::results)
             .unwrap_or_default();
         let container = &mut self.state.containers[index];
         (container.started, container.ready) = (found.started, found.started && found.ready);
@@ -159,13 +152,13 @@ impl Worker {
 
     pub(super) fn log(&self, container: &v1::Container) -> Log {
         let (name, attempt) = name_and_attempt(container);
-        Log::new(&self.pod, name, attempt, &container.id)
+        Log::new(&self.context.paths, &self.pod, name, attempt, &container.id)
     }
 
     /// Rotates logs, and removes the containers that the status doesn't mention and the old
     /// sandboxes that are empty.
     pub(super) async fn collect_garbage(&self) -> cri::Result<()> {
-        let runtime = &self.context.runtime;
+        let runtime = self.runtime();
         let mut mentioned = Vec::new();
         for container in &self.state.containers {
             mentioned.extend(&container.current);
@@ -177,20 +170,15 @@ impl Worker {
             );
         }
         for container in &self.containers {
-            let (id, log) = (
-                v1::Id {
-                    id: container.id.clone(),
-                },
-                self.log(container),
-            );
+            let (id, log) = (&container.id, self.log(container));
             if mentioned.iter().all(|run| run.status.id != container.id) {
-                runtime.call(method::REMOVE_CONTAINER, &id).await?;
+                call_with_id(runtime, method::REMOVE_CONTAINER, id).await?;
                 log.remove();
             } else if container.state() == ContainerState::ContainerRunning
-                && log.rotate(self.context.config.rotation)
+                && log.rotate(&self.context)
             {
                 // The next sync tries again, as long as the file is missing.
-                let _ = runtime.call(method::REOPEN_CONTAINER_LOG, &id).await;
+                let _ = call_with_id(runtime, method::REOPEN_CONTAINER_LOG, id).await;
             }
         }
         for sandbox in self.sandboxes.iter().skip(1) {
@@ -199,28 +187,21 @@ impl Worker {
                 .iter()
                 .all(|container| container.pod_sandbox_id != sandbox.id)
             {
-                runtime
-                    .call(
-                        method::REMOVE_POD_SANDBOX,
-                        &v1::Id {
-                            id: sandbox.id.clone(),
-                        },
-                    )
-                    .await?;
+                call_with_id(runtime, method::REMOVE_POD_SANDBOX, &sandbox.id).await?;
             }
         }
         Ok(())
     }
 }
 
-fn add_termination_message(pod: &serde_json::Value, spec: &serde_json::Value, run: &mut Run) {
+fn add_termination_message(paths: &Paths, pod: &Value, spec: &Value, run: &mut Run) {
     let (name, status) = (object::text(spec, "name"), &mut run.status);
-    let mut message = logs::tail(&paths::termination_log(pod, name, run.attempt), 4096);
+    let mut message = logs::tail(&paths.termination_log(pod, name, run.attempt), 4096);
     if message.is_empty()
         && status.exit_code != 0
         && spec["terminationMessagePolicy"] == "FallbackToLogsOnError"
     {
-        message = Log::new(pod, name, run.attempt, &status.id).tail();
+        message = Log::new(paths, pod, name, run.attempt, &status.id).tail();
     }
     if !message.is_empty() && !status.message.is_empty() {
         status.message += ": ";

@@ -13,7 +13,11 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::Worker;
-use crate::{backoff, context::entries, state::Problem};
+use crate::{
+    backoff,
+    context::entries,
+    state::{Problem, Reason},
+};
 
 /// The pulls for a container's next run.
 #[derive(Default)]
@@ -40,7 +44,12 @@ impl Worker {
             let message = format!(
                 "Failed to apply default image tag {name:?}: couldn't parse image name {name:?}: {why}"
             );
-            return Err(self.image_problem(index, "InspectFailed", "InvalidImageName", message));
+            return Err(self.image_problem(
+                index,
+                "InspectFailed",
+                Reason::InvalidImageName,
+                message,
+            ));
         }
         let mut found = self.image_status(index, name).await?;
         match (&found.image, text(&spec, "imagePullPolicy")) {
@@ -48,12 +57,8 @@ impl Worker {
             (None, "Never") => {
                 let message =
                     format!("Container image {name:?} is not present with pull policy of Never");
-                return Err(self.image_problem(
-                    index,
-                    "ErrImageNeverPull",
-                    "ErrImageNeverPull",
-                    message,
-                ));
+                let reason = Reason::ErrImageNeverPull;
+                return Err(self.image_problem(index, "ErrImageNeverPull", reason, message));
             }
             (None, _) | (_, "Always") => found = self.pull(index, name).await?,
             _ => {
@@ -72,21 +77,11 @@ impl Worker {
             self.record(Some(index), "Normal", "BuiltInImage", limitation);
         }
         self.slots[index].pull.is_done = true;
-        found.image.ok_or_else(|| {
-            (
-                "ErrImagePull",
-                format!("image {name:?} was removed after the pull"),
-            )
-        })
+        let removed = || format!("image {name:?} was removed after the pull");
+        found.image.ok_or_else(|| (Reason::ErrImagePull, removed()))
     }
 
-    fn image_problem(
-        &self,
-        index: usize,
-        event: &str,
-        reason: &'static str,
-        message: String,
-    ) -> Problem {
+    fn image_problem(&self, index: usize, event: &str, reason: Reason, message: String) -> Problem {
         if self.should_report(index, reason) {
             self.record(Some(index), "Warning", event, &message);
         }
@@ -102,13 +97,12 @@ impl Worker {
             image: image_spec(name),
             verbose: true,
         };
-        self.context
-            .runtime
+        self.runtime()
             .call(method::IMAGE_STATUS, &request)
             .await
             .map_err(|error| {
                 let message = format!("Failed to inspect image {name:?}: {}", cri::describe(error));
-                self.image_problem(index, "InspectFailed", "ImageInspectError", message)
+                self.image_problem(index, "InspectFailed", Reason::ImageInspectError, message)
             })
     }
 
@@ -118,28 +112,23 @@ impl Worker {
             && time.elapsed() < state.delay
         {
             let message = format!("Back-off pulling image {name:?}");
-            if self.should_report(index, "ImagePullBackOff") {
+            if self.should_report(index, Reason::ImagePullBackOff) {
                 self.record(Some(index), "Normal", "BackOff", &message);
             }
             return Err((
-                "ImagePullBackOff",
+                Reason::ImagePullBackOff,
                 format!("{message}: ErrImagePull: {error}"),
             ));
         }
-        self.record(
-            Some(index),
-            "Normal",
-            "Pulling",
-            &format!("Pulling image {name:?}"),
-        );
+        let message = format!("Pulling image {name:?}");
+        self.record(Some(index), "Normal", "Pulling", &message);
         let began = Instant::now();
         let pull = async {
             let request = v1::PullImageRequest {
                 image: image_spec(name),
                 auth: self.credentials(name).await,
             };
-            self.context
-                .runtime
+            self.runtime()
                 .call(method::PULL_IMAGE, &request)
                 .await
                 .map_err(|error| match error.code() {
@@ -148,16 +137,12 @@ impl Worker {
                 })
         };
         if let Err(error) = self.unless_stopped(pull).await {
-            self.image_problem(
-                index,
-                "Failed",
-                "ErrImagePull",
-                format!("Failed to pull image {name:?}: {error}"),
-            );
+            let message = format!("Failed to pull image {name:?}: {error}");
+            self.image_problem(index, "Failed", Reason::ErrImagePull, message);
             let state = &mut self.slots[index].pull;
             state.delay = backoff::next(state.delay);
             state.failure = Some((Instant::now(), error.clone()));
-            return Err(("ErrImagePull", error));
+            return Err((Reason::ErrImagePull, error));
         }
         let took = go::duration(Duration::from_millis(began.elapsed().as_millis() as u64));
         let found = self.image_status(index, name).await?;
@@ -173,14 +158,11 @@ impl Worker {
     async fn credentials(&self, image: &str) -> Option<v1::AuthConfig> {
         let (mut found, mut missing) = (None, Vec::new());
         for reference in object::list(&self.pod, "spec.imagePullSecrets") {
-            match self
-                .context
-                .referenced(&SECRETS, &self.pod, reference)
-                .await
-            {
+            let secret = self.context.referenced(&SECRETS, &self.pod, reference);
+            match secret.await {
                 Ok(secret) => {
                     found = found.or_else(|| {
-                        login(entries(&secret, "data").get(".dockerconfigjson")?, image)
+                        registry_auth(entries(&secret, "data").get(".dockerconfigjson")?, image)
                     })
                 }
                 Err(_) => missing.push(text(reference, "name")),
@@ -198,7 +180,7 @@ impl Worker {
 }
 
 /// The entry for an image's registry in a Docker `config.json`.
-fn login(config: &[u8], image: &str) -> Option<v1::AuthConfig> {
+fn registry_auth(config: &[u8], image: &str) -> Option<v1::AuthConfig> {
     let registry = match image.split_once('/') {
         Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => host,
         _ => "docker.io",
@@ -232,7 +214,7 @@ mod tests {
             ("r.test/app", ""),
         ] {
             assert_eq!(
-                super::login(config, image).unwrap_or_default().auth,
+                super::registry_auth(config, image).unwrap_or_default().auth,
                 expected,
                 "{image}"
             );

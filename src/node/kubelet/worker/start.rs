@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use cri::{method, v1};
+use kube_client::Pod;
 use tokio::time::Instant;
 
-use super::{RETRY, Worker, since, stop};
+use super::{RETRY, Worker, stop};
 use crate::{
     backoff,
     logs::Log,
     spec::container::Inputs,
-    state::{self, Problem},
+    state::{self, Problem, Reason},
 };
 
 /// How long a container shows as Error or Completed before it shows as CrashLoopBackOff.
@@ -21,7 +22,7 @@ const REPORT_EVERY: u32 = 10;
 impl Worker {
     /// Starts a container's next run, unless it has to wait.
     pub(super) async fn start(&mut self, index: usize, sandbox: &str) -> cri::Result<()> {
-        if !self.is_due(self.slots[index].retry_at) || self.backs_off(index) {
+        if !self.is_due(self.slots[index].retry_at) || self.is_backing_off(index) {
             return Ok(());
         }
         let problem = self.try_start(index, sandbox).await.err();
@@ -30,7 +31,7 @@ impl Worker {
         match problem.filter(|_| !container.is_finished(&self.pod) && container.running().is_none())
         {
             Some(problem) => {
-                self.wait(index, problem, RETRY);
+                self.set_waiting(index, problem, RETRY);
                 self.slots[index].failures += 1;
             }
             None => self.state.containers[index].waiting = None,
@@ -39,7 +40,7 @@ impl Worker {
     }
 
     /// Whether a problem is new, or it is time to mention it again.
-    pub(super) fn should_report(&self, index: usize, reason: &str) -> bool {
+    pub(super) fn should_report(&self, index: usize, reason: Reason) -> bool {
         let is_new = self.state.containers[index]
             .waiting
             .as_ref()
@@ -47,7 +48,7 @@ impl Worker {
         !self.is_stopping() && (is_new || self.slots[index].failures.is_multiple_of(REPORT_EVERY))
     }
 
-    fn wait(&mut self, index: usize, (reason, message): Problem, delay: Duration) {
+    fn set_waiting(&mut self, index: usize, (reason, message): Problem, delay: Duration) {
         if self.should_report(index, reason) {
             let name = self.state.containers[index].name();
             self.log_error(&format!(
@@ -59,13 +60,14 @@ impl Worker {
         self.sync_in(delay);
     }
 
-    fn backs_off(&mut self, index: usize) -> bool {
+    fn is_backing_off(&mut self, index: usize) -> bool {
         let container = &self.state.containers[index];
         let Some(run) = container.current.as_ref().map(|run| &run.status) else {
             return false;
         };
-        let stopped_for = since(run.finished_at);
-        if run.started_at != 0 && since(run.started_at) > stopped_for + backoff::RESET_AFTER {
+        let stopped_for = self.context.since(run.finished_at);
+        let age = self.context.since(run.started_at);
+        if run.started_at != 0 && age > stopped_for + backoff::RESET_AFTER {
             self.slots[index].restart_delay = Duration::ZERO;
         }
         let delay = self.slots[index].restart_delay;
@@ -77,38 +79,33 @@ impl Worker {
             return true;
         }
         let (name, pod) = (container.name(), state::full_name(&self.pod));
-        self.record(
-            Some(index),
-            "Warning",
-            "BackOff",
-            &format!("Back-off restarting failed container {name} in pod {pod}"),
-        );
+        let message = format!("Back-off restarting failed container {name} in pod {pod}");
+        self.record(Some(index), "Warning", "BackOff", &message);
         let message = format!(
             "back-off {} restarting failed container={name} pod={pod}",
             go::duration(delay)
         );
-        self.wait(index, ("CrashLoopBackOff", message), delay - stopped_for);
+        self.set_waiting(
+            index,
+            (Reason::CrashLoopBackOff, message),
+            delay - stopped_for,
+        );
         true
     }
 
     /// Records the event for a failed step.
-    fn failed(&self, index: usize, reason: &'static str, message: &str) -> Problem {
+    fn record_failure(&self, index: usize, reason: Reason, message: &str) -> Problem {
         if self.should_report(index, reason) {
-            self.record(
-                Some(index),
-                "Warning",
-                "Failed",
-                &format!("Error: {message}"),
-            );
+            let message = format!("Error: {message}");
+            self.record(Some(index), "Warning", "Failed", &message);
         }
         (reason, message.into())
     }
 
     async fn try_start(&mut self, index: usize, sandbox: &str) -> Result<(), Problem> {
-        let image = self
-            .ensure_image(index)
-            .await
-            .inspect_err(|(reason, _)| drop(self.failed(index, reason, reason)))?;
+        let image = self.ensure_image(index).await.inspect_err(|(reason, _)| {
+            drop(self.record_failure(index, *reason, &reason.to_string()))
+        })?;
         let attempt = self.state.containers[index]
             .current
             .as_ref()
@@ -116,19 +113,19 @@ impl Worker {
         let config = self
             .unless_stopped(self.configure(index, attempt, &image))
             .await;
-        let config =
-            config.map_err(|why| self.failed(index, "CreateContainerConfigError", &why))?;
+        let config = config
+            .map_err(|why| self.record_failure(index, Reason::CreateContainerConfigError, &why))?;
         let request = v1::CreateContainerRequest {
             pod_sandbox_id: sandbox.into(),
             config: Some(config),
         };
         let created = self
-            .context
-            .runtime
+            .runtime()
             .call(method::CREATE_CONTAINER, &request)
             .await;
-        let id =
-            created.map_err(|error| self.failed(index, "CreateContainerError", error.message()))?;
+        let id = created.map_err(|error| {
+            self.record_failure(index, Reason::CreateContainerError, error.message())
+        })?;
         self.record(Some(index), "Normal", "Created", "Container created");
 
         let (container, slot) = (&mut self.state.containers[index], &mut self.slots[index]);
@@ -142,14 +139,13 @@ impl Worker {
             ..Default::default()
         };
         container.must_restart = false;
-        Log::new(&self.pod, container.name(), attempt, &id.id).create_link();
+        let paths = &self.context.paths;
+        Log::new(paths, &self.pod, container.name(), attempt, &id.id).create_link();
 
-        let started = self
-            .context
-            .runtime
-            .call(method::START_CONTAINER, &id)
-            .await;
-        started.map_err(|error| self.failed(index, "RunContainerError", error.message()))?;
+        let started = self.runtime().call(method::START_CONTAINER, &id).await;
+        started.map_err(|error| {
+            self.record_failure(index, Reason::RunContainerError, error.message())
+        })?;
         self.record(Some(index), "Normal", "Started", "Container started");
         let target = self.target(index, &id.id);
         if let Err(why) = self
@@ -157,13 +153,10 @@ impl Worker {
             .await
             && !self.is_stopping()
         {
-            let kill = stop::kill(
-                &target,
-                "FailedPostStartHook",
-                state::grace_seconds(&self.pod),
-            );
+            let grace_seconds = Pod(&self.pod).grace_seconds();
+            let kill = stop::kill(&target, "FailedPostStartHook", grace_seconds);
             let _ = self.unless_stopped(async { Ok(kill.await) }).await;
-            return Err(("PostStartHookError", why));
+            return Err((Reason::PostStartHookError, why));
         }
         Ok(())
     }

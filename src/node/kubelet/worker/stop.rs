@@ -5,6 +5,7 @@ use std::time::Duration;
 use cri::{method, v1};
 use futures_util::future::join_all;
 use kube_api::object;
+use kube_client::Pod;
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep, timeout},
@@ -13,24 +14,25 @@ use tokio::{
 use super::{RETRY, Report, Worker};
 use crate::{
     action::Target,
-    manifest, paths, runtime,
-    state::{self, Role},
+    manifest,
+    runtime::{self, call_with_id},
+    state::{Reason, Role},
 };
 
 /// What a container gets between SIGTERM and SIGKILL, however little of its grace period is left.
 const MIN_GRACE_SECONDS: u64 = 2;
 /// How long a static Pod's containers outlast it, so that `crictl logs` shows why it failed. The
 /// real kubelet collects garbage once a minute.
-const STATIC_POD_KEPT: Duration = Duration::from_secs(60);
+const STATIC_POD_RETENTION: Duration = Duration::from_secs(60);
 
 /// Runs a container's `preStop` hook and stops it. `message` is for the event.
 pub async fn kill(target: &Target, message: &str, grace_seconds: u64) -> cri::Result<()> {
     let began = Instant::now();
-    announce(target, message, grace_seconds).await;
-    signal(target, began, grace_seconds).await
+    pre_stop(target, message, grace_seconds).await;
+    stop_container(target, began, grace_seconds).await
 }
 
-async fn announce(target: &Target, message: &str, grace_seconds: u64) {
+async fn pre_stop(target: &Target, message: &str, grace_seconds: u64) {
     target.record("Normal", "Killing", message);
     if grace_seconds > 0 {
         let own = target.clone();
@@ -44,7 +46,7 @@ async fn announce(target: &Target, message: &str, grace_seconds: u64) {
     }
 }
 
-async fn signal(target: &Target, began: Instant, grace_seconds: u64) -> cri::Result<()> {
+async fn stop_container(target: &Target, began: Instant, grace_seconds: u64) -> cri::Result<()> {
     let timeout = grace_seconds
         .saturating_sub(began.elapsed().as_secs())
         .max(MIN_GRACE_SECONDS) as i64;
@@ -52,12 +54,9 @@ async fn signal(target: &Target, began: Instant, grace_seconds: u64) -> cri::Res
         container_id: target.id.clone(),
         timeout,
     };
-    target
-        .context
-        .runtime
-        .call(method::STOP_CONTAINER, &request)
-        .await
-        .map(drop)
+    let runtime = &target.context.runtime;
+    runtime.call(method::STOP_CONTAINER, &request).await?;
+    Ok(())
 }
 
 /// Runs all hooks at once. Sidecars get their signal after the others have exited, last first.
@@ -76,11 +75,11 @@ async fn stop_in_order(
         join_all(
             sidecars
                 .iter()
-                .map(|(target, message)| announce(target, message, grace_seconds))
+                .map(|(target, message)| pre_stop(target, message, grace_seconds))
         ),
     );
     for (target, _) in sidecars.iter().rev() {
-        signal(target, began, grace_seconds).await?;
+        stop_container(target, began, grace_seconds).await?;
     }
     outcomes.into_iter().collect()
 }
@@ -110,15 +109,7 @@ impl Worker {
     /// Also stops those that aren't ready, which may still hold an address.
     pub(super) async fn stop_sandboxes(&mut self) -> cri::Result<()> {
         for sandbox in &self.sandboxes {
-            self.context
-                .runtime
-                .call(
-                    method::STOP_POD_SANDBOX,
-                    &v1::Id {
-                        id: sandbox.id.clone(),
-                    },
-                )
-                .await?;
+            call_with_id(self.runtime(), method::STOP_POD_SANDBOX, &sandbox.id).await?;
         }
         self.observe().await
     }
@@ -130,18 +121,13 @@ impl Worker {
             self.refresh_spec();
             self.observe().await?;
             // Sidecars may take long, so show that the others have exited.
-            if !self.is_stopping()
-                && self
-                    .state
-                    .containers
-                    .iter()
-                    .any(|one| one.running().is_some())
-            {
+            let mut containers = self.state.containers.iter();
+            if !self.is_stopping() && containers.any(|one| one.running().is_some()) {
                 self.report();
             }
             let own = match self.state.failure {
-                Some(("Evicted", _)) => 0,
-                _ => state::grace_seconds(&self.pod),
+                Some((Reason::Evicted, _)) => 0,
+                _ => Pod(&self.pod).grace_seconds(),
             };
             let grace_seconds = requested.borrow_and_update().unwrap_or(own);
             let stopping = self.stop_containers(grace_seconds);
@@ -185,7 +171,7 @@ impl Worker {
         let is_static = manifest::is_static(&self.pod);
         if is_static {
             report();
-            sleep(STATIC_POD_KEPT).await;
+            sleep(STATIC_POD_RETENTION).await;
         }
         while let Err(error) = self.remove_sandboxes().await {
             self.log_error(&cri::describe(error));
@@ -197,7 +183,7 @@ impl Worker {
     }
 
     async fn remove_sandboxes(&self) -> cri::Result<()> {
-        let client = &self.context.runtime;
+        let client = self.runtime();
         let (sandboxes, containers) = runtime::list(client, Some(object::uid(&self.pod))).await?;
         // If the Pod has come back, all of this belongs to its new worker.
         if manifest::is_static(&self.pod)
@@ -210,11 +196,9 @@ impl Worker {
         for container in containers.iter().chain(&self.containers) {
             self.log(container).remove();
         }
-        let _ = std::fs::remove_dir_all(paths::log_dir(&self.pod));
+        let _ = std::fs::remove_dir_all(self.context.paths.log_dir(&self.pod));
         for sandbox in sandboxes {
-            client
-                .call(method::REMOVE_POD_SANDBOX, &v1::Id { id: sandbox.id })
-                .await?;
+            call_with_id(client, method::REMOVE_POD_SANDBOX, &sandbox.id).await?;
         }
         Ok(())
     }

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use cri::{method, v1};
-use kube_api::{object, resources};
+use kube_api::{object, resources::RUNTIME_CLASSES};
+use kube_client::{Pod, RestartPolicy};
 use tokio::time::Instant;
 
-use super::{RETRY, Worker, since};
+use super::{RETRY, Worker};
 use crate::{
     spec,
-    state::{self, Container, Role},
+    state::{self, Container, Reason, Role},
 };
 
 impl Worker {
@@ -18,7 +19,7 @@ impl Worker {
         self.observe().await?;
         self.enforce_deadline();
         if let Some(message) = self.exceeded_disk_limit().await {
-            self.fail("Warning", "Evicted", message);
+            self.fail("Warning", Reason::Evicted, message);
         }
         if self.state.is_finished(&self.pod) {
             return Ok(());
@@ -32,7 +33,7 @@ impl Worker {
             self.replace_sandbox().await?;
         }
         if let Some(sandbox) = self.state.sandbox.clone() {
-            self.restart_all_if_asked(&sandbox).await?;
+            self.apply_restart_all_rule(&sandbox).await?;
             self.sync_containers(&sandbox).await?;
         }
         if !self.state.is_finished(&self.pod) && !self.is_stopping() {
@@ -46,29 +47,25 @@ impl Worker {
         let started = kube_api::time::parse(object::text(&self.status, "startTime"));
         if let Some(seconds) = self.pod["spec"]["activeDeadlineSeconds"].as_u64() {
             let age = started.map_or(Duration::ZERO, |time| {
-                since(time.saturating_mul(1_000_000_000))
+                self.context.since(time.saturating_mul(1_000_000_000))
             });
             if let Some(left) = Duration::from_secs(seconds).checked_sub(age) {
                 self.sync_in(left.min(RETRY));
             } else {
-                self.fail(
-                    "Normal",
-                    "DeadlineExceeded",
-                    "Pod was active on the node longer than the specified deadline".into(),
-                );
+                let message = "Pod was active on the node longer than the specified deadline";
+                self.fail("Normal", Reason::DeadlineExceeded, message.into());
             }
         }
     }
 
-    fn fail(&mut self, kind: &str, reason: &'static str, message: String) {
-        self.record(None, kind, reason, &message);
+    fn fail(&mut self, kind: &str, reason: Reason, message: String) {
+        self.record(None, kind, &reason.to_string(), &message);
         self.state.failure = Some((reason, message));
     }
 
     async fn replace_sandbox(&mut self) -> cri::Result<()> {
         if !self.sandboxes.is_empty() {
-            self.stop_containers(state::grace_seconds(&self.pod))
-                .await?;
+            self.stop_containers(Pod(&self.pod).grace_seconds()).await?;
             self.stop_sandboxes().await?;
             if self.state.is_finished(&self.pod) {
                 return Ok(());
@@ -81,13 +78,14 @@ impl Worker {
             }
             return self.observe().await;
         };
-        self.record(None, "Warning", reason, &message);
+        self.record(None, "Warning", &reason.to_string(), &message);
         self.log_error(&message);
         self.sandbox_failures += 1;
-        let delay = RETRY
-            * self
-                .sandbox_failures
-                .min(if reason == "NetworkNotReady" { 2 } else { 10 });
+        let max_steps = match reason {
+            Reason::NetworkNotReady => 2,
+            _ => 10,
+        };
+        let delay = RETRY * self.sandbox_failures.min(max_steps);
         self.sandbox_retry_at = Some(Instant::now() + delay);
         self.sync_in(delay);
         Ok(())
@@ -96,65 +94,44 @@ impl Worker {
     async fn create_sandbox(&self) -> Result<(), state::Problem> {
         let context = &self.context;
         if let Some(error) = &context.health.borrow().network_error
-            && !object::flag(&self.pod, "spec.hostNetwork")
+            && !Pod(&self.pod).uses_host_network()
         {
-            return Err(("NetworkNotReady", format!("network is not ready: {error}")));
+            let message = format!("network is not ready: {error}");
+            return Err((Reason::NetworkNotReady, message));
         }
         let failed = |why: String| {
-            (
-                "FailedCreatePodSandBox",
-                format!("Failed to create pod sandbox: {why}"),
-            )
+            let message = format!("Failed to create pod sandbox: {why}");
+            (Reason::FailedCreatePodSandBox, message)
         };
         let mut runtime_handler = String::new();
         if let Some(name) = self.pod["spec"]["runtimeClassName"].as_str() {
-            let class = context
-                .client
-                .get_path(&resources::RUNTIME_CLASSES.path("", name))
-                .await;
-            runtime_handler += object::text(
-                &class.map_err(|error| failed(error.to_string()))?,
-                "handler",
-            );
+            let class = context.client.get(&RUNTIME_CLASSES, "", name).await;
+            let class = class.map_err(|error| failed(error.to_string()))?;
+            runtime_handler += object::text(&class, "handler");
         }
         if self.sandbox_attempt > 0 {
-            self.record(
-                None,
-                "Normal",
-                "SandboxChanged",
-                "Pod sandbox changed, it will be killed and re-created.",
-            );
+            let message = "Pod sandbox changed, it will be killed and re-created.";
+            self.record(None, "Normal", "SandboxChanged", message);
         }
         let dns = spec::dns::config(&context.config, &self.pod, &|reason, message| {
             self.record(None, "Warning", reason, message);
         });
-        let config = Some(spec::sandbox::config(
-            &context.config,
-            &self.pod,
-            self.sandbox_attempt,
-            dns.map_err(failed)?,
-        ));
-        let created = context
-            .runtime
-            .call(
-                method::RUN_POD_SANDBOX,
-                &v1::RunPodSandboxRequest {
-                    config,
-                    runtime_handler,
-                },
-            )
-            .await;
-        created
-            .map(drop)
-            .map_err(|error| failed(cri::describe(error)))
+        let dns = dns.map_err(failed)?;
+        let config = spec::sandbox::config(context, &self.pod, self.sandbox_attempt, dns);
+        let request = v1::RunPodSandboxRequest {
+            config: Some(config),
+            runtime_handler,
+        };
+        let created = self.runtime().call(method::RUN_POD_SANDBOX, &request).await;
+        created.map(drop).map_err(|e| failed(cri::describe(e)))
     }
 
     /// Starts the Pod over in the same sandbox if a container's `restartPolicyRules` say so.
-    async fn restart_all_if_asked(&mut self, sandbox: &str) -> cri::Result<()> {
-        let asks = |one: &Container| {
+    async fn apply_restart_all_rule(&mut self, sandbox: &str) -> cri::Result<()> {
+        let matches_rule = |one: &Container| {
             one.ran_in(sandbox) && one.rule_action() == Some("RestartAllContainers")
         };
-        if !self.state.containers.iter().any(asks) {
+        if !self.state.containers.iter().any(matches_rule) {
             return Ok(());
         }
         self.stop_containers(0).await?;
@@ -216,20 +193,20 @@ impl Worker {
         let failed = self.slots[index]
             .probes
             .as_ref()
-            .and_then(|probes| probes.findings().failed);
-        let mut grace_seconds = state::grace_seconds(&self.pod);
+            .and_then(|probes| probes.results().failed);
+        let mut grace_seconds = Pod(&self.pod).grace_seconds();
         let (why, restarts) = if run.status.annotations.get(spec::container::HASH)
             != Some(&spec::container::hash(&container.spec))
         {
             ("definition changed".to_owned(), true)
         } else if let Some(kind) = failed {
-            let probe = &container.spec[format!("{kind}Probe")];
+            let probe = kind.spec(&container.spec);
             grace_seconds = probe["terminationGracePeriodSeconds"]
                 .as_u64()
                 .unwrap_or(grace_seconds);
             (
-                format!("failed {kind} probe"),
-                container.restart_policy(&self.pod) != "Never",
+                format!("failed {} probe", kind.name()),
+                container.restart_policy(&self.pod) != RestartPolicy::Never,
             )
         } else {
             return;
