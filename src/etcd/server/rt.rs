@@ -8,6 +8,7 @@ use std::{
     hash::{BuildHasher, RandomState},
     io,
     ops::Range,
+    sync::OnceLock,
     time::{Duration, Instant},
 };
 
@@ -43,6 +44,28 @@ pub(crate) async fn sleep(duration: Duration) {
         Some(deadline) => sleep_until(deadline).await,
         None => std::future::pending().await,
     }
+}
+
+/// Rounds the deadline of a periodic timer to a common grid, so that an idle member's timers share
+/// their wake-ups. Periods that don't fit the grid are left alone.
+pub(crate) fn align(deadline: Instant, period: Duration) -> Instant {
+    const GRID_NS: u128 = 100_000_000;
+    static ORIGIN: OnceLock<Instant> = OnceLock::new();
+    #[cfg(test)]
+    if executor::active() {
+        return deadline;
+    }
+    if !period.as_nanos().is_multiple_of(GRID_NS) {
+        return deadline;
+    }
+    let origin = *ORIGIN.get_or_init(now);
+    let steps = ((deadline - origin).as_nanos() + GRID_NS / 2) / GRID_NS;
+    origin + Duration::from_nanos((steps * GRID_NS) as u64)
+}
+
+/// Sleeps for one period of a periodic task; see [`align`].
+pub(crate) async fn tick(period: Duration) {
+    sleep_until(align(now() + period, period)).await;
 }
 
 /// The error of [`timeout`].

@@ -32,6 +32,9 @@ pub struct Event {
 /// Limits on the recent events that are kept for watches.
 const HISTORY_EVENTS: usize = 1024;
 const HISTORY_BYTES: usize = 16 << 20;
+/// How often a cache without events asks for etcd's revision, to stay ahead of compactions. etcd's
+/// own notifications, every 5 s for each cache, would be most of an idle server's traffic.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
 struct State {
     objects: BTreeMap<String, Arc<Value>>,
@@ -205,8 +208,16 @@ impl Cache {
     async fn follow_watch(&self) -> Result<(), EtcdError> {
         let from = self.state.lock().revision + 1;
         let (sender, mut stream) = self.etcd.watch(&self.prefix, from).await?;
-        self.state.lock().progress = Some(sender);
-        while let Ok(Some(response)) = stream.message().await {
+        self.state.lock().progress = Some(sender.clone());
+        loop {
+            let response = match tokio::time::timeout(PROGRESS_INTERVAL, stream.message()).await {
+                Ok(Ok(Some(response))) => response,
+                Ok(_) => return Ok(()),
+                Err(_) => {
+                    let _ = sender.try_send(progress_request());
+                    continue;
+                }
+            };
             if response.compact_revision > 0 {
                 return Err(EtcdError::Compacted);
             }
@@ -219,7 +230,6 @@ impl Cache {
             let revision = response.header.as_ref().map_or(0, |h| h.revision);
             self.apply(&response.events, revision);
         }
-        Ok(())
     }
 
     fn apply(&self, events: &[wire::mvccpb::Event], revision: i64) {

@@ -463,7 +463,7 @@ impl Etcd {
             key: bytes(prefix),
             range_end: prefix_end(prefix),
             start_revision: revision,
-            progress_notify: true,
+
             prev_kv: false,
             ..Default::default()
         };

@@ -9,7 +9,7 @@ use component::{Clock, hostname, uuid};
 use go::klog;
 use kube_api::object::{self, set, text};
 use kube_api::resources;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::{Client, Error};
 
@@ -17,16 +17,23 @@ const LEASE_DURATION: Duration = Duration::from_secs(15);
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Returns whether this process holds the lease.
+/// Returns the lease if this process holds it. `held` is the previous result, which saves a read.
 async fn try_acquire(
     client: &Client,
     clock: Clock,
     name: &str,
     identity: &str,
-) -> Result<bool, Error> {
+    held: Option<Value>,
+) -> Result<Option<Value>, Error> {
     let leases = &resources::LEASES;
     let time = clock.now_us();
     let stamp = kube_api::time::rfc3339_micro(time);
+    if let Some(mut lease) = held {
+        set(&mut lease, "spec.renewTime", json!(stamp));
+        if let Ok(lease) = client.update(leases, &lease, "").await {
+            return Ok(Some(lease));
+        }
+    }
     let found = client.get(leases, "kube-system", name).await;
     let mut lease = match found {
         Ok(lease) => lease,
@@ -34,10 +41,7 @@ async fn try_acquire(
             let lease = json!({"metadata": {"name": name, "namespace": "kube-system"},
                 "spec": {"holderIdentity": identity, "leaseDurationSeconds": LEASE_DURATION.as_secs(),
                     "acquireTime": stamp, "renewTime": stamp, "leaseTransitions": 0}});
-            return client
-                .create(leases, "kube-system", lease)
-                .await
-                .map(|_| true);
+            return client.create(leases, "kube-system", lease).await.map(Some);
         }
         Err(error) => return Err(error),
     };
@@ -48,7 +52,7 @@ async fn try_acquire(
     let ours = holder == identity;
     let left_behind = holder.split('_').next() == Some(hostname().as_str());
     if !ours && !holder.is_empty() && valid && !left_behind {
-        return Ok(false);
+        return Ok(None);
     }
     if !ours {
         let count = object::int(&lease, "spec.leaseTransitions").unwrap_or(0);
@@ -58,7 +62,7 @@ async fn try_acquire(
         set(&mut lease, "spec.holderIdentity", json!(identity));
     }
     set(&mut lease, "spec.renewTime", json!(stamp));
-    client.update(leases, &lease, "").await.map(|_| true)
+    client.update(leases, &lease, "").await.map(Some)
 }
 
 /// Waits until this process leads, and keeps the lease in the background. Calls `lost`
@@ -70,9 +74,9 @@ pub async fn lead(client: &Client, clock: Clock, name: &'static str, lost: fn() 
     ));
     let mut pause = Duration::from_millis(50);
     loop {
-        match try_acquire(client, clock, name, &identity).await {
-            Ok(true) => break,
-            Ok(false) => tokio::time::sleep(RETRY).await,
+        match try_acquire(client, clock, name, &identity, None).await {
+            Ok(Some(_)) => break,
+            Ok(None) => tokio::time::sleep(RETRY).await,
             Err(error) => {
                 if pause > Duration::from_millis(500) {
                     klog::error(&format!(
@@ -87,19 +91,15 @@ pub async fn lead(client: &Client, clock: Clock, name: &'static str, lost: fn() 
     klog::info(&format!("successfully acquired lease kube-system/{name}"));
     let client = client.clone();
     tokio::spawn(async move {
-        let mut last = tokio::time::Instant::now();
+        let (mut last, mut held) = (tokio::time::Instant::now(), None);
         loop {
             tokio::time::sleep(RETRY).await;
-            let kept = tokio::time::timeout(
-                Duration::from_secs(5),
-                try_acquire(&client, clock, name, &identity),
-            )
-            .await;
-            if matches!(kept, Ok(Ok(true))) {
-                last = tokio::time::Instant::now();
-            }
-            if matches!(kept, Ok(Ok(false))) || last.elapsed() > RENEW_DEADLINE {
-                lost();
+            let renewal = try_acquire(&client, clock, name, &identity, held.take());
+            match tokio::time::timeout(Duration::from_secs(5), renewal).await {
+                Ok(Ok(Some(lease))) => (last, held) = (tokio::time::Instant::now(), Some(lease)),
+                Ok(Ok(None)) => lost(),
+                _ if last.elapsed() > RENEW_DEADLINE => lost(),
+                _ => {}
             }
         }
     });

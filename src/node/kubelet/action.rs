@@ -1,6 +1,9 @@
 //! What probes and lifecycle hooks do to a container: run a command, connect, or wait.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 use cri::{method, v1};
 use kube_api::object::{self, list, text};
@@ -11,6 +14,9 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use crate::context::Context;
+
+/// Probes don't verify certificates. They share this, so that handshakes can resume a session.
+static PROBE_TLS: LazyLock<tls::ClientConfig> = LazyLock::new(|| tls::client(Trust::Any, None));
 
 /// A running container.
 #[derive(Clone)]
@@ -169,11 +175,8 @@ impl Target {
         let request = request
             .body(Body::empty())
             .map_err(|error| failed(&error.to_string()))?;
-        // Kubernetes documents that probes do not verify certificates.
-        let pool = Pool::new(Dialer::tcp(
-            &socket,
-            (scheme == "https").then(|| tls::client(Trust::Any, None)),
-        ));
+        let tls = (scheme == "https").then(|| PROBE_TLS.clone());
+        let pool = Pool::new(Dialer::tcp(&socket, tls));
         match timeout(limit, pool.send(request)).await {
             Ok(Ok(response)) => Ok(response.status().as_u16()),
             Ok(Err(error)) => Err(failed(&error.to_string().replace(

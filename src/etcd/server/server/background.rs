@@ -30,7 +30,7 @@ impl Server {
             interval => interval,
         };
         loop {
-            rt::sleep(interval).await;
+            rt::tick(interval).await;
             if self.0.store.needs_commit()
                 && let Err(error) = self.blocking(|store| commit(store)).await
             {
@@ -99,7 +99,7 @@ impl Server {
     pub(crate) async fn feed_watches(self) {
         loop {
             while !self.0.store.has_unsynced_watches() {
-                rt::sleep(WATCH_INTERVAL).await;
+                rt::tick(WATCH_INTERVAL).await;
             }
             match self.blocking(|store| store.watch_sync_step()).await {
                 Ok(true) => rt::yield_now().await,
@@ -112,7 +112,7 @@ impl Server {
     /// On the leader, proposes the revocation of expired leases.
     pub(crate) async fn expire_leases(self) {
         loop {
-            rt::sleep(LEASE_INTERVAL).await;
+            rt::tick(LEASE_INTERVAL).await;
             let term = self.0.progress.leader_term();
             if term == 0 || !self.0.store.lease_is_primary() {
                 continue;

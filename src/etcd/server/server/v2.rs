@@ -111,7 +111,7 @@ impl Server {
     /// expire the same keys at the same entry.
     pub(crate) async fn sync_v2(self) {
         loop {
-            rt::sleep(SYNC_INTERVAL).await;
+            rt::tick(SYNC_INTERVAL).await;
             if !self.is_leader() || !self.0.store.v2_has_expiring() {
                 continue;
             }

@@ -1,11 +1,13 @@
 //! Volumes whose files come from the API: `configMap`, `secret`, `downwardAPI` and `projected`.
 
-use std::{collections::BTreeMap, fs, io, path::Path, time::Duration};
+use std::{collections::BTreeMap, fs, future::pending, io, path::Path, time::Duration};
 
 use kube_api::object::{self, list, text};
-use kube_api::resources::{CONFIG_MAPS, SECRETS, SERVICE_ACCOUNTS};
+use kube_api::resources::{CONFIG_MAPS, Resource, SECRETS, SERVICE_ACCOUNTS};
+use kube_client::Change;
+use net::BoxFuture;
 use serde_json::{Value, json};
-use tokio::time::Instant;
+use tokio::{sync::Notify, task::JoinSet, time::sleep};
 
 use super::{
     files::{self, Files},
@@ -24,6 +26,9 @@ const PLUGINS: [(&str, &str); 4] = [
     ("projected", "projected"),
 ];
 
+/// After a restore of etcd, a watch can miss changes that a read would show.
+const MAX_WATCH: Duration = Duration::from_secs(60);
+
 /// `None` for other kinds of volumes.
 pub fn plugin(spec: &Value) -> Option<&'static str> {
     PLUGINS
@@ -35,8 +40,8 @@ pub fn plugin(spec: &Value) -> Option<&'static str> {
 /// One volume.
 #[derive(Default)]
 pub struct Projection {
-    /// By the index of the source: the API's answer, when it came, and how long it is good for.
-    cache: BTreeMap<usize, (Value, Instant, Duration)>,
+    /// By the index of the source: the API's answer, and a task that ends when that is outdated.
+    cache: BTreeMap<usize, (Value, JoinSet<()>)>,
     written: Option<Files>,
 }
 
@@ -63,16 +68,15 @@ impl Projection {
             let Some((kind, source)) = fields.find(|(field, _)| *field != "name") else {
                 continue;
             };
-            if self
-                .cache
-                .get(&index)
-                .is_none_or(|(_, since, lifetime)| since.elapsed() >= *lifetime)
-            {
+            let cached = self.cache.get_mut(&index);
+            if cached.is_none_or(|(_, task)| task.is_empty() || task.try_join_next().is_some()) {
                 let fetched = fetch(context, pod, kind, source).await;
-                let Ok((answer, lifetime)) = fetched.map_err(|error| errors.push(error)) else {
+                let Ok((answer, expiry)) = fetched.map_err(|error| errors.push(error)) else {
                     continue;
                 };
-                self.cache.insert(index, (answer, Instant::now(), lifetime));
+                let mut task = JoinSet::new();
+                task.spawn(expiry);
+                self.cache.insert(index, (answer, task));
             }
             let projected = project(
                 pod,
@@ -120,27 +124,51 @@ fn write(
     files::write_atomically(dir, files, fs_group(pod), context.now())
 }
 
-/// What a source needs from the API, and how long that may be cached.
+/// What a source needs from the API, and a future that completes when that may be outdated.
 async fn fetch(
     context: &Context,
     pod: &Value,
     kind: &str,
     source: &Value,
-) -> Result<(Value, Duration), String> {
-    let found = match kind {
-        "configMap" => context.referenced(&CONFIG_MAPS, pod, source).await?,
-        "secret" => context.referenced(&SECRETS, pod, source).await?,
-        "serviceAccountToken" => return token(context, pod, source).await,
-        "downwardAPI" => Value::Null,
+) -> Result<(Value, BoxFuture<'static, ()>), String> {
+    let resource = match kind {
+        "configMap" => &CONFIG_MAPS,
+        "secret" => &SECRETS,
+        "serviceAccountToken" => {
+            let (token, lifetime) = token(context, pod, source).await?;
+            return Ok((token, Box::pin(sleep(lifetime))));
+        }
+        "downwardAPI" => return Ok((Value::Null, Box::pin(pending()))),
         other => return Err(format!("kubedrill does not support {other} projections")),
     };
-    let lifetime = match object::name(&found) {
-        _ if found["immutable"] == true => Duration::MAX,
+    let found = context.referenced(resource, pod, source).await?;
+    let expiry: BoxFuture<'static, ()> = match object::name(&found) {
+        "" => Box::pin(async {}),
+        _ if found["immutable"] == true => Box::pin(pending()),
         // Every Pod mounts it, and it hardly ever changes.
-        "kube-root-ca.crt" => Duration::from_secs(600),
-        _ => Duration::ZERO,
+        "kube-root-ca.crt" => Box::pin(sleep(Duration::from_secs(600))),
+        _ => changed(context, resource, &found),
     };
-    Ok((found, lifetime))
+    Ok((found, expiry))
+}
+
+/// Completes when an object changes or can't be watched, and after [`MAX_WATCH`] at the latest.
+fn changed(context: &Context, kind: &Resource, known: &Value) -> BoxFuture<'static, ()> {
+    let (client, name) = (context.client.clone(), object::name(known));
+    let path = kind.path(object::namespace(known), "") + "?fieldSelector=metadata.name%3D" + name;
+    let version = object::resource_version(known).to_owned();
+    Box::pin(async move {
+        let changed = Notify::new();
+        let report = |change| match change {
+            Change::Listed(all) if all.first().map(object::resource_version) == Some(&version) => {}
+            _ => changed.notify_one(),
+        };
+        tokio::select! {
+        _ = client.list_and_watch(&path, &report) => {}
+        () = changed.notified() => {}
+        () = sleep(MAX_WATCH) => {}
+        }
+    })
 }
 
 /// A token is renewed after 80 % of its lifetime.
