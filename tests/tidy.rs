@@ -3,6 +3,8 @@
 
 #[path = "tidy/cycles.rs"]
 mod cycles;
+#[path = "tidy/kube.rs"]
+mod kube;
 #[path = "tidy/labs.rs"]
 mod labs;
 
@@ -15,7 +17,7 @@ use std::{env, fs};
 use toml::{Table, Value};
 
 /// Which crates a crate may use, by their folders in `src/`. The tests of any crate may also use
-/// `base/net` and `base/testkit`.
+/// `base/net`, `base/testkit` and `kube/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
     ("base/etcd_version", &[]),
@@ -78,6 +80,16 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/pki", &[]),
+    (
+        "kube/testkit",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
     ("kube/api", &["base/go", "kube/pki"]),
     ("kube/streaming", &["base/go", "base/net"]),
     (
@@ -762,7 +774,7 @@ fn crates_use_only_allowed_crates() {
                     continue;
                 };
                 let for_tests = section == "dev-dependencies"
-                    && ["base/net", "base/testkit"].contains(&used.as_str());
+                    && ["base/net", "base/testkit", "kube/testkit"].contains(&used.as_str());
                 if !allowed.contains(&used.as_str()) && !for_tests {
                     found.push(format!(
                         "src/{user}/Cargo.toml: [{section}] {user} must not use {used}"

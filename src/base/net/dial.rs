@@ -1,6 +1,7 @@
 //! Opens connections.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -66,6 +67,8 @@ pub struct Dialer {
     pub timeout: Duration,
     /// The limit for the TLS handshake.
     pub handshake_timeout: Duration,
+    /// Replaces the connection to `address`, for example with one in memory.
+    pub connect: Option<Arc<dyn Fn() -> Stream + Send + Sync>>,
 }
 
 impl Dialer {
@@ -77,6 +80,7 @@ impl Dialer {
             server_name: None,
             timeout: Duration::from_secs(30),
             handshake_timeout: Duration::from_secs(10),
+            connect: None,
         }
     }
 
@@ -92,7 +96,10 @@ impl Dialer {
 
     /// Also returns both ends as Go's errors show them: `tcp 127.0.0.1:41212->127.0.0.1:2379`.
     pub(crate) async fn open(&self, alpn: Option<&str>) -> Result<(Stream, String)> {
-        let connected = timeout(self.timeout, connect(&self.address)).await;
+        let connected = match &self.connect {
+            Some(connect) => Ok(Ok((connect(), self.address.to_string()))),
+            None => timeout(self.timeout, connect(&self.address)).await,
+        };
         let (stream, ends) = connected.map_err(|_| self.address.timed_out())??;
         let Some(config) = &self.tls else {
             return Ok((stream, ends));

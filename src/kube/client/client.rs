@@ -32,7 +32,7 @@ const KEEPALIVE: Keepalive = Keepalive {
 type Headers<'a> = &'a [(&'a str, &'a str)];
 
 enum Transport {
-    Http1(Pool),
+    Http1(Box<Pool>),
     Http2(Channel),
 }
 
@@ -52,7 +52,7 @@ impl Client {
         let transport = if config.http2 && dialer.tls.is_some() {
             Transport::Http2(Channel::new(Box::new(move || dialer.clone()), KEEPALIVE))
         } else {
-            Transport::Http1(Pool::new(dialer))
+            Transport::Http1(Box::new(Pool::new(dialer)))
         };
         Self(
             Arc::new(Shared {

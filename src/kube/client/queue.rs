@@ -118,3 +118,49 @@ fn spawn_workers(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: S
         });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+
+    /// A queue whose nth sync succeeds if `succeeds(n)`, and the times of its syncs in milliseconds.
+    fn start(succeeds: fn(usize) -> bool) -> (Arc<Queue>, Arc<Mutex<Vec<u128>>>) {
+        let (queue, times, start) = (
+            Queue::new(),
+            Arc::new(Mutex::new(Vec::new())),
+            Instant::now(),
+        );
+        let recorded = Arc::clone(&times);
+        work("test", &queue, 2, move |_| {
+            let mut times = recorded.lock();
+            times.push(start.elapsed().as_millis());
+            std::future::ready(
+                succeeds(times.len())
+                    .then_some(())
+                    .ok_or(crate::Error::TimedOut),
+            )
+        });
+        (queue, times)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn retries_back_off_up_to_30_seconds() {
+        let (queue, times) = start(|_| false);
+        queue.add("a");
+        sleep(Duration::from_secs(140)).await;
+        let delays = Vec::from_iter(times.lock().windows(2).map(|pair| pair[1] - pair[0]));
+        let doubling = (0..12).map(|failures| 10 << failures);
+        assert_eq!(delays, Vec::from_iter(doubling.chain([30_000; 3])));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_success_resets_the_back_off() {
+        let (queue, times) = start(|attempt| attempt % 4 == 0);
+        queue.add("a");
+        queue.add_after("a", Duration::from_secs(1));
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(*times.lock(), [0, 10, 30, 70, 1000, 1010, 1030, 1070]);
+    }
+}

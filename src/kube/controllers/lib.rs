@@ -40,6 +40,8 @@ mod service_account;
 mod signer;
 mod statefulset;
 mod template;
+#[cfg(test)]
+mod timing_tests;
 mod tokens;
 mod ttl;
 mod views;

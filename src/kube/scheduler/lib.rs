@@ -323,3 +323,50 @@ impl Scheduler {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kube_api::resources::{NODES, PODS};
+    use kube_testkit::FakeApi;
+
+    use super::*;
+
+    const POD: &str = "spec: {schedulerName: default-scheduler}";
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_binding_is_retried_with_back_off() {
+        let api = FakeApi::default();
+        api.create(&NODES, "node", "");
+        api.create(&PODS, "pod", POD);
+        api.fail_requests(Some("/binding"));
+        start(api.client(), api.clock());
+        api.run_until(1.0).await;
+        let attempts_ms = [0, 10, 30, 70, 150, 310, 630];
+        assert_eq!(
+            api.failed_requests(),
+            attempts_ms.map(Duration::from_millis)
+        );
+
+        api.fail_requests(None);
+        let node_name = || api.list(&PODS)[0]["spec"]["nodeName"].clone();
+        api.run_until(1.26).await;
+        assert_eq!(node_name(), Value::Null);
+        api.run_until(1.28).await;
+        assert_eq!(node_name(), "node");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_unschedulable_pod_is_bound_as_soon_as_a_node_appears() {
+        let api = FakeApi::default();
+        start(api.client(), api.clock());
+        api.run_until(5.0).await;
+        api.create(&PODS, "pod", POD);
+        api.run_until(3600.0).await;
+        let condition = &api.list(&PODS)[0]["status"]["conditions"][0];
+        assert_eq!(condition["reason"], "Unschedulable");
+        assert_eq!(condition["lastTransitionTime"], "2027-01-15T08:00:05Z");
+        api.create(&NODES, "node", "");
+        api.run_until(3600.001).await;
+        assert_eq!(api.list(&PODS)[0]["spec"]["nodeName"], "node");
+    }
+}

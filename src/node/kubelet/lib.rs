@@ -22,6 +22,8 @@ mod server;
 mod spec;
 mod state;
 mod status;
+#[cfg(test)]
+mod tests;
 mod volumes;
 mod worker;
 

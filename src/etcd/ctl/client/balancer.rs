@@ -99,6 +99,7 @@ impl Balancer {
             server_name: credentials.and_then(|credentials| credentials.server_name.clone()),
             timeout: CONNECT_TIMEOUT,
             handshake_timeout: CONNECT_TIMEOUT,
+            connect: None,
         })
     }
 

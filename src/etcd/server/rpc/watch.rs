@@ -108,7 +108,7 @@ impl Session {
             tokio::select! {
                 biased;
                 error = &mut self.interrupted => return Err(error),
-                () = &mut self.progress_due => self.note_progress(),
+                () = &mut self.progress_due, if !self.progress.is_empty() => self.note_progress(),
                 request = self.requests.next(), if !self.half_closed => match request? {
                     Some(request) => self.answer(decode(request)?).await?,
                     None => self.half_closed = true,

@@ -53,6 +53,7 @@ impl HttpClient {
             server_name: Some(host.trim_matches(['[', ']']).to_owned()),
             timeout: self.dial_timeout,
             handshake_timeout: self.dial_timeout,
+            connect: None,
         };
         let mut pools = self.pools.lock();
         let pool = pools.entry(format!(

@@ -49,7 +49,8 @@ impl Worker {
             let age = started.map_or(Duration::ZERO, |time| {
                 self.context.since(time.saturating_mul(1_000_000_000))
             });
-            if let Some(left) = Duration::from_secs(seconds).checked_sub(age) {
+            let left = Duration::from_secs(seconds).saturating_sub(age);
+            if !left.is_zero() {
                 self.sync_in(left.min(RETRY));
             } else {
                 let message = "Pod was active on the node longer than the specified deadline";

@@ -1,0 +1,118 @@
+//! Back-offs and deadlines: the real sync loop and Pod worker against a fake API server and a fake
+//! runtime, with paused time.
+
+mod fake_runtime;
+
+use std::sync::Arc;
+
+use kube_api::object::text;
+use kube_api::resources::PODS;
+use kube_testkit::FakeApi;
+use tempfile::TempDir;
+use tokio::sync::watch;
+
+use crate::config::{self, Config};
+use crate::{context::Context, events::Recorder, paths::Paths, pods::Pods};
+use fake_runtime::FakeRuntime;
+
+const WAITING: &str = "state.waiting.reason";
+
+/// A node with one Pod, whose container runs for each of `lifetimes_s` in turn, and then forever.
+struct Node {
+    api: FakeApi,
+    runtime: FakeRuntime,
+    _root: TempDir,
+}
+
+impl Node {
+    fn start(image: &str, spec: &str, lifetimes_s: &[u64]) -> Self {
+        let (api, root) = (FakeApi::default(), TempDir::new().unwrap());
+        let runtime = FakeRuntime::new(api.clone(), lifetimes_s);
+        let spec = format!("spec: {{containers: [{{name: c, image: {image}}}], {spec}}}");
+        api.create(&PODS, "pod", &spec);
+        let flags = config::flags(&["--resolv-conf=".into()]).unwrap();
+        // With its sender gone, the health would seem to change all the time.
+        let (health_sender, health) = watch::channel(Default::default());
+        let context = Arc::new(Context {
+            config: Config::from_flags(&flags, "node").unwrap(),
+            clock: api.clock(),
+            paths: Paths(root.path().into()),
+            client: api.client(),
+            runtime: runtime.client(),
+            recorder: Recorder::new(api.client(), api.clock(), "node"),
+            health,
+            services: watch::channel(Some(Vec::new())).1,
+        });
+        tokio::spawn(async move {
+            let _open = health_sender;
+            crate::kubelet::run(context, Pods::default(), Vec::new()).await;
+        });
+        Self {
+            api,
+            runtime,
+            _root: root,
+        }
+    }
+
+    /// A field of the container's status in the API, `seconds` after the start.
+    async fn container_at(&self, seconds: f64, path: &str) -> String {
+        self.api.run_until(seconds).await;
+        text(
+            &self.api.list(&PODS)[0]["status"]["containerStatuses"][0],
+            path,
+        )
+        .to_owned()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crashing_container_restarts_with_back_off() {
+    let node = Node::start("present", "", &[2; 8]);
+    // The second run ends after 4 s.
+    assert_eq!(
+        node.container_at(4.5, "state.terminated.reason").await,
+        "Error"
+    );
+    assert_eq!(node.container_at(5.5, WAITING).await, "CrashLoopBackOff");
+    assert_eq!(node.container_at(14.5, WAITING).await, "");
+    node.api.run_until(1000.0).await;
+    assert_eq!(
+        node.runtime.restart_delays_s(),
+        [0, 10, 20, 40, 80, 160, 300, 300]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_of_over_ten_minutes_resets_the_back_off() {
+    let node = Node::start("present", "", &[2, 2, 599, 601, 2]);
+    node.api.run_until(1300.0).await;
+    assert_eq!(node.runtime.restart_delays_s(), [0, 10, 20, 0, 10]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_pull_is_retried_with_back_off() {
+    let node = Node::start("missing", "", &[]);
+    assert_eq!(node.container_at(0.5, WAITING).await, "ErrImagePull");
+    assert_eq!(node.container_at(9.5, WAITING).await, "ImagePullBackOff");
+    assert_eq!(node.container_at(10.5, WAITING).await, "ErrImagePull");
+    node.api.run_until(200.0).await;
+    assert_eq!(node.runtime.pull_times_s(), [0, 10, 30, 70, 150]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_fails_at_its_active_deadline() {
+    let node = Node::start("present", "activeDeadlineSeconds: 35", &[]);
+    assert_eq!(
+        node.container_at(34.5, "state.running.startedAt").await,
+        "2027-01-15T08:00:00Z"
+    );
+    assert_eq!(
+        node.container_at(35.5, "state.terminated.finishedAt").await,
+        "2027-01-15T08:00:35Z"
+    );
+    let status = &node.api.list(&PODS)[0]["status"];
+    assert_eq!(
+        [&status["phase"], &status["reason"]],
+        ["Failed", "DeadlineExceeded"]
+    );
+}
