@@ -20,6 +20,7 @@ pub mod reboot;
 mod running_lab;
 pub mod script;
 pub mod session;
+mod startup;
 pub mod submissions;
 pub mod template;
 pub mod tools;

@@ -25,8 +25,8 @@ use crate::{
     bootstrap::Starting,
     isolated_run::{self, TemporaryHome},
     provision,
-    running_lab::{can_run, in_empty_session, load, run_setup_steps, start_cluster},
     session::{BinaryOverrides, Record, Session},
+    startup::{can_run, in_empty_session, load, run_setup_steps, start_cluster},
 };
 
 /// The fewest runs for which a template saves more than it costs.

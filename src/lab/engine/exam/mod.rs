@@ -19,8 +19,9 @@ use crate::{
     Error, OnEvent, RunningLab,
     host::{Home, Requirements},
     progress::{Attempt, Best, Kind},
-    running_lab::{can_run, record_attempt},
+    running_lab::record_attempt,
     session::{BinaryOverrides, Lock, Session},
+    startup::can_run,
 };
 
 /// An exam in progress. It holds the lock of the exam's session.

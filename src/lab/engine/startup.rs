@@ -1,0 +1,156 @@
+//! The steps of starting a lab that running labs and templates share.
+
+use std::{collections::BTreeMap, fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::Path};
+
+use grade::runner::Topology;
+use lab_format::{Lab, model::Cluster, state_file};
+use sandbox::{Sandbox, SandboxSpec};
+
+use crate::{
+    Error, StartStep,
+    bootstrap::{Starting, run_setup},
+    host::{Home, Requirements},
+    session::{Lock, Session},
+    tools,
+};
+
+/// Checks that this machine can run the lab, apart from free disk space and memory.
+///
+/// # Errors
+/// Names what is missing.
+pub fn can_run(lab: &Lab) -> Result<(), Error> {
+    sandbox::preflight()?;
+    if lab.cluster.awaits_addons {
+        sandbox::check_kernel_features()?;
+    }
+    if lab.cluster.users && !sandbox::maps_users() {
+        return Err(Error::NoUsers(format!("the lab {}", lab.id)));
+    }
+    let missing = tools::missing_for(tools::scripts(lab));
+    if !missing.programs.is_empty() {
+        let what = format!("the lab {}", lab.id);
+        return Err(Error::NoTools { what, missing });
+    }
+    Ok(Home::for_sessions()?.check_usable()?)
+}
+
+/// Locks and empties the session and calls `build`. Removes the session if that fails.
+pub fn in_empty_session<T>(
+    session: &Session,
+    cluster: Cluster,
+    build: impl FnOnce(Lock) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let home = Home::for_sessions()?;
+    let lock = session.lock()?;
+    session.clear()?;
+    let room = home.check_room(Requirements::for_cluster(cluster));
+    let built = room.map_err(Error::from).and_then(|()| build(lock));
+    built.map_err(|error| {
+        let full = home.check_not_full();
+        // The original error is the one to report.
+        let _ = session.remove();
+        full.map_or_else(Error::from, |()| error)
+    })
+}
+
+/// Boots the nodes of a new session, and waits for their cluster.
+pub fn start_cluster(
+    lab: &Lab,
+    session: &Session,
+    spec: &SandboxSpec,
+    is_copy: bool,
+    reach: &dyn Fn(StartStep),
+) -> Result<(Sandbox, Topology), Error> {
+    save(&session.spec_path(), spec)?;
+    let topology = topology(spec, lab);
+    reach(StartStep::Nodes);
+    let sandbox = boot(spec, session)?;
+    reach(StartStep::Cluster);
+    let starting = Starting {
+        sandbox: &sandbox,
+        topology: &topology,
+        cluster: lab.cluster,
+    };
+    match is_copy {
+        true => starting.resume()?,
+        false => starting.initialize()?,
+    }
+    Ok((sandbox, topology))
+}
+
+pub fn run_setup_steps(
+    sandbox: &Sandbox,
+    lab: &Lab,
+    reach: &dyn Fn(StartStep),
+) -> Result<(), Error> {
+    for (at, setup) in lab.setup.iter().enumerate() {
+        let (number, total) = (at + 1, lab.setup.len());
+        let step = StartStep::Setup { number, total };
+        reach(step);
+        run_setup(sandbox, setup, &step.to_string(), environment(lab))?;
+    }
+    Ok(())
+}
+
+/// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
+pub fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
+    // These paths may come from saved state, and nodes can read what they lead to.
+    for (_, path) in spec.nodes.iter().flat_map(|node| &node.binaries) {
+        let is_program =
+            |found: fs::Metadata| found.is_file() && found.permissions().mode() & 0o111 != 0;
+        if !fs::metadata(path).is_ok_and(is_program) {
+            return Err(Error::Usage(format!(
+                "{} is not an executable file",
+                path.display()
+            )));
+        }
+    }
+    let path = session.images_dir();
+    image::Store::new(&path)
+        .create()
+        .map_err(|error| Error::Io {
+            what: "create",
+            path,
+            source: std::io::Error::other(error),
+        })?;
+    Ok(Sandbox::start(spec)?)
+}
+
+pub fn environment(lab: &Lab) -> Vec<(String, String)> {
+    lab.vars
+        .iter()
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
+}
+
+pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
+    let addresses: BTreeMap<String, Ipv4Addr> = spec
+        .nodes
+        .iter()
+        .map(|node| (node.name.clone(), node.address))
+        .collect();
+    Topology {
+        addresses,
+        control_plane: lab.cluster.control_plane_names().into_iter().next(),
+        members: lab.cluster.member_names(),
+    }
+}
+
+pub fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
+    let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
+    fs::write(path, text).map_err(|source| Error::Io {
+        what: "write",
+        path: path.into(),
+        source,
+    })
+}
+
+pub fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
+    let text = state_file::read(path, state_file::MAX_STATE_BYTES).map_err(|source| Error::Io {
+        what: "read",
+        path: path.into(),
+        source,
+    })?;
+    serde_json::from_slice(&text)
+        .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
+}
