@@ -17,10 +17,10 @@ const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 /// Looks up a program by name.
 fn entry_point(name: &OsStr) -> Option<EntryPoint> {
     Some(match name.to_str()? {
-        "apt" | "apt-cache" | "apt-get" => packages::run_apt,
-        "containerd" => runtime::run,
-        "coredns" | "dig" | "host" | "nslookup" => coredns::run,
-        "crictl" => crictl::run,
+        "apt" | "apt-cache" | "apt-get" => |args| packages::run_apt(&words(&args)),
+        "containerd" => |args| finish(runtime::run(&words(&args[1..]))),
+        "coredns" | "dig" | "host" | "nslookup" => |args| finish(named(coredns::run, &args)),
+        "crictl" => |args| crictl::run(&words(&args[1..])),
         "etcd" => |args| with_etcd_version(etcd, args),
         "etcdctl" => |args| with_etcd_version(etcd_ctl::run_etcdctl, args),
         "etcdutl" => |args| with_etcd_version(etcd_ctl::run_etcdutl, args),
@@ -28,41 +28,65 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "kube-controller-manager" => controllers::run,
         "kube-proxy" => kube_proxy::run,
         "kube-scheduler" => scheduler::run,
-        "kubeadm" => |args| kubeadm::run(args, render_addon),
-        "kubectl" => |args| kubectl::run(args, mirror::manifest),
+        "kubeadm" => |args| kubeadm::run(&words(&args[1..]), render_addon),
+        "kubectl" => |args| kubectl::run(&words(&args[1..]), mirror::manifest),
         "kubelet" => kubelet::run_kubelet,
         "kernel-features" => network::run_kernel_features,
         "load-balancer" => load_balancer::run,
         "ip" => network::run_ip,
         "ss" => network::run_ss,
-        "nft" => network::run_nft,
+        "nft" => |args| finish(network::run_nft(&words(&args[1..]))),
         "calico" | "flannel" | "host-local" | "portmap" | "ptp" => cni::run_plugin,
         "calico-node" => cni::run_calico_node,
         "tigera-operator" => cni::run_tigera_operator,
         "flanneld" => cni::run_flanneld,
-        "service" => systemd::run_service,
-        "systemctl" => systemd::run_systemctl,
-        "journalctl" => systemd::run_journalctl,
-        "hostnamectl" => node_tools::run_hostnamectl,
-        "timedatectl" => node_tools::run_timedatectl,
-        "sudo" => node_tools::run_sudo,
+        "service" => |args| finish(systemd::run_service(&words(&args[1..]))),
+        "systemctl" => |args| finish(systemd::run_systemctl(&words(&args[1..]))),
+        "journalctl" => |args| finish(systemd::run_journalctl(&words(&args[1..]))),
+        "hostnamectl" => |args| finish(node_tools::run_hostnamectl(&words(&args[1..]))),
+        "timedatectl" => |args| finish(node_tools::run_timedatectl(&words(&args[1..]))),
+        "sudo" => |args| finish(node_tools::run_sudo(&words(&args[1..]))),
         "nginx-gateway" => ingress::run_gateway,
         "nginx-ingress-controller" => ingress::run_ingress,
-        "peer-link" => node_tools::run_relay,
-        "pgrep" | "pkill" => node_tools::run_pgrep,
-        "ps" => node_tools::run_ps,
-        "scp" => node_tools::run_scp,
-        "ssh" => node_tools::run_ssh,
-        "su" => node_tools::run_su,
-        "reboot" | "poweroff" | "halt" | "shutdown" => systemd::run_power,
-        "sandbox-init" => systemd::run_init,
+        "peer-link" => |args| node_tools::run_relay(&args),
+        "pgrep" | "pkill" => |args| named(node_tools::run_pgrep, &args),
+        "ps" => |args| finish(node_tools::run_ps(&words(&args[1..]))),
+        "scp" => |args| finish(node_tools::run_scp(&words(&args[1..]))),
+        "ssh" => |args| node_tools::run_ssh(&words(&args[1..])),
+        "su" => |args| finish(node_tools::run_su(&words(&args[1..]))),
+        "reboot" | "poweroff" | "halt" | "shutdown" => {
+            |args| finish(named(systemd::run_power, &args))
+        }
+        "sandbox-init" => |_| finish(systemd::run_init()),
         "sandbox-enter" => |args| node_tools::run_server(&args).unwrap_or_else(|| sandbox(args)),
         "sandbox-supervisor" | "sandbox-container" => sandbox,
-        "busybox" => image_programs::run,
+        "busybox" => image_program,
         "grade-inside" => cli::run_grader,
         "render-templates" => cli::run_template_worker,
         _ => return None,
     })
+}
+
+/// The arguments as text, for programs that don't need their exact bytes.
+fn words(args: &[OsString]) -> Vec<String> {
+    args.iter()
+        .map(|arg| arg.to_string_lossy().into())
+        .collect()
+}
+
+/// Runs an entry point that serves several programs, with the program's name and its arguments.
+fn named<T>(run: fn(&str, &[String]) -> T, args: &[OsString]) -> T {
+    run(&args[0].to_string_lossy(), &words(&args[1..]))
+}
+
+/// Turns an exit status, or a message for standard error, into the end of the program.
+fn finish(outcome: Result<u8, String>) -> ExitCode {
+    let outcome = outcome.inspect_err(|message| eprintln!("{message}"));
+    outcome.unwrap_or(1).into()
+}
+
+fn image_program(args: Vec<OsString>) -> ExitCode {
+    finish(named(image_programs::run, &args))
 }
 
 /// Gives kubeadm the manifests that labs install.
@@ -152,7 +176,7 @@ fn main() -> ExitCode {
         // The images' programs run only through links: `kubedrill pause` must not hang.
         if called.to_str().is_some_and(image_programs::exists) {
             args[0] = called;
-            return run_program(image_programs::run, args);
+            return run_program(image_program, args);
         }
         if let Some(run) = entry_point(&called) {
             args[0] = called;

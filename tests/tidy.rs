@@ -25,6 +25,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("base/metrics", &[]),
     ("base/jwt", &[]),
     ("base/net", &["base/go"]),
+    ("base/posix", &[]),
     ("base/testkit", &[]),
     ("etcd/vfs", &[]),
     ("etcd/bolt", &["etcd/vfs"]),
@@ -157,13 +158,19 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "node/image_programs",
-        &["base/go", "base/net", "node/mirror"],
+        &["base/go", "base/net", "base/posix", "node/mirror"],
     ),
     ("node/mirror", &["base/etcd_version"]),
-    ("node/packages", &["base/etcd_version", "node/mirror"]),
+    (
+        "node/packages",
+        &["base/etcd_version", "base/posix", "node/mirror"],
+    ),
     ("node/sandbox", &[]),
-    ("node/systemd", &["node/sandbox", "node/tools"]),
-    ("node/tools", &["node/sandbox"]),
+    (
+        "node/systemd",
+        &["base/posix", "node/sandbox", "node/tools"],
+    ),
+    ("node/tools", &["base/posix", "node/sandbox"]),
     (
         "node/kubelet",
         &[
@@ -193,6 +200,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "base/go",
             "base/net",
+            "base/posix",
             "kube/api",
             "kube/client",
             "node/sandbox",
@@ -203,6 +211,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "base/go",
             "base/net",
+            "base/posix",
             "kube/streaming",
             "node/cri",
             "node/image",

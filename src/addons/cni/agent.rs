@@ -2,6 +2,7 @@
 
 use std::{net::Ipv4Addr, pin::Pin, process::ExitCode, sync::Arc, time::Duration};
 
+use ipnet::Ipv4Net;
 use kube_api::{
     object::{list, name, text},
     resources::NODES,
@@ -9,9 +10,8 @@ use kube_api::{
 use kube_client::{Client, Config, Informer};
 use network::{
     daemon::Watcher,
-    nft::{Chain, Cidr, Field, Hook, Statement, Verdict},
+    nft::{Chain, Field, Hook, Statement, Verdict, parse_cidr},
 };
-use sandbox::Subnet;
 use serde_json::Value;
 use tokio::{
     net::TcpStream,
@@ -51,7 +51,7 @@ pub struct Agent {
     pub client: Client,
     /// The name of its node.
     pub node: String,
-    pub pod_cidr: Subnet,
+    pub pod_cidr: Ipv4Net,
     pub nodes: Arc<Informer>,
 }
 
@@ -69,7 +69,7 @@ impl Agent {
         let own = nodes
             .get(&node)
             .ok_or_else(|| format!("node {node:?} not found"))?;
-        let pod_cidr = Subnet::parse(text(&own, "spec.podCIDR"))
+        let pod_cidr = parse_cidr(text(&own, "spec.podCIDR"))
             .ok_or_else(|| format!("node {node:?} pod cidr not assigned"))?;
         let mut routes = Routes {
             node: node.clone(),
@@ -92,7 +92,7 @@ impl Agent {
     }
 
     /// A chain that masquerades the local Pods' traffic, unless it goes to one of `pod_networks`.
-    pub fn masquerade(&self, pod_networks: &[Cidr]) -> Chain {
+    pub fn masquerade(&self, pod_networks: &[Ipv4Net]) -> Chain {
         // After kube-proxy, which has a mark to clear.
         let mut chain = Chain::nat("postrouting", Hook::Postrouting, 110);
         for network in pod_networks {
@@ -102,7 +102,7 @@ impl Agent {
             ]);
         }
         chain.rule(vec![
-            Statement::InCidr(Field::Source, self.pod_cidr.into()),
+            Statement::InCidr(Field::Source, self.pod_cidr),
             Statement::Masquerade,
         ]);
         chain
@@ -130,7 +130,7 @@ pub async fn await_service(client: &Client) {
 struct Routes {
     node: String,
     nodes: Arc<Informer>,
-    installed: Vec<(Subnet, Ipv4Addr)>,
+    installed: Vec<(Ipv4Net, Ipv4Addr)>,
 }
 
 impl Routes {
@@ -162,9 +162,9 @@ impl Routes {
     }
 }
 
-fn route_to(node: &Value) -> Option<(Subnet, Ipv4Addr)> {
+fn route_to(node: &Value) -> Option<(Ipv4Net, Ipv4Addr)> {
     let internal = list(node, "status.addresses")
         .iter()
         .find(|address| address["type"] == "InternalIP")?;
-    Subnet::parse(text(node, "spec.podCIDR")).zip(text(internal, "address").parse().ok())
+    parse_cidr(text(node, "spec.podCIDR")).zip(text(internal, "address").parse().ok())
 }

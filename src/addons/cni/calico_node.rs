@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, ffi::OsString, fs, process::ExitCode, sync::Arc, time::Duration};
 
+use ipnet::Ipv4Net;
 use kube_api::{
     object::{key, list, resource_version, text},
     resources::{NAMESPACES, NETWORK_POLICIES, PODS},
@@ -9,7 +10,7 @@ use kube_api::{
 use kube_client::Informer;
 use network::{
     daemon::Watcher,
-    nft::{Cidr, Installer},
+    nft::{Installer, parse_cidr},
 };
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -115,9 +116,9 @@ impl Daemon {
             &self.policies.all(),
         );
         let nodes = self.agent.nodes.all();
-        let networks: Vec<Cidr> = nodes
+        let networks: Vec<Ipv4Net> = nodes
             .iter()
-            .filter_map(|node| Cidr::parse(text(node, "spec.podCIDR")))
+            .filter_map(|node| parse_cidr(text(node, "spec.podCIDR")))
             .collect();
         table.chains.push(self.agent.masquerade(&networks));
         self.installer.lock().apply(table).map_err(nftables_error)

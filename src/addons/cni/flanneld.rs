@@ -2,9 +2,9 @@
 
 use std::{ffi::OsString, fs, process::ExitCode};
 
+use ipnet::{IpAdd as _, Ipv4Net};
 use kube_api::object::text;
 use network::nft::{Installer, Table};
-use sandbox::Subnet;
 use serde_json::Value;
 
 use crate::agent::{self, Agent};
@@ -26,7 +26,7 @@ async fn serve(args: Vec<OsString>) -> Result<(), String> {
         .await
         .map_err(no_lease)?;
     let subnet = agent.pod_cidr;
-    if !network.contains(subnet.address) || network.prefix > subnet.prefix {
+    if !network.contains(&subnet) {
         return Err(no_lease(format!(
             "subnet \"{network}\" specified in the flannel net config doesn't contain \"{subnet}\" PodCIDR of the {:?} node",
             agent.node
@@ -34,7 +34,7 @@ async fn serve(args: Vec<OsString>) -> Result<(), String> {
     }
     let table = || Table {
         name: "flannel-ipv4",
-        chains: Vec::from_iter(masquerades.then(|| agent.masquerade(&[network.into()]))),
+        chains: Vec::from_iter(masquerades.then(|| agent.masquerade(&[network]))),
         ..Table::default()
     };
     let no_rules = |error| format!("Failed to setup masq rules, {}", go::errno(&error));
@@ -42,8 +42,8 @@ async fn serve(args: Vec<OsString>) -> Result<(), String> {
     installer.apply(table()).map_err(no_rules)?;
     let variables = format!(
         "FLANNEL_NETWORK={network}\nFLANNEL_SUBNET={}/{}\nFLANNEL_MTU=1500\nFLANNEL_IPMASQ={masquerades}\n",
-        subnet.gateway(),
-        subnet.prefix
+        subnet.network().saturating_add(1),
+        subnet.prefix_len()
     );
     let temporary = format!("{SUBNET_FILE}.tmp");
     fs::write(&temporary, variables)
@@ -78,7 +78,7 @@ fn parse_flags(args: &[OsString]) -> Result<bool, String> {
         .ok_or_else(|| "kubedrill's flanneld requires --kube-subnet-mgr".into())
 }
 
-fn read_network() -> Result<Subnet, String> {
+fn read_network() -> Result<Ipv4Net, String> {
     let bytes = fs::read(CONFIG_FILE).map_err(|error| {
         format!(
             "failed to read net conf: open {CONFIG_FILE}: {}",
@@ -99,6 +99,6 @@ fn read_network() -> Result<Subnet, String> {
         }
     }
     let cidr = text(&config, "Network");
-    Subnet::parse(cidr)
+    network::nft::parse_cidr(cidr)
         .ok_or_else(|| format!("error parsing subnet config: invalid CIDR address: {cidr}"))
 }

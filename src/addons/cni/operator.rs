@@ -9,7 +9,7 @@ use kube_api::{
 };
 use kube_client::{Client, Config, Informer};
 use mirror::addons::{CALICO, TIGERA_CRDS};
-use network::{daemon::Watcher, nft::Cidr};
+use network::{daemon::Watcher, nft::parse_cidr};
 use serde_json::{Value, json};
 
 use crate::agent;
@@ -132,10 +132,8 @@ impl Operator {
 fn check_pools(installation: &Value, pod_subnet: &str) -> Result<(), String> {
     for pool in list(installation, "spec.calicoNetwork.ipPools") {
         let cidr = text(pool, "cidr");
-        let both = Cidr::parse(pod_subnet).zip(Cidr::parse(cidr));
-        if !both
-            .is_some_and(|(all, pool)| all.contains(pool.network()) && pool.mask() >= all.mask())
-        {
+        let both = parse_cidr(pod_subnet).zip(parse_cidr(cidr));
+        if !both.is_some_and(|(all, pool)| all.contains(&pool)) {
             return Err(format!(
                 "Could not resolve CalicoNetwork IPPool and kubeadm configuration: IPPool {cidr} is \
                  not within the platform's configured pod network CIDR(s) [{pod_subnet}]"

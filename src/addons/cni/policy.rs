@@ -12,7 +12,7 @@ use kube_api::{
     selector::LabelSelector,
 };
 use network::nft::{
-    self, Chain, Cidr, Field, Hook, Protocol, Set, SetKind, Statement, Table, Verdict,
+    self, Chain, Field, Hook, Protocol, Set, SetKind, Statement, Table, Verdict, parse_cidr,
 };
 use serde_json::Value;
 
@@ -93,7 +93,7 @@ fn pods_by_address(pods: &[Arc<Value>]) -> BTreeMap<Ipv4Addr, &Value> {
         if let Ok(address) = text(pod, "status.podIP").parse() {
             found.insert(address, &**pod);
         }
-        if let Some(cidr) = Cidr::parse(annotation(pod, ADDRESS_ANNOTATION)) {
+        if let Some(cidr) = parse_cidr(annotation(pod, ADDRESS_ANNOTATION)) {
             found.entry(cidr.network()).or_insert(&**pod);
         }
     }
@@ -240,7 +240,7 @@ impl Compiler<'_> {
                         set.insert(&[nft::Value::Address(address)]);
                     }
                     chain.rule(vec![self.add_set(set), allow.clone()]);
-                } else if let Some(cidr) = Cidr::parse(text(peer, "ipBlock.cidr")) {
+                } else if let Some(cidr) = parse_cidr(text(peer, "ipBlock.cidr")) {
                     chain.rule(vec![
                         Statement::InCidr(direction.peer, cidr),
                         self.add_exceptions(&name, peer, allow.clone()),
@@ -260,7 +260,7 @@ impl Compiler<'_> {
             return allow;
         }
         let mut chain = Chain::new(name);
-        for cidr in strings(peer, "ipBlock.except").filter_map(Cidr::parse) {
+        for cidr in strings(peer, "ipBlock.except").filter_map(parse_cidr) {
             chain.rule(vec![
                 Statement::InCidr(self.direction.peer, cidr),
                 Statement::Verdict(Verdict::Return),

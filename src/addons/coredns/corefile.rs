@@ -1,9 +1,9 @@
 //! The syntax of a Corefile, with the error messages of its parser, Caddy 1.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use data_encoding::HEXLOWER;
 use serde_json::json;
 
 use crate::name;
@@ -233,10 +233,7 @@ impl Corefile {
         });
         let text = serde_json::Value::from_iter(blocks).to_string();
         let hash = ring::digest::digest(&ring::digest::SHA512, text.as_bytes());
-        hash.as_ref()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect()
+        HEXLOWER.encode(hash.as_ref())
     }
 }
 
@@ -353,9 +350,8 @@ pub fn parse_key(key: &str) -> Result<(Vec<String>, Option<i64>)> {
 }
 
 fn reverse_zones(network: &str) -> Option<Vec<String>> {
-    let (address, bits) = network.split_once('/')?;
-    let bits = bits.parse::<usize>().ok().filter(|bits| *bits <= 32)?;
-    let octets = address.parse::<Ipv4Addr>().ok()?.octets();
+    let network: ipnet::Ipv4Net = network.parse().ok()?;
+    let (octets, bits) = (network.addr().octets(), usize::from(network.prefix_len()));
     let Some((last, leading)) = octets[..bits.div_ceil(8)].split_last() else {
         return Some(vec!["in-addr.arpa.".into()]);
     };

@@ -15,30 +15,19 @@ mod plugins;
 mod record;
 mod tools;
 
-use std::ffi::OsString;
-use std::process::ExitCode;
-
-/// Runs the program that `args[0]` names: `dig`, `host`, `nslookup`, or else `coredns`.
-pub fn run(args: Vec<OsString>) -> ExitCode {
-    let mut args = args.iter().map(|arg| arg.to_string_lossy().into_owned());
-    let (program, args) = (args.next().unwrap_or_default(), args.collect::<Vec<_>>());
-    let work: net::BoxFuture<'_, Result<u8, String>> = match program.as_str() {
-        "dig" => Box::pin(tools::dig::run(&args)),
-        "host" => Box::pin(tools::host::run(&args)),
-        "nslookup" => Box::pin(tools::nslookup::run(&args)),
-        _ => Box::pin(coredns::run(&args)),
+/// Runs `program`: `dig`, `host`, `nslookup`, or else `coredns`. Returns the exit status, or a
+/// message for standard error.
+pub fn run(program: &str, args: &[String]) -> Result<u8, String> {
+    let work: net::BoxFuture<'_, Result<u8, String>> = match program {
+        "dig" => Box::pin(tools::dig::run(args)),
+        "host" => Box::pin(tools::host::run(args)),
+        "nslookup" => Box::pin(tools::nslookup::run(args)),
+        _ => Box::pin(coredns::run(args)),
     };
-    let outcome = match tokio::runtime::Builder::new_current_thread()
+    let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
-        .build()
-    {
-        Ok(runtime) => runtime.block_on(work),
-        Err(error) => Err(format!(
-            "{program}: cannot start the async runtime: {error}"
-        )),
-    };
-    ExitCode::from(outcome.unwrap_or_else(|message| {
-        eprintln!("{message}");
-        1
-    }))
+        .build();
+    let runtime =
+        runtime.map_err(|error| format!("{program}: cannot start the async runtime: {error}"))?;
+    runtime.block_on(work)
 }

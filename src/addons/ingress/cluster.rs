@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use kube_api::object::{self, at, int, list, text};
 use net::tls::{self, KeyPair};
 use serde_json::Value;
@@ -110,7 +109,7 @@ impl Cluster {
         let read = |name: &str| {
             let bytes = secret["data"][name]
                 .as_str()
-                .and_then(|data| BASE64_STANDARD.decode(data).ok());
+                .and_then(|data| go::base64::decode(data).ok());
             bytes.ok_or_else(|| format!("Secret {key:?} has no key {name:?}"))
         };
         tls::key_pair(&read("tls.crt")?, &read("tls.key")?)

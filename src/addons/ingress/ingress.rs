@@ -173,10 +173,7 @@ impl<'a> Translator<'a> {
             ssl_redirect: true,
             force_ssl_redirect: false,
         };
-        for (key, value) in object::map(object, "metadata.annotations")
-            .into_iter()
-            .flatten()
-        {
+        for (key, value) in object::entries(object, "metadata.annotations") {
             let value = value.as_str().unwrap_or_default();
             let switch = match key.strip_prefix(ANNOTATION_PREFIX) {
                 None => continue,

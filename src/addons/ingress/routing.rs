@@ -6,8 +6,9 @@ use std::time::Duration;
 use http::request::Parts;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, StatusCode, Version, header};
+use kube_api::request::unescape;
 use net::tls::{KeyPair, Names};
-use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::table::{
     Action, Api, Backend, Filter, HeaderEdit, Host, PathEdit, Pattern, Port, Redirect, Route,
@@ -228,7 +229,7 @@ impl Url {
             .split('&')
             .find_map(|pair| {
                 let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-                (decode(name) == wanted).then(|| decode(value))
+                (unescape(name) == wanted).then(|| unescape(value))
             })
     }
 
@@ -268,14 +269,10 @@ impl Url {
     }
 }
 
-fn decode(text: &str) -> String {
-    percent_decode_str(text).decode_utf8_lossy().into_owned()
-}
-
 /// Decodes a path and resolves `.`, `..` and repeated slashes, as nginx does before matching.
 /// `None` if it is relative or leaves the root.
 pub fn normalize(path: &str) -> Option<String> {
-    let decoded = decode(path.strip_prefix('/')?);
+    let decoded = unescape(path.strip_prefix('/')?);
     let mut segments = Vec::new();
     for segment in decoded.split('/') {
         match segment {

@@ -1,12 +1,13 @@
 //! kube-proxy's flags and its `KubeProxyConfiguration`, with the error messages of 1.37.
 
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
+use ipnet::Ipv4Net;
 use kube_api::{
     flags::{Flags, Kind, Table},
     object::{self, at, int, strings, text},
 };
-use network::nft::Cidr;
+use network::nft::parse_cidr;
 use serde_json::{Value, json};
 
 pub const FLAGS: Table = Table {
@@ -53,7 +54,7 @@ pub struct Config {
     pub kubeconfig: String,
     pub mode: String,
     pub detect_local_mode: String,
-    pub cluster_cidr: Option<Cidr>,
+    pub cluster_cidr: Option<Ipv4Net>,
     /// CIDRs and keywords. Empty means `primary`.
     pub node_port_addresses: Vec<String>,
     pub masquerade_all: bool,
@@ -86,7 +87,7 @@ impl Config {
             kubeconfig: text(&file, "clientConnection.kubeconfig").into(),
             mode: mode.into(),
             detect_local_mode: text(&file, "detectLocalMode").into(),
-            cluster_cidr: text(&file, "clusterCIDR").split(',').find_map(Cidr::parse),
+            cluster_cidr: text(&file, "clusterCIDR").split(',').find_map(parse_cidr),
             node_port_addresses: strings(&file, "nodePortAddresses")
                 .map(Into::into)
                 .collect(),
@@ -189,10 +190,7 @@ fn decode(source: &str) -> Result<Value, String> {
 }
 
 fn is_cidr(text: &str) -> bool {
-    let is_ipv6 = |(ip, bits): (&str, &str)| {
-        ip.parse::<Ipv6Addr>().is_ok() && matches!(bits.parse(), Ok(0..=128_u8))
-    };
-    Cidr::parse(text).is_some() || text.split_once('/').is_some_and(is_ipv6)
+    text.parse::<ipnet::IpNet>().is_ok()
 }
 
 #[derive(Default)]

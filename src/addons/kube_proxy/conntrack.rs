@@ -8,7 +8,7 @@ use std::{
 };
 
 use network::{
-    netfilter::{Attribute, CONNTRACK_GET, IPV4, Messages, Socket},
+    netfilter::{Attribute, CONNTRACK_GET, IPV4, Messages, Socket, head},
     nft::Protocol,
 };
 
@@ -78,7 +78,7 @@ fn address(tuple: Attribute<'_>, (ip, port): (u16, u16)) -> SocketAddrV4 {
 
 fn delete(socket: &Socket, tuple: Attribute<'_>) -> io::Result<()> {
     let mut request = Messages::default();
-    request.message(DELETE, 0, IPV4, &|out| {
+    request.message(DELETE, 0, &head(IPV4), &|out| {
         out.nest(ORIGINAL, &|out| out.0.extend_from_slice(tuple.0))
     });
     match socket.request(&request) {

@@ -26,7 +26,7 @@ use kube_api::{
 use kube_client::{Client, Informer};
 use network::{
     daemon::{Watcher, local_addresses},
-    nft::{Cidr, Installer},
+    nft::{Installer, parse_cidr},
 };
 use serde_json::Value;
 
@@ -126,8 +126,7 @@ impl Proxy {
     /// Returns once the caches are filled. Until then, the previous process's rules stay in place.
     async fn start(config: Config) -> Result<Self, String> {
         let mut watcher = Watcher::new(connect(&config.kubeconfig)?);
-        let name =
-            percent_encoding::utf8_percent_encode(&config.node, percent_encoding::NON_ALPHANUMERIC);
+        let name = kube_api::request::escape(&config.node);
         let nodes = watcher.watch(&NODES, &format!("fieldSelector=metadata.name%3D{name}"));
         watcher.synced().await;
         match nodes.get(&config.node).as_deref().and_then(node_ip) {
@@ -205,7 +204,7 @@ impl Proxy {
             let selects = |range: &String| match range.as_str() {
                 "all" => true,
                 "primary" => ip == node_ip,
-                range => Cidr::parse(range).is_some_and(|range| range.contains(ip)),
+                range => parse_cidr(range).is_some_and(|range| range.contains(&ip)),
             };
             match &config.node_port_addresses[..] {
                 [] => ip == node_ip,
@@ -218,7 +217,7 @@ impl Proxy {
             node_ip,
             node_port_ips,
             pod_cidr: match config.detect_local_mode.as_str() {
-                "NodeCIDR" => Cidr::parse(text(node, "spec.podCIDR")),
+                "NodeCIDR" => parse_cidr(text(node, "spec.podCIDR")),
                 _ => config.cluster_cidr,
             },
             masquerade_all: config.masquerade_all,

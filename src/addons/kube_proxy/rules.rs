@@ -2,10 +2,11 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use ipnet::Ipv4Net;
 use sha2::{Digest, Sha256};
 
 use network::nft::{
-    Chain, Cidr,
+    Chain,
     Field::{self, Destination, Source},
     Hook, Set, SetKind,
     Statement::{
@@ -29,7 +30,7 @@ pub struct Settings {
     pub node_ip: Ipv4Addr,
     pub node_port_ips: Vec<Ipv4Addr>,
     /// Where Pods' traffic comes from; `None` if that is unknown.
-    pub pod_cidr: Option<Cidr>,
+    pub pod_cidr: Option<Ipv4Net>,
     pub masquerade_all: bool,
     pub masquerade_mark: u32,
 }
@@ -127,16 +128,12 @@ fn base_chains() -> Vec<Chain> {
 /// The common end of the names of a port's chains, or of one of its endpoints:
 /// `2QRHZV4L-default/kubernetes/tcp/https`. It starts with 40 bits of a hash, in base 32.
 fn suffix(port: &ServicePort, endpoint: Option<SocketAddrV4>) -> String {
-    const ALPHABET: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     let mut name = format!("{}/{}/{}", port.service, port.protocol.name(), port.name);
     if let Some(endpoint) = endpoint {
         name += &format!("__{}/{}", endpoint.ip(), endpoint.port());
     }
-    let bits = Sha256::digest(&name)[..5]
-        .iter()
-        .fold(0, |bits, byte| bits << 8 | u64::from(*byte));
-    let digit = |place: u32| char::from(ALPHABET[(bits >> (5 * place)) as usize % 32]);
-    format!("{}-{name}", String::from_iter((0..8).rev().map(digit)))
+    let hash = data_encoding::BASE32.encode(&Sha256::digest(&name)[..5]);
+    format!("{hash}-{name}")
 }
 
 fn key(ip: Ipv4Addr, port: &ServicePort) -> [Value; 3] {
@@ -408,7 +405,7 @@ impl<'a> Builder<'a> {
             return;
         }
         let mut chain = Chain::new(&format!("firewall-{suffix}"));
-        let allows = |ip| port.source_ranges.iter().any(|range| range.contains(ip));
+        let allows = |ip| port.source_ranges.iter().any(|range| range.contains(&ip));
         let mut rule = Vec::from_iter(
             port.source_ranges
                 .iter()
@@ -417,7 +414,7 @@ impl<'a> Builder<'a> {
         for &ip in &port.load_balancer_ips {
             // A node that holds the load balancer's address uses it as the source, too.
             if allows(self.settings.node_ip) && !allows(ip) {
-                rule.push(NotInCidr(Source, Cidr::host(ip)));
+                rule.push(NotInCidr(Source, ip.into()));
             }
             self.firewall_ips
                 .map(&key(ip, port), Verdict::Goto(chain.name.clone()), "");

@@ -6,8 +6,9 @@ use std::{
     sync::Arc,
 };
 
+use ipnet::Ipv4Net;
 use kube_api::object::{self, at, flag, int, list, strings, text};
-use network::nft::{Cidr, Protocol};
+use network::nft::{Protocol, parse_cidr};
 use serde_json::Value;
 
 /// One port of a Service that has an IPv4 cluster IP.
@@ -24,7 +25,7 @@ pub struct ServicePort {
     pub external_ips: Vec<Ipv4Addr>,
     pub load_balancer_ips: Vec<Ipv4Addr>,
     /// Who may use the load balancer; empty for everyone.
-    pub source_ranges: Vec<Cidr>,
+    pub source_ranges: Vec<Ipv4Net>,
     pub affinity_seconds: Option<u32>,
     /// Whether `internalTrafficPolicy` is `Local`.
     pub internal_local: bool,
@@ -123,7 +124,7 @@ fn service_port(service: &Value, port: &Value, endpoints: Vec<Endpoint>) -> Opti
             .flat_map(|ingress| text(ingress, "ip").parse())
             .collect(),
         source_ranges: strings(spec, "loadBalancerSourceRanges")
-            .filter_map(|range| Cidr::parse(range.trim()))
+            .filter_map(|range| parse_cidr(range.trim()))
             .collect(),
         affinity_seconds: int(spec, "sessionAffinityConfig.clientIP.timeoutSeconds")
             .and_then(|seconds| seconds.try_into().ok()),

@@ -33,7 +33,7 @@ pub fn unknown_command(word: &[u8], program: &str, commands: &[&str]) -> String 
     let word = String::from_utf8_lossy(word).to_lowercase();
     let similar: String = commands
         .iter()
-        .filter(|name| distance(&word, name) <= 2 || name.starts_with(&word))
+        .filter(|name| strsim::levenshtein(&word, name) <= 2 || name.starts_with(&word))
         .map(|name| format!("\t{name}\n"))
         .collect();
     if similar.is_empty() {
@@ -60,20 +60,4 @@ pub(crate) fn missing(flags: &FlagSet) -> Vec<&Flag> {
         .collect();
     missing.sort_by_key(|flag| flag.name);
     missing
-}
-
-/// The Levenshtein distance.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.iter().enumerate() {
-            let substituted = diagonal + usize::from(x != *y);
-            diagonal = row[j + 1];
-            row[j + 1] = substituted.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
 }

@@ -71,3 +71,16 @@ pub fn go_syntax(value: &Value) -> String {
         }
     }
 }
+
+/// The Go type of an unstructured value: `[]interface {}`.
+pub fn type_of(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "nil",
+        Value::Bool(_) => "bool",
+        Value::Number(n) if n.is_f64() => "float64",
+        Value::Number(_) => "int64",
+        Value::String(_) => "string",
+        Value::Array(_) => "[]interface {}",
+        Value::Object(_) => "map[string]interface {}",
+    }
+}

@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod base64;
 pub mod cobra;
 pub mod completion;
 mod duration;

@@ -18,7 +18,7 @@ use layout::{Diff, Layout};
 use owners::Owner;
 use set::FieldSet;
 
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Fields that never have an owner.
 const UNOWNED_FIELDS: [&str; 12] = [

@@ -88,11 +88,10 @@ pub(crate) fn namespace(object: &mut Value) {
 pub(crate) fn secret(object: &mut Value) {
     // `stringData` is merged into `data`.
     if let Some(Value::Object(plain)) = remove(object, "stringData") {
-        use base64::Engine as _;
         set_default(object, "data", json!({}));
         for (key, value) in plain {
             let bytes = value.as_str().unwrap_or("");
-            object["data"][key] = json!(base64::engine::general_purpose::STANDARD.encode(bytes));
+            object["data"][key] = json!(go::base64::encode(bytes));
         }
     }
 }

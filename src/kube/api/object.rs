@@ -36,13 +36,24 @@ pub fn list<'a>(object: &'a Value, path: &str) -> &'a [Value] {
 }
 
 /// The strings in the list at `path`.
-pub fn strings<'a>(object: &'a Value, path: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+pub fn strings<'a>(
+    object: &'a Value,
+    path: &str,
+) -> impl Iterator<Item = &'a str> + Clone + use<'a> {
     list(object, path).iter().filter_map(Value::as_str)
 }
 
 /// The map at `path`, if there is one.
 pub fn map<'a>(object: &'a Value, path: &str) -> Option<&'a Map<String, Value>> {
     at(object, path).as_object()
+}
+
+/// The entries of the map at `path`; none if it is missing.
+pub fn entries<'a>(
+    object: &'a Value,
+    path: &str,
+) -> impl Iterator<Item = (&'a String, &'a Value)> + Clone + use<'a> {
+    map(object, path).into_iter().flatten()
 }
 
 /// Sets the value at `path`, creating intermediate maps and replacing any non-map values in the
@@ -57,6 +68,16 @@ pub fn set(object: &mut Value, path: &str, value: Value) {
         here = map.entry(step.to_string()).or_insert(Value::Null);
     }
     *here = value;
+}
+
+/// Like [`set`], but does nothing for an empty string, list or map, as Go's `omitempty`.
+pub fn set_nonempty(object: &mut Value, path: &str, value: impl Into<Value>) {
+    match value.into() {
+        Value::String(text) if text.is_empty() => {}
+        Value::Array(items) if items.is_empty() => {}
+        Value::Object(map) if map.is_empty() => {}
+        value => set(object, path, value),
+    }
 }
 
 /// Sets the value at `path` if nothing (or null) is there.

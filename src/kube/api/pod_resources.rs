@@ -2,7 +2,7 @@
 //!
 //! Reference: `component-helpers/resource/helpers.go` of Kubernetes 1.37.
 
-use crate::object::{list, map, text};
+use crate::object::{entries, list, map, text};
 use crate::quantity::Quantity;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -40,9 +40,7 @@ pub fn add(total: &mut Amounts, more: &Amounts) {
 
 /// The resource list at `path`; empty if it is missing.
 pub fn read(object: &Value, path: &str) -> Amounts {
-    map(object, path)
-        .into_iter()
-        .flatten()
+    entries(object, path)
         .filter_map(|(name, value)| {
             // A static Pod's manifest can have plain numbers.
             let amount = value

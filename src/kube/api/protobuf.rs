@@ -3,7 +3,6 @@
 //! Field numbers are in `protobuf/fields.txt`, field types in [`crate::schema`].
 //! Source of the envelope: apimachinery `runtime/serializer/protobuf` (v0.32).
 
-use base64::Engine as _;
 use serde_json::{Map, Value, json};
 
 use crate::resources;
@@ -253,9 +252,7 @@ fn value(
     *left = left.checked_sub(1).ok_or(ProtobufError::TooLarge)?;
     Ok(match (kind, content) {
         (Type::Text, Wire::Bytes(bytes)) => Some(text(bytes)),
-        (Type::Bytes, Wire::Bytes(bytes)) => Some(json!(
-            base64::engine::general_purpose::STANDARD.encode(bytes)
-        )),
+        (Type::Bytes, Wire::Bytes(bytes)) => Some(json!(go::base64::encode(bytes))),
         (Type::Integer(_), Wire::Varint(number)) => {
             // Negative numbers are sign-extended to 64 bits.
             Some(json!(number as i64))

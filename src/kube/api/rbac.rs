@@ -5,22 +5,16 @@ pub mod reconcile;
 
 use serde_json::Value;
 
-use crate::object::list;
+use crate::object::strings;
 
 /// Whether a rule's list contains the value or `*`.
 pub fn has(rule: &Value, field: &str, value: &str) -> bool {
-    list(rule, field)
-        .iter()
-        .filter_map(Value::as_str)
-        .any(|item| item == "*" || item == value)
+    strings(rule, field).any(|item| item == "*" || item == value)
 }
 
 /// Whether a rule covers a non-resource path.
 pub fn path_matches(rule: &Value, path: &str) -> bool {
-    list(rule, "nonResourceURLs")
-        .iter()
-        .filter_map(Value::as_str)
-        .any(|pattern| path_covers(pattern, path))
+    strings(rule, "nonResourceURLs").any(|pattern| path_covers(pattern, path))
 }
 
 /// Whether a path equals `pattern`, which may end in a wildcard.

@@ -1,25 +1,18 @@
 //! Building the paths and queries of API requests.
 
-use std::fmt::Write as _;
+use percent_encoding::percent_decode_str;
 
 /// Percent-encodes text for a query value or a path segment: everything except
 /// letters, digits and `-_.~`, as Go's `url.QueryEscape` (with `%20` for a
 /// blank).
 #[must_use]
 pub fn escape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                out.push(byte as char);
-            }
-            other => {
-                // Writing to a String cannot fail.
-                let _ = write!(out, "%{other:02X}");
-            }
-        }
-    }
-    out
+    go::url::query_escape(text).replace('+', "%20")
+}
+
+/// Undoes percent-encoding. Invalid escapes stay as they are, and `+` is no space.
+pub fn unescape(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 /// A builder for a path and query string.

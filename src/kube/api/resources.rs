@@ -126,7 +126,7 @@ fn join_api_version(group: &str, version: &str) -> String {
 }
 
 /// The group and version in an `apiVersion`.
-fn split_api_version(api_version: &str) -> (&str, &str) {
+pub fn split_api_version(api_version: &str) -> (&str, &str) {
     api_version.split_once('/').unwrap_or(("", api_version))
 }
 

@@ -182,24 +182,10 @@ fn decode_value(
             }
         }
         (Type::Bytes, Value::String(text)) => {
-            use base64::Engine as _;
             let compact: String = text.chars().filter(|c| !matches!(c, '\n' | '\r')).collect();
-            match base64::engine::general_purpose::STANDARD.decode(&compact) {
-                Ok(_) => {
-                    *value = Value::from(compact);
-                    Ok(())
-                }
-                Err(error) => {
-                    let at = match error {
-                        base64::DecodeError::InvalidByte(at, _)
-                        | base64::DecodeError::InvalidLastSymbol(at, _) => at,
-                        _ => compact.len() / 4 * 4,
-                    };
-                    Err(DecodeError(format!(
-                        "illegal base64 data at input byte {at}"
-                    )))
-                }
-            }
+            go::base64::decode(&compact).map_err(DecodeError)?;
+            *value = Value::from(compact);
+            Ok(())
         }
         (Type::Time, Value::String(text)) => {
             if crate::time::parse(text).is_some() {

@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::object::{at, list, text};
+use crate::object::{at, list, strings, text};
 
 /// A selector syntax error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -72,9 +72,7 @@ impl LabelSelector {
             requirements.push(Requirement {
                 key: crate::object::text(expression, "key").to_string(),
                 operator,
-                values: crate::object::list(expression, "values")
-                    .iter()
-                    .filter_map(Value::as_str)
+                values: crate::object::strings(expression, "values")
                     .map(str::to_string)
                     .collect(),
             });
@@ -463,7 +461,7 @@ pub fn selector_text(selector: &Value) -> String {
         .collect();
     for rule in list(selector, "matchExpressions") {
         let key = text(rule, "key");
-        let values = list(rule, "values").iter().filter_map(Value::as_str);
+        let values = strings(rule, "values");
         let mut values: Vec<&str> = values.collect();
         values.sort_unstable();
         let part = match text(rule, "operator") {

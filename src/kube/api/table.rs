@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use crate::jsonpath::{JsonPath, JsonPathError};
-use crate::object::{self, at, int, list, text};
+use crate::object::{self, at, int, list, set_nonempty, text};
 
 pub(crate) mod autoscaler;
 pub(crate) mod flow_control;
@@ -237,34 +237,32 @@ fn age(object: &Value, now: i64) -> Value {
     crate::time::age(text(object, "metadata.creationTimestamp"), now).into()
 }
 
+/// `text`, or a placeholder if it is empty.
+fn or(text: &str, placeholder: &str) -> String {
+    if text.is_empty() { placeholder } else { text }.to_owned()
+}
+
 /// `<none>` for an empty string.
 fn or_none(text: &str) -> Value {
-    json!(if text.is_empty() { "<none>" } else { text })
+    json!(or(text, "<none>"))
 }
 
 /// `a=b,c=d`, or `<none>`.
-fn format_labels(labels: &Value) -> String {
-    let pairs: Vec<String> = labels
-        .as_object()
-        .into_iter()
-        .flatten()
-        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or("")))
-        .collect();
-    if pairs.is_empty() {
-        "<none>".to_string()
-    } else {
-        pairs.join(",")
-    }
+pub fn format_labels(labels: &Value) -> String {
+    or(&label_pairs(labels).join(","), "<none>")
+}
+
+/// `key=value` for each entry of a map.
+pub fn label_pairs(map: &Value) -> Vec<String> {
+    let entries = map.as_object().into_iter().flatten();
+    entries
+        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()))
+        .collect()
 }
 
 /// A label selector as text, or `<none>`.
 fn format_selector(selector: &Value) -> String {
-    let text = crate::selector::selector_text(selector);
-    if text.is_empty() {
-        "<none>".to_owned()
-    } else {
-        text
-    }
+    or(&crate::selector::selector_text(selector), "<none>")
 }
 
 /// Names and images of a template's containers, comma-separated.
@@ -327,9 +325,7 @@ fn row(printer: &Printer, object: &Value, include: &str, version: &str, now: i64
     let mut row = json!({ "cells": cells });
     if let Some(conditions) = printer.conditions {
         let conditions = conditions(object);
-        if !conditions.is_empty() {
-            row["conditions"] = Value::Array(conditions);
-        }
+        set_nonempty(&mut row, "conditions", conditions);
     }
     match include {
         "None" => row["object"] = Value::Null,

@@ -61,6 +61,20 @@ pub fn is_usable_on(volume: &Value, node: &Value) -> bool {
     selects(at(volume, "spec.nodeAffinity.required"), node)
 }
 
+/// Access modes as kubectl abbreviates them: `RWO,ROX`.
+pub fn access_modes(modes: &[Value]) -> String {
+    let known = [
+        ("ReadWriteOnce", "RWO"),
+        ("ReadOnlyMany", "ROX"),
+        ("ReadWriteMany", "RWX"),
+        ("ReadWriteOncePod", "RWOP"),
+    ];
+    let present = known
+        .iter()
+        .filter(|(long, _)| modes.iter().any(|mode| mode == long));
+    Vec::from_iter(present.map(|(_, short)| *short)).join(",")
+}
+
 /// Whether the volume names a claim.
 pub fn is_reserved(volume: &Value) -> bool {
     at(volume, "spec.claimRef").is_object()

@@ -28,7 +28,7 @@ pub struct Settings {
     /// `--secure-port`.
     pub port: u16,
     /// `--service-cluster-ip-range` as network and prefix length.
-    pub service_network: (Ipv4Addr, u8),
+    pub service_network: ipnet::Ipv4Net,
     /// `--service-node-port-range`, inclusive.
     pub node_ports: (u16, u16),
     /// `--request-timeout`. Clients can only shorten it.

@@ -47,7 +47,7 @@ fn essential_objects(app: &App) -> Vec<(Arc<Resource>, Value)> {
     for name in ["default", "kube-system", "kube-public", "kube-node-lease"] {
         add(&resources::NAMESPACES, json!({"metadata": {"name": name}}));
     }
-    let address = Ipv4Addr::from(u32::from(app.settings.service_network.0) + 1).to_string();
+    let address = Ipv4Addr::from(app.settings.service_network.addr().to_bits() + 1).to_string();
     add(
         &resources::SERVICES,
         json!({"metadata": {"name": "kubernetes", "namespace": "default",

@@ -90,14 +90,7 @@ pub struct Etcd {
 
 /// The end of the range of keys that begin with `prefix`.
 pub fn prefix_end(prefix: &str) -> Bytes {
-    let mut end = prefix.as_bytes().to_vec();
-    while let Some(last) = end.pop() {
-        if last < 0xff {
-            end.push(last + 1);
-            return Bytes::from(end);
-        }
-    }
-    Bytes::from_static(&[0])
+    wire::request::prefix_end(prefix.as_bytes()).into()
 }
 
 fn bytes(text: &str) -> Bytes {

@@ -103,28 +103,7 @@ impl RequestInfo {
 }
 
 /// Undoes percent-encoding.
-pub fn decode(text: &str) -> String {
-    let bytes = text.as_bytes();
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while at < bytes.len() {
-        let hex = (bytes[at] == b'%')
-            .then(|| text.get(at + 1..at + 3))
-            .flatten()
-            .and_then(|hex| u8::from_str_radix(hex, 16).ok());
-        match hex {
-            Some(byte) => {
-                out.push(byte);
-                at += 3;
-            }
-            None => {
-                out.push(bytes[at]);
-                at += 1;
-            }
-        }
-    }
-    String::from_utf8_lossy(&out).into_owned()
-}
+pub use kube_api::request::unescape as decode;
 
 /// Parses a boolean parameter. Everything except `0` and `false` is true, even an empty value.
 pub fn parse_bool(value: &str) -> bool {

@@ -70,20 +70,27 @@ pub fn body(bytes: impl Into<Bytes>) -> Body {
     Body::from(bytes.into())
 }
 
+fn response(
+    code: u16,
+    content: impl Into<Bytes>,
+    headers: &[(&'static str, &'static str)],
+) -> Response<Body> {
+    let mut response = Response::new(body(content));
+    *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
+    for (name, value) in headers {
+        let value = http::HeaderValue::from_static(value);
+        response.headers_mut().insert(*name, value);
+    }
+    response
+}
+
 /// A response of plain text.
 pub fn text_response(code: u16, content: impl Into<String>) -> Response<Body> {
-    let mut response = Response::new(body(content.into()));
-    *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
-    let headers = response.headers_mut();
-    headers.insert(
-        "content-type",
-        http::HeaderValue::from_static("text/plain; charset=utf-8"),
-    );
-    headers.insert(
-        "x-content-type-options",
-        http::HeaderValue::from_static("nosniff"),
-    );
-    response
+    let headers = [
+        ("content-type", "text/plain; charset=utf-8"),
+        ("x-content-type-options", "nosniff"),
+    ];
+    response(code, content.into(), &headers)
 }
 
 /// The response for a path outside all served APIs.
@@ -94,20 +101,12 @@ pub fn page_not_found() -> HandlerResult {
 /// A response of JSON.
 pub fn json_response(code: u16, value: &Value) -> Response<Body> {
     // kubectl compares the data of a ControllerRevision byte by byte with what Go would write.
-    let mut bytes = go::json::compact(value).into_bytes();
-    bytes.push(b'\n');
-    let mut response = Response::new(body(bytes));
-    *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
-    let headers = response.headers_mut();
-    headers.insert(
-        "content-type",
-        http::HeaderValue::from_static("application/json"),
-    );
-    headers.insert(
-        "cache-control",
-        http::HeaderValue::from_static("no-cache, private"),
-    );
-    response
+    let text = go::json::compact(value) + "\n";
+    let headers = [
+        ("content-type", "application/json"),
+        ("cache-control", "no-cache, private"),
+    ];
+    response(code, text, &headers)
 }
 
 /// An error response in JSON or YAML.
@@ -129,11 +128,8 @@ pub fn formatted_response(code: u16, value: &Value, yaml: bool) -> Response<Body
     if !yaml {
         return json_response(code, value);
     }
-    let mut response = Response::new(body(go::yaml::to_string(value)));
-    *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
-    let yaml = http::HeaderValue::from_static("application/yaml");
-    response.headers_mut().insert("content-type", yaml);
-    response
+    let text = go::yaml::to_string(value);
+    response(code, text, &[("content-type", "application/yaml")])
 }
 
 /// Adds `Warning` headers. If they exceed 4 KiB, they are shortened, as in Kubernetes.

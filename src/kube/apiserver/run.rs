@@ -1,7 +1,7 @@
 //! The `kube-apiserver` program: flags, certificates, the listener.
 
 use std::ffi::OsString;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use component::token::Tokens;
 use go::klog;
+use ipnet::Ipv4Net;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::resources;
 use net::BoxFuture;
@@ -160,21 +161,13 @@ pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
-    let wrong = || "service-cluster-ip-range[0] is not a valid cidr".to_owned();
-    let first = text.split(',').next().unwrap_or(text);
-    let (address, bits) = first.split_once('/').ok_or_else(wrong)?;
-    let address: Ipv4Addr = address.parse().map_err(|_| wrong())?;
-    let bits: u8 = bits.parse().map_err(|_| wrong())?;
+fn network(text: &str) -> Result<Ipv4Net, String> {
     let too_small = "error determining service IP ranges for primary service cidr: \
         the service cluster IP range must be at least 8 IP addresses";
-    match bits {
-        ..=29 => {
-            let hosts = u32::MAX >> bits;
-            Ok((address & Ipv4Addr::from(!hosts), bits))
-        }
-        30..=32 => Err(too_small.into()),
-        _ => Err(wrong()),
+    match text.split(',').next().unwrap_or(text).parse::<Ipv4Net>() {
+        Ok(network) if network.prefix_len() <= 29 => Ok(network.trunc()),
+        Ok(_) => Err(too_small.into()),
+        Err(_) => Err("service-cluster-ip-range[0] is not a valid cidr".into()),
     }
 }
 

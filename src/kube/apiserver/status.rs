@@ -1,6 +1,7 @@
 //! `Status` responses, with the messages, reasons and codes of apimachinery's
 //! `api/errors/errors.go` (0.37).
 
+use kube_api::object::set_nonempty;
 use kube_api::resources::Resource;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
@@ -27,15 +28,9 @@ fn details(resource: &Resource, name: &str) -> Value {
 
 pub fn kind_details(group: &str, kind: &str, name: &str) -> Value {
     let mut details = json!({});
-    if !kind.is_empty() {
-        details["kind"] = json!(kind);
-    }
-    if !name.is_empty() {
-        details["name"] = json!(name);
-    }
-    if !group.is_empty() {
-        details["group"] = json!(group);
-    }
+    set_nonempty(&mut details, "kind", kind);
+    set_nonempty(&mut details, "name", name);
+    set_nonempty(&mut details, "group", group);
     details
 }
 
@@ -219,9 +214,7 @@ impl Failure {
     pub fn to_value(&self) -> Value {
         let mut status = json!({"kind": "Status", "apiVersion": "v1", "metadata": {},
             "status": "Failure", "message": self.message, "code": self.code});
-        if !self.reason.is_empty() {
-            status["reason"] = json!(self.reason);
-        }
+        set_nonempty(&mut status, "reason", json!(self.reason));
         if !self.details.is_null() {
             status["details"] = self.details.clone();
         }

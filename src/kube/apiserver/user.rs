@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kube_api::object::{map, strings, text};
+use kube_api::object::{entries, set_nonempty, strings, text};
 use serde_json::{Value, json};
 
 /// An authenticated (or anonymous) user.
@@ -30,17 +30,14 @@ impl User {
 
     /// Reads a `UserInfo` or the spec of an access review, whose user is in the field `name`.
     pub fn from_value(value: &Value, name: &str) -> User {
-        let extra = map(value, "extra")
-            .into_iter()
-            .flatten()
-            .map(|(key, values)| {
-                let values = values
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .filter_map(Value::as_str);
-                (key.clone(), values.map(str::to_owned).collect())
-            });
+        let extra = entries(value, "extra").map(|(key, values)| {
+            let values = values
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(Value::as_str);
+            (key.clone(), values.map(str::to_owned).collect())
+        });
         User {
             name: text(value, name).to_owned(),
             uid: text(value, "uid").to_owned(),
@@ -82,12 +79,8 @@ impl User {
     /// As `status.userInfo` of reviews shows it.
     pub fn to_value(&self) -> Value {
         let mut value = json!({"username": self.name, "groups": self.groups});
-        if !self.uid.is_empty() {
-            value["uid"] = json!(self.uid);
-        }
-        if !self.extra.is_empty() {
-            value["extra"] = json!(self.extra);
-        }
+        set_nonempty(&mut value, "uid", json!(self.uid));
+        set_nonempty(&mut value, "extra", json!(self.extra));
         value
     }
 }

@@ -26,9 +26,8 @@ impl ClusterCidr {
                 "invalid argument \"{cidr}\" for \"--cluster-cidr\" flag: invalid CIDR address: {cidr}"
             )
         };
-        let (address, length) = cidr.split_once('/').ok_or_else(invalid)?;
-        let address: Ipv4Addr = address.parse().map_err(|_| invalid())?;
-        let length: u32 = length.parse().map_err(|_| invalid())?;
+        let network: ipnet::Ipv4Net = cidr.parse().map_err(|_| invalid())?;
+        let length = u32::from(network.prefix_len());
         let bits = u32::try_from(bits).map_err(|_| invalid())?;
         if !(1..=30).contains(&length) || bits < length || bits > 30 || bits - length > 16 {
             return Err(format!(
@@ -36,7 +35,7 @@ impl ClusterCidr {
             ));
         }
         Ok(ClusterCidr {
-            base: u32::from(address) & (u32::MAX << (32 - length)),
+            base: network.network().into(),
             count: 1 << (bits - length),
             bits,
         })

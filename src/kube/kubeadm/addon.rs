@@ -1,7 +1,5 @@
 //! `kubeadm init phase addon`, which brings back a deleted or damaged CoreDNS or kube-proxy.
 
-use std::net::Ipv4Addr;
-
 use kube_api::{
     object::{self, text},
     resources::{CONFIG_MAPS, Registry},
@@ -49,7 +47,7 @@ pub fn install(name: &str, line: &CommandLine, render: RenderAddon) -> Result<St
     let version = version.map_or(Ok(component::version()), images::parse_version)?;
     let pod_subnet = line.pod_network_cidr.as_deref();
     let pod_subnet = pod_subnet.unwrap_or(text(&configuration, "networking.podSubnet"));
-    if !pod_subnet.is_empty() && !is_subnet(pod_subnet) {
+    if !pod_subnet.is_empty() && pod_subnet.parse::<ipnet::Ipv4Net>().is_err() {
         return Err(format!(
             "networking.podSubnet: Invalid value: {pod_subnet:?}: couldn't parse subnet"
         ));
@@ -74,12 +72,6 @@ pub fn install(name: &str, line: &CommandLine, render: RenderAddon) -> Result<St
         output += &format!("[addons] Applied essential addon: {title}\n");
     }
     Ok(output)
-}
-
-fn is_subnet(text: &str) -> bool {
-    text.split_once('/').is_some_and(|(address, bits)| {
-        address.parse::<Ipv4Addr>().is_ok() && bits.parse::<u8>().is_ok_and(|bits| bits <= 32)
-    })
 }
 
 /// The ClusterConfiguration in a file; null if it has none.

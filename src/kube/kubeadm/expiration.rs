@@ -4,52 +4,14 @@
 use std::path::PathBuf;
 
 use kube_api::object;
-use rustls_pki_types::{CertificateDer, pem::PemObject};
+use kube_api::object::set_nonempty;
+use pki::cluster::{AUTHORITIES, CERTIFICATES, ManagedCertificate};
 use serde_json::{Value, json};
 
 use super::{cluster, command_line::CommandLine, format_structured};
 
 /// The directory of kubeadm's certificates and kubeconfigs.
 pub const DIR: &str = "/etc/kubernetes";
-
-/// A certificate that kubeadm manages: its name, its path relative to [`DIR`], and its CA.
-pub type ManagedCertificate = (&'static str, &'static str, &'static str);
-
-pub const CERTIFICATES: [ManagedCertificate; 11] = [
-    ("admin.conf", "admin.conf", "ca"),
-    ("apiserver", "pki/apiserver.crt", "ca"),
-    (
-        "apiserver-etcd-client",
-        "pki/apiserver-etcd-client.crt",
-        "etcd-ca",
-    ),
-    (
-        "apiserver-kubelet-client",
-        "pki/apiserver-kubelet-client.crt",
-        "ca",
-    ),
-    ("controller-manager.conf", "controller-manager.conf", "ca"),
-    (
-        "etcd-healthcheck-client",
-        "pki/etcd/healthcheck-client.crt",
-        "etcd-ca",
-    ),
-    ("etcd-peer", "pki/etcd/peer.crt", "etcd-ca"),
-    ("etcd-server", "pki/etcd/server.crt", "etcd-ca"),
-    (
-        "front-proxy-client",
-        "pki/front-proxy-client.crt",
-        "front-proxy-ca",
-    ),
-    ("scheduler.conf", "scheduler.conf", "ca"),
-    ("super-admin.conf", "super-admin.conf", "ca"),
-];
-
-const AUTHORITIES: [ManagedCertificate; 3] = [
-    ("ca", "pki/ca.crt", ""),
-    ("etcd-ca", "pki/etcd/ca.crt", ""),
-    ("front-proxy-ca", "pki/front-proxy-ca.crt", ""),
-];
 
 /// When a certificate expires, in seconds since 1970; `None` if its file is missing.
 fn expiry(file: &str) -> Result<Option<i64>, String> {
@@ -70,18 +32,13 @@ fn expiry(file: &str) -> Result<Option<i64>, String> {
         });
         text = decode(data).ok_or_else(|| wrong("it contains no client certificate".into()))?;
     }
-    let der = CertificateDer::from_pem_slice(&text).map_err(|error| wrong(error.to_string()))?;
-    let (_, certificate) =
-        x509_parser::parse_x509_certificate(&der).map_err(|error| wrong(error.to_string()))?;
-    Ok(Some(certificate.validity().not_after.timestamp()))
+    pki::certificate::expiry(&text).map(Some).map_err(wrong)
 }
 
 pub fn decode(data: &str) -> Option<Vec<u8>> {
-    use base64::Engine;
-    let data = base64::engine::general_purpose::STANDARD
-        .decode(data)
-        .ok()?;
-    (!data.is_empty()).then_some(data)
+    go::base64::decode(data)
+        .ok()
+        .filter(|data| !data.is_empty())
 }
 
 /// One unit only (apimachinery 1.32 `util/duration` ShortHumanDuration).
@@ -190,9 +147,7 @@ pub fn check(line: &CommandLine) -> Result<String, String> {
                     "name": name,
                     "residualTime": end.map_or(0, |end| end - now),
                 });
-                if !authority.is_empty() {
-                    item["caName"] = json!(authority);
-                }
+                set_nonempty(&mut item, "caName", json!(authority));
                 if end.is_none() {
                     item["missing"] = json!(true);
                 }

@@ -1,6 +1,6 @@
 //! The `--help` texts for the supported commands.
 
-use super::expiration::CERTIFICATES;
+use pki::cluster::CERTIFICATES;
 
 const USAGE: &str = "\
 Usage:

@@ -9,7 +9,7 @@ mod help;
 mod images;
 mod renew;
 
-use std::{ffi::OsString, process::ExitCode};
+use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
@@ -30,14 +30,9 @@ const COMMANDS: [&str; 10] = [
     "version",
 ];
 
-/// The `kubeadm` program; `args[0]` is its name.
-pub fn run(args: Vec<OsString>, render: RenderAddon) -> ExitCode {
-    let words: Vec<String> = args
-        .into_iter()
-        .skip(1)
-        .map(|arg| arg.to_string_lossy().into_owned())
-        .collect();
-    match execute(&words, render) {
+/// The `kubeadm` program.
+pub fn run(words: &[String], render: RenderAddon) -> ExitCode {
+    match execute(words, render) {
         Ok(text) => {
             print!("{text}");
             ExitCode::SUCCESS

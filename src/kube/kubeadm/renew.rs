@@ -4,11 +4,9 @@
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
 use pki::certificate::{self, Validity};
+use pki::cluster::{CERTIFICATES, ManagedCertificate, VALID_DAYS};
 
-use super::expiration::{CERTIFICATES, DIR, ManagedCertificate, decode};
-
-/// kubeadm's `CertificateValidityPeriod`.
-const VALID_SECONDS: i64 = 365 * 86_400;
+use super::expiration::{DIR, decode};
 
 const RESTART_NOTICE: &str = "\nDone renewing certificates. You must restart the kube-apiserver, \
     kube-controller-manager, kube-scheduler and etcd, so that they can use the new certificates.\n";
@@ -85,10 +83,7 @@ fn renew(path: &Path, authority: &Path, now: i64) -> Result<(), String> {
     };
     let authority_cert = read(&authority.with_extension("crt"))?;
     let authority_key = read(&authority.with_extension("key"))?;
-    let valid = Validity {
-        from: now - 300,
-        until: now + VALID_SECONDS,
-    };
+    let valid = Validity::days_from(now, VALID_DAYS);
     let issue = |old: &str| {
         certificate::reissue(old, &authority_cert, &authority_key, valid)
             .map_err(|error| error.to_string())
@@ -102,18 +97,13 @@ fn renew(path: &Path, authority: &Path, now: i64) -> Result<(), String> {
             .ok_or("client-certificate-data is not a valid certificate")?;
         let pair = issue(&text)?;
         let new = old
-            .replace(cert, &encode(&pair.cert))
-            .replace(data("client-key-data")?, &encode(&pair.key));
+            .replace(cert, &go::base64::encode(&pair.cert))
+            .replace(data("client-key-data")?, &go::base64::encode(&pair.key));
         return write(path, &new, 0o600);
     }
     let pair = issue(&old)?;
     write(path, &pair.cert, 0o644)?;
     write(&path.with_extension("key"), &pair.key, 0o600)
-}
-
-fn encode(text: &str) -> String {
-    use base64::Engine;
-    base64::engine::general_purpose::STANDARD.encode(text)
 }
 
 /// The raw value of the first field with this name in a kubeconfig.

@@ -8,7 +8,7 @@ use crate::cx::Cx;
 use crate::error::{Error, Outcome};
 use crate::files::write_atomically;
 use go::quote;
-use kube_api::object::{list, text};
+use kube_api::object::{list, strings, text};
 use kube_api::resources::{Registry, discovery};
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -137,11 +137,7 @@ async fn discover_unaggregated(
 ) -> Outcome {
     let client = cx.client()?;
     let versions: Vec<String> = if path == "/api" {
-        list(answer, "versions")
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_owned)
-            .collect()
+        strings(answer, "versions").map(str::to_owned).collect()
     } else {
         list(answer, "groups")
             .iter()

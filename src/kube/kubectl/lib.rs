@@ -22,24 +22,18 @@ mod verbs;
 mod wrap;
 
 use error::{Error, Outcome};
-use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// Runs `kubectl`; `args[0]` is the program name. `download` supplies the manifests for `-f URL`.
+/// Runs `kubectl`. `download` supplies the manifests for `-f URL`.
 #[must_use]
-pub fn run(args: Vec<OsString>, download: files::Download) -> ExitCode {
+pub fn run(words: &[String], download: files::Download) -> ExitCode {
     files::DOWNLOAD.get_or_init(|| download);
-    let words: Vec<String> = args
-        .into_iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
     let outcome = match runtime {
         Ok(runtime) => {
-            let outcome = runtime.block_on(execute(words));
+            let outcome = runtime.block_on(execute(words.to_vec()));
             // Don't wait for a thread that is still reading standard input.
             runtime.shutdown_background();
             outcome

@@ -347,6 +347,19 @@ pub struct ResolveOptions {
     pub fetch: bool,
 }
 
+impl ResolveOptions {
+    /// The present state of objects that are named or selected.
+    pub const SELECTED: Self = Self {
+        by_selector: true,
+        fetch: true,
+    };
+    /// The present state of objects that are named.
+    pub const NAMED: Self = Self {
+        by_selector: false,
+        fetch: true,
+    };
+}
+
 /// The objects of a command that changes existing ones: from files, by name, by
 /// selector or by `--all`. Failures to fetch are returned beside what was found.
 ///

@@ -1,10 +1,16 @@
-//! Reissues certificates, for `kubeadm certs renew` and for labs with expired certificates.
+//! Issues and reissues certificates. Keys are ECDSA P-256 instead of kubeadm's RSA: they are made in
+//! microseconds, and every tool on a node takes them.
 
+use core::net::IpAddr;
+
+pub use rcgen::ExtendedKeyUsagePurpose as Usage;
+use rcgen::KeyUsagePurpose::{DigitalSignature, KeyCertSign, KeyEncipherment};
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, SanType, string::Ia5String,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair,
 };
+use rustls_pki_types::{CertificateDer, pem::PemObject as _};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, parse_x509_pem};
+use x509_parser::x509::AttributeTypeAndValue;
 
 /// A certificate and its private key, as PEM text.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,6 +24,28 @@ pub struct Pair {
 pub struct Validity {
     pub from: i64,
     pub until: i64,
+}
+
+impl Validity {
+    /// Valid for `days`. It starts five minutes early, for clocks that are a little behind.
+    pub fn days_from(now: i64, days: i64) -> Self {
+        Self {
+            from: now - 300,
+            until: now + days * 86_400,
+        }
+    }
+}
+
+/// Who a certificate is for, and what it may be used for. Empty fields are left out.
+#[derive(Debug, Clone, Default)]
+pub struct Subject {
+    /// The common name: the user, for the API server.
+    pub name: String,
+    /// The organization: the user's group.
+    pub group: String,
+    /// The alternative names: DNS names and IP addresses.
+    pub hosts: Vec<String>,
+    pub usages: Vec<Usage>,
 }
 
 /// Why no certificate could be issued.
@@ -41,57 +69,81 @@ fn time(seconds: i64) -> Result<time::OffsetDateTime, CertificateError> {
         .map_err(|error| CertificateError::Unreadable("the new validity period", error.to_string()))
 }
 
-/// Common name and organisations, in the order in which kubeadm writes them.
-fn subject(old: &X509Certificate<'_>) -> DistinguishedName {
-    let mut name = DistinguishedName::new();
-    for part in old.subject().iter_organization() {
-        if let Ok(text) = part.as_str() {
-            name.push(DnType::OrganizationName, text);
-        }
-    }
-    for part in old.subject().iter_common_name() {
-        if let Ok(text) = part.as_str() {
-            name.push(DnType::CommonName, text);
-        }
-    }
-    name
+/// The address in an alternative name; `None` unless it has 4 or 16 bytes.
+pub(crate) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    v4.or(<[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
-fn alternative_names(old: &X509Certificate<'_>) -> Result<Vec<SanType>, CertificateError> {
-    let Ok(Some(extension)) = old.subject_alternative_name() else {
-        return Ok(Vec::new());
-    };
-    let mut names = Vec::new();
-    for name in &extension.value.general_names {
-        match name {
-            GeneralName::DNSName(name) => {
-                names.push(SanType::DnsName(Ia5String::try_from(*name)?));
-            }
-            GeneralName::IPAddress(bytes) => {
-                if let Ok(four) = <[u8; 4]>::try_from(*bytes) {
-                    names.push(SanType::IpAddress(core::net::IpAddr::from(four)));
-                } else if let Ok(sixteen) = <[u8; 16]>::try_from(*bytes) {
-                    names.push(SanType::IpAddress(core::net::IpAddr::from(sixteen)));
-                }
-            }
-            _ => {}
+impl Subject {
+    /// That of an existing certificate, which errors call `whose`.
+    fn read(pem: &str, whose: &'static str) -> Result<Self, CertificateError> {
+        let bytes = der(pem, whose)?;
+        let (_, cert) = X509Certificate::from_der(&bytes)
+            .map_err(|error| CertificateError::Unreadable(whose, error.to_string()))?;
+        let text = |part: &AttributeTypeAndValue<'_>| part.as_str().ok().map(str::to_owned);
+        let name = cert.subject().iter_common_name().filter_map(text).last();
+        let group = cert.subject().iter_organization().filter_map(text).last();
+        let names = cert.subject_alternative_name().ok().flatten();
+        let names = names.iter().flat_map(|names| &names.value.general_names);
+        let hosts = names.filter_map(|name| match name {
+            GeneralName::DNSName(name) => Some((*name).to_owned()),
+            GeneralName::IPAddress(bytes) => Some(ip_address(bytes)?.to_string()),
+            _ => None,
+        });
+        let mut usages = Vec::new();
+        if let Ok(Some(usage)) = cert.extended_key_usage() {
+            usages.extend(usage.value.server_auth.then_some(Usage::ServerAuth));
+            usages.extend(usage.value.client_auth.then_some(Usage::ClientAuth));
         }
+        Ok(Self {
+            name: name.unwrap_or_default(),
+            group: group.unwrap_or_default(),
+            hosts: hosts.collect(),
+            usages,
+        })
     }
-    Ok(names)
-}
 
-fn purposes(old: &X509Certificate<'_>) -> Vec<ExtendedKeyUsagePurpose> {
-    let Ok(Some(usage)) = old.extended_key_usage() else {
-        return Vec::new();
-    };
-    let mut purposes = Vec::new();
-    if usage.value.server_auth {
-        purposes.push(ExtendedKeyUsagePurpose::ServerAuth);
+    /// Creates a key and a certificate that `authority` signs; without one, a self-signed CA.
+    ///
+    /// # Errors
+    /// A name is not valid in a certificate, or the authority can't be parsed.
+    pub fn issue(
+        self,
+        authority: Option<&Pair>,
+        valid: Validity,
+    ) -> Result<Pair, CertificateError> {
+        let mut params = CertificateParams::new(self.hosts)?;
+        (params.not_before, params.not_after) = (time(valid.from)?, time(valid.until)?);
+        params.distinguished_name = DistinguishedName::new();
+        // In the order in which kubeadm writes them.
+        let parts = [
+            (DnType::OrganizationName, self.group),
+            (DnType::CommonName, self.name),
+        ];
+        for (kind, text) in parts.into_iter().filter(|(_, text)| !text.is_empty()) {
+            params.distinguished_name.push(kind, text);
+        }
+        params.key_usages = vec![DigitalSignature, KeyEncipherment];
+        params.extended_key_usages = self.usages;
+        let key = KeyPair::generate()?;
+        let cert = if let Some(authority) = authority {
+            params.use_authority_key_identifier_extension = true;
+            let authority_key = KeyPair::from_pem(&authority.key)?;
+            params.signed_by(
+                &key,
+                &Issuer::from_ca_cert_pem(&authority.cert, authority_key)?,
+            )?
+        } else {
+            params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+            params.key_usages.push(KeyCertSign);
+            params.self_signed(&key)?
+        };
+        Ok(Pair {
+            cert: cert.pem(),
+            key: key.serialize_pem(),
+        })
     }
-    if usage.value.client_auth {
-        purposes.push(ExtendedKeyUsagePurpose::ClientAuth);
-    }
-    purposes
 }
 
 /// Reissues `old` with the same subject, SANs and usages and a new key, signed by the given CA.
@@ -104,27 +156,8 @@ pub fn reissue(
     authority_key: &str,
     valid: Validity,
 ) -> Result<Pair, CertificateError> {
-    let bytes = der(old, "the old certificate")?;
-    let (_, old) = X509Certificate::from_der(&bytes)
-        .map_err(|error| CertificateError::Unreadable("the old certificate", error.to_string()))?;
-    let mut params = CertificateParams::default();
-    params.not_before = time(valid.from)?;
-    params.not_after = time(valid.until)?;
-    params.distinguished_name = subject(&old);
-    params.subject_alt_names = alternative_names(&old)?;
-    params.key_usages = vec![
-        KeyUsagePurpose::DigitalSignature,
-        KeyUsagePurpose::KeyEncipherment,
-    ];
-    params.extended_key_usages = purposes(&old);
-    params.use_authority_key_identifier_extension = true;
-    let key = KeyPair::generate()?;
-    let issuer = Issuer::from_ca_cert_pem(authority_cert, KeyPair::from_pem(authority_key)?)?;
-    let cert = params.signed_by(&key, &issuer)?;
-    Ok(Pair {
-        cert: cert.pem(),
-        key: key.serialize_pem(),
-    })
+    let (cert, key) = (authority_cert.into(), authority_key.into());
+    Subject::read(old, "the old certificate")?.issue(Some(&Pair { cert, key }), valid)
 }
 
 /// Creates an untrusted CA with the same subject as `cert`.
@@ -132,25 +165,17 @@ pub fn reissue(
 /// # Errors
 /// `cert` can't be parsed.
 pub fn impostor(cert: &str, valid: Validity) -> Result<Pair, CertificateError> {
-    let bytes = der(cert, "the CA certificate")?;
-    let (_, old) = X509Certificate::from_der(&bytes)
-        .map_err(|error| CertificateError::Unreadable("the CA certificate", error.to_string()))?;
-    let mut params = CertificateParams::default();
-    params.not_before = time(valid.from)?;
-    params.not_after = time(valid.until)?;
-    params.distinguished_name = subject(&old);
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    params.key_usages = vec![
-        KeyUsagePurpose::DigitalSignature,
-        KeyUsagePurpose::KeyEncipherment,
-        KeyUsagePurpose::KeyCertSign,
-    ];
-    let key = KeyPair::generate()?;
-    let cert = params.self_signed(&key)?;
-    Ok(Pair {
-        cert: cert.pem(),
-        key: key.serialize_pem(),
-    })
+    Subject::read(cert, "the CA certificate")?.issue(None, valid)
+}
+
+/// When the first certificate in a PEM file expires, in Unix seconds.
+///
+/// # Errors
+/// There is none, or it can't be parsed.
+pub fn expiry(pem: &[u8]) -> Result<i64, String> {
+    let der = CertificateDer::from_pem_slice(pem).map_err(|error| error.to_string())?;
+    let (_, cert) = X509Certificate::from_der(&der).map_err(|error| error.to_string())?;
+    Ok(cert.validity().not_after.timestamp())
 }
 
 #[cfg(test)]
@@ -180,10 +205,7 @@ mod tests {
     fn leaf(authority: &Pair) -> String {
         let mut params = CertificateParams::new(vec!["node".into(), "10.0.0.1".into()]).unwrap();
         params.distinguished_name.push(DnType::CommonName, "node");
-        params.extended_key_usages = vec![
-            ExtendedKeyUsagePurpose::ServerAuth,
-            ExtendedKeyUsagePurpose::ClientAuth,
-        ];
+        params.extended_key_usages = vec![Usage::ServerAuth, Usage::ClientAuth];
         let issuer =
             Issuer::from_ca_cert_pem(&authority.cert, KeyPair::from_pem(&authority.key).unwrap())
                 .unwrap();

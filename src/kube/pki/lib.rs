@@ -1,5 +1,6 @@
-//! X.509 for a cluster: reads and signs certificate requests, and reissues certificates.
+//! X.509 for a cluster: kubeadm's certificates, certificate requests, signing and reissuing.
 #![forbid(unsafe_code)]
 
 pub mod certificate;
+pub mod cluster;
 pub mod signing;

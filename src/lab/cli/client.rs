@@ -68,11 +68,7 @@ pub fn send_to_session(session: &Session, request: &Request, as_json: bool) -> R
                 std::thread::sleep(Duration::from_millis(50));
             }
             other => {
-                return other.map_err(|source| Error::Io {
-                    what: "reach the lab at",
-                    path: session.socket(),
-                    source,
-                });
+                return other.map_err(Error::io("reach the lab at", &session.socket()));
             }
         }
     }

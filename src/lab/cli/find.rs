@@ -53,7 +53,7 @@ pub fn path(typed: &str) -> PathBuf {
 
 /// Whether `path` stays in `labs_dir` after resolving links. Tells the user if it doesn't.
 fn check_inside(labs_dir: &Path, path: &Path) -> bool {
-    let leads_out = path.is_symlink() && !standard::is_inside(labs_dir, path);
+    let leads_out = standard::leads_out(labs_dir, path);
     if leads_out {
         let path = path.display();
         eprintln!("kubedrill: ignoring {path}: it is a link that leads out of its directory");
@@ -66,11 +66,7 @@ fn absolute(path: &Path) -> Result<PathBuf, Error> {
     if standard::is_builtin(path) {
         return Ok(path.components().collect());
     }
-    fs::canonicalize(path).map_err(|source| Error::Io {
-        what: "open",
-        path: path.to_owned(),
-        source,
-    })
+    fs::canonicalize(path).map_err(Error::io("open", path))
 }
 
 /// The recommended order of labs, concatenated along the search path.

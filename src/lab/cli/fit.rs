@@ -1,5 +1,7 @@
 //! Fits output on one screen. Truncated parts tell the reader how to see the rest.
 
+use unicode_width::UnicodeWidthStr as _;
+
 use crate::page::Page;
 
 /// A part of a screen.
@@ -51,15 +53,11 @@ pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
 
 /// How many terminal rows a line occupies once it wraps.
 pub fn rows(line: &str, page: Page) -> usize {
-    let mut letters = line.chars();
-    let mut wide = 0_usize;
-    while let Some(letter) = letters.next() {
-        match letter {
-            // Skip a colour escape sequence.
-            '\u{1b}' => drop(letters.by_ref().find(|letter| *letter == 'm')),
-            _ => wide += 1,
-        }
-    }
+    // Colour escape sequences end with `m`, and take no room.
+    let mut parts = line.split('\u{1b}');
+    let first = parts.next().unwrap_or_default().width();
+    let others = parts.map(|part| part.split_once('m').unwrap_or_default().1.width());
+    let wide = first + others.sum::<usize>();
     wide.div_ceil(page.columns.unwrap_or(usize::MAX).max(1))
         .max(1)
 }
@@ -95,7 +93,7 @@ pub fn excerpt(text: &str, width: usize) -> String {
     while let Some(word) = words.next() {
         let space = usize::from(!line.is_empty());
         let mark = if words.peek().is_some() { 2 } else { 0 };
-        if line.chars().count() + space + word.chars().count() + mark > width {
+        if line.width() + space + word.width() + mark > width {
             if !line.is_empty() {
                 line += " …";
             }

@@ -5,6 +5,8 @@ use std::{
     os::fd::AsFd,
 };
 
+use unicode_width::UnicodeWidthStr as _;
+
 use crate::paint::Paint;
 
 /// Longer lines are hard to read, however wide the terminal is.
@@ -79,10 +81,10 @@ impl Page {
             return format!("{first}{words}");
         };
         let mut text = first.to_owned();
-        let indent = rest.chars().count();
+        let indent = rest.width();
         let mut column = indent;
         for word in pieces(words) {
-            let length = word.chars().count();
+            let length = word.width();
             if column > indent && column + 1 + length > width {
                 text.push('\n');
                 text.push_str(rest);
@@ -103,11 +105,11 @@ impl Page {
             return text.to_owned();
         };
         let fold = |line: &str| {
-            if line.chars().count() <= width {
+            if line.width() <= width {
                 return line.to_owned();
             }
             let (first, words) = line.split_at(line.rfind("  ").map_or(0, |at| at + 2));
-            self.wrap_hanging(first, &" ".repeat(first.chars().count()), words)
+            self.wrap_hanging(first, &" ".repeat(first.width()), words)
         };
         text.split('\n').map(fold).collect::<Vec<_>>().join("\n")
     }
@@ -119,10 +121,10 @@ impl Page {
         };
         let depth = line.len() - line.trim_start().len();
         let first = format!("{indent}{}", " ".repeat(depth));
-        let (mut text, mut column) = (first.clone(), first.chars().count());
+        let (mut text, mut column) = (first.clone(), first.width());
         let start = column;
         for (at, word) in shell_words(line.trim_start()).into_iter().enumerate() {
-            let length = word.chars().count();
+            let length = word.width();
             // Leave room for a space, the word and a trailing ` \`.
             if at > 0 && column > start && column + 1 + length + 2 > columns {
                 text += &format!(" \\\n{first}  ");
@@ -245,7 +247,7 @@ fn pieces(words: &str) -> Vec<String> {
             piece = format!("{piece} {}", all[end]);
             end += 1;
         }
-        if end > at + 1 && (is_open(&piece) || piece.chars().count() > MAX_UNBROKEN_CODE) {
+        if end > at + 1 && (is_open(&piece) || piece.width() > MAX_UNBROKEN_CODE) {
             piece = all[at].to_owned();
             end = at + 1;
         }
@@ -308,6 +310,15 @@ A paragraph whose lines were
         let folded =
             "Usage: a\n\n  --one   what it is for, in a\n          few words\n  --two  short\n";
         assert_eq!(page(32).wrap_table(text), folded);
+    }
+
+    #[test]
+    fn wide_characters_take_two_columns() {
+        let wrapped = page(24).text("", "备份数据库 然后恢复它 并检查集群");
+        assert_eq!(wrapped, "备份数据库 然后恢复它\n并检查集群");
+        let coloured = Paint { on: true }.bold(&"界".repeat(13));
+        assert_eq!(crate::fit::rows(&coloured, page(26)), 1);
+        assert_eq!(crate::fit::rows(&coloured, page(25)), 2);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::{
 };
 
 use grade::verdict::escape_controls;
+use unicode_width::UnicodeWidthStr as _;
 
 /// The delay before the line appears.
 const INITIAL_DELAY: Duration = Duration::from_millis(500);
@@ -45,7 +46,7 @@ impl ProgressLine {
                 }
                 if begun.elapsed() >= INITIAL_DELAY {
                     let line = line(doing, &what, begun.elapsed().as_secs(), columns);
-                    let length = line.chars().count();
+                    let length = line.width();
                     let blank = " ".repeat(width.saturating_sub(length));
                     let _ = write!(io::stderr(), "\r{line}{blank}");
                     width = length;
@@ -83,8 +84,11 @@ impl Drop for ProgressLine {
 /// Formats the line, truncated so that it never wraps: `\r` can overwrite only one row.
 fn line(doing: &str, what: &str, seconds: u64, columns: usize) -> String {
     let (before, after) = (format!("{doing}: "), format!(" … {seconds} s"));
-    let taken = before.chars().count() + after.chars().count() + 1;
-    let what: String = what.chars().take(columns.saturating_sub(taken)).collect();
+    let taken = before.width() + after.width() + 1;
+    let mut what: String = what.chars().take(columns).collect();
+    while what.width() > columns.saturating_sub(taken) {
+        what.pop();
+    }
     format!("{before}{what}{after}")
 }
 
@@ -98,5 +102,6 @@ mod tests {
         let cut = line("looking", &"long ".repeat(40), 12, 40);
         assert_eq!(cut.chars().count(), 39);
         assert!(cut.ends_with(" … 12 s"), "{cut}");
+        assert_eq!(line("a", "集群已就绪", 1, 15), "a: 集群 … 1 s");
     }
 }

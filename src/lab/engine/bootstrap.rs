@@ -213,11 +213,7 @@ fn run_step(
     input: &str,
     seconds: u32,
 ) -> Result<(), Error> {
-    let io_error = |source| Error::Io {
-        what: "run a command on",
-        path: node.into(),
-        source,
-    };
+    let io_error = Error::io("run a command on", node);
     // Use a file, because a background process could keep a pipe open forever.
     let mut printed = tempfile::tempfile().map_err(io_error)?;
     let mut stdin = tempfile::tempfile().map_err(io_error)?;

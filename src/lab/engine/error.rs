@@ -1,6 +1,9 @@
 //! Errors, with their messages and exit statuses.
 
-use std::{io, path::PathBuf};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use grade::Report;
 use lab_format::{InvalidName, LoadError};
@@ -93,6 +96,18 @@ impl From<sandbox::Preflight> for Error {
 }
 
 impl Error {
+    /// For `map_err`: "could not `what` `path`", followed by the cause.
+    pub fn io(
+        what: &'static str,
+        path: &(impl AsRef<Path> + ?Sized),
+    ) -> impl Fn(io::Error) -> Self + Copy {
+        move |source| Self::Io {
+            what,
+            path: path.as_ref().to_owned(),
+            source,
+        }
+    }
+
     pub fn status(&self) -> u8 {
         match self {
             Self::Usage(_) | Self::Name(_) | Self::Load(_) => status::USAGE,

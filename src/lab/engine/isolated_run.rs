@@ -47,11 +47,7 @@ impl TemporaryHome {
             .permissions(std::fs::Permissions::from_mode(0o755))
             .tempdir()
             .map(Self)
-            .map_err(|source| Error::Io {
-                what: "create",
-                path: "a temporary directory for the lab".into(),
-                source,
-            })
+            .map_err(Error::io("create", "a temporary directory for the lab"))
     }
 
     pub fn path(&self) -> &Path {

@@ -238,7 +238,7 @@ impl Item {
 /// Loads the lab `name` from the directory `labs_dir`. Returns `None` after reporting an error.
 fn find_lab(format: &Format, table: &Table<'_>, labs_dir: &Path, name: &Name) -> Option<Lab> {
     let dir = labs_dir.join(name);
-    if dir.is_symlink() && !standard::is_inside(labs_dir, &dir) {
+    if standard::leads_out(labs_dir, &dir) {
         let message = format!("the lab `{name}` is a link that leads out of its directory");
         let label = format!("expected a directory in {}", labs_dir.display());
         table.error("lab", "lab::unknown-lab", &message, &label);

@@ -58,6 +58,11 @@ pub fn is_inside(dir: &Path, path: &Path) -> bool {
     }
 }
 
+/// Whether `path` is a link that leads out of `dir`, or nowhere.
+pub fn leads_out(dir: &Path, path: &Path) -> bool {
+    path.is_symlink() && !is_inside(dir, path)
+}
+
 /// Reads the file `path`, which belongs to the directory `dir`. Converts Windows line endings,
 /// which bash would treat as part of a word.
 ///

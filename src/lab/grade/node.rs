@@ -115,6 +115,14 @@ impl Node<'_> {
             .is_ok_and(|metadata| metadata.is_symlink())
     }
 
+    /// Like [`Self::text`], but a missing or unsuitable file fails the check, which wants `expected`.
+    pub fn required_text(&self, path: &str, expected: &str) -> Result<String, Outcome> {
+        self.text(path).map_err(|outcome| match outcome {
+            Ok(found) => Outcome::failed(self.location(path), found, expected),
+            Err(cannot_check) => cannot_check,
+        })
+    }
+
     /// The text of a file of at most a mebibyte.
     ///
     /// # Errors

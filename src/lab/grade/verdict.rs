@@ -177,6 +177,11 @@ impl Provenance {
             kubedrill_version: env!("CARGO_PKG_VERSION").to_owned(),
         }
     }
+
+    /// What was graded, on one line.
+    pub fn origin(&self, lab: &str, seed: u64) -> String {
+        format!("Lab {lab}, seed {seed} ({self})")
+    }
 }
 
 impl fmt::Display for Provenance {
@@ -208,7 +213,7 @@ pub struct Report {
 impl Report {
     /// What was graded, on one line.
     pub fn origin(&self) -> String {
-        format!("Lab {}, seed {} ({})", self.lab, self.seed, self.provenance)
+        self.provenance.origin(&self.lab, self.seed)
     }
 
     /// Whether both reports are the same, apart from the details of passed checks.

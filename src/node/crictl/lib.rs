@@ -17,20 +17,16 @@ mod status;
 mod streams;
 mod table;
 
-use std::{ffi::OsString, process::ExitCode};
+use std::process::ExitCode;
 
 use args::Args;
 use commands::{COMMANDS, GLOBAL, HELP};
 use context::Cx;
 use output::{Error, Result, log, print};
 
-/// Runs `crictl`; `args[0]` is the program name.
-pub fn run(args: Vec<OsString>) -> ExitCode {
-    let words = args
-        .iter()
-        .skip(1)
-        .map(|arg| arg.to_string_lossy().into_owned());
-    match dispatch(words.collect()) {
+/// Runs `crictl`.
+pub fn run(words: &[String]) -> ExitCode {
+    match dispatch(words.to_vec()) {
         Ok(()) | Err(Error::Help) => ExitCode::SUCCESS,
         Err(Error::Failed(message)) => {
             log("error", &message);

@@ -1,4 +1,6 @@
-//! Command lines as C's `getopt_long` parses them.
+//! A program's options, parsed by a table, and words in a line.
+
+use posix::getopt::Parser;
 
 use crate::process::unsupported;
 
@@ -17,63 +19,30 @@ impl Options {
         spec: &'static str,
         args: &[String],
     ) -> Result<Self, String> {
-        let mut options = Self {
-            program,
-            given: Vec::new(),
-            operands: Vec::new(),
+        let mut parser = match spec.starts_with('+') {
+            true => Parser::until_operand(args),
+            false => Parser::new(args),
         };
-        let mut args = args.iter().cloned();
-        while let Some(arg) = args.next() {
-            if arg == "--" {
-                break;
-            } else if let Some(long) = arg.strip_prefix("--") {
-                let (name, attached) = long
-                    .split_once('=')
-                    .map_or((long, None), |(name, value)| (name, Some(value)));
-                options.take(spec, &format!("--{name}"), attached, &mut args)?;
-            } else if arg.len() > 1 && arg.starts_with('-') {
-                let mut letters = arg[1..].chars();
-                while let Some(letter) = letters.next() {
-                    let attached = Some(letters.as_str()).filter(|rest| !rest.is_empty());
-                    if options.take(spec, &format!("-{letter}"), attached, &mut args)? {
-                        break;
-                    }
-                }
-            } else {
-                options.operands.push(arg);
-                if spec.starts_with('+') {
-                    break;
-                }
-            }
-        }
-        options.operands.extend(args);
-        Ok(options)
-    }
-
-    /// Returns whether the option takes a value.
-    fn take(
-        &mut self,
-        spec: &'static str,
-        option: &str,
-        attached: Option<&str>,
-        rest: &mut dyn Iterator<Item = String>,
-    ) -> Result<bool, String> {
-        let program = self.program;
         let names = |word: &'static str| word.trim_matches(['+', '=', '?']).split('|');
-        let word = spec
-            .split(' ')
-            .find(|word| names(word).any(|name| name == option.trim_start_matches('-')));
-        let word =
-            word.ok_or_else(|| unsupported(program, &format!("{program}: option {option}")))?;
-        let value = match attached {
-            None if word.ends_with('=') => rest
-                .next()
-                .ok_or_else(|| format!("{program}: option {option} requires an argument"))?,
-            _ => attached.unwrap_or_default().into(),
-        };
-        self.given
-            .push((names(word).next().unwrap_or_default(), value));
-        Ok(word.ends_with(['=', '?']))
+        let mut given = Vec::new();
+        while let Some(option) = parser.next_option() {
+            let word = spec
+                .split(' ')
+                .find(|word| names(word).any(|name| name == option.trim_start_matches('-')))
+                .ok_or_else(|| unsupported(program, &format!("{program}: option {option}")))?;
+            let missing = || format!("{program}: option {option} requires an argument");
+            let value = match word.chars().last() {
+                Some('=') => parser.value().ok_or_else(missing)?,
+                Some('?') => parser.attached().unwrap_or_default(),
+                _ => "",
+            };
+            given.push((names(word).next().unwrap_or_default(), value.to_owned()));
+        }
+        Ok(Self {
+            program,
+            given,
+            operands: parser.operands,
+        })
     }
 
     pub fn all(&self, name: &str) -> Vec<&str> {

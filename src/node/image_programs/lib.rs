@@ -19,9 +19,6 @@ mod redis;
 mod stress;
 mod web;
 
-use std::ffi::OsString;
-use std::process::ExitCode;
-
 use crate::process::Outcome;
 
 /// Takes the arguments without the program's name.
@@ -59,17 +56,7 @@ pub fn exists(name: &str) -> bool {
     find(name).is_some()
 }
 
-/// Runs the program that `args[0]` names, without a directory.
-pub fn run(args: Vec<OsString>) -> ExitCode {
-    let args: Vec<String> = args
-        .iter()
-        .map(|arg| arg.to_string_lossy().into())
-        .collect();
-    let Some(program) = args.first().and_then(|name| find(name)) else {
-        return 127.into();
-    };
-    ExitCode::from(program(&args[1..]).unwrap_or_else(|message| {
-        eprintln!("{message}");
-        1
-    }))
+/// Runs the program `name`, which has no directory.
+pub fn run(name: &str, args: &[String]) -> Outcome {
+    find(name).map_or(Ok(127), |program| program(args))
 }

@@ -14,33 +14,15 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 
-/// An exit status, or a message for standard error and the status 1.
-pub type Outcome = Result<u8, String>;
+pub use posix::{Outcome, hostname, strerror};
 
 pub fn unsupported(program: &str, what: &str) -> String {
     format!("{what} is not supported by kubedrill's built-in {program}")
 }
 
-/// An error as C's `strerror` words it.
-pub fn strerror(error: &io::Error) -> String {
-    error
-        .to_string()
-        .split(" (os error")
-        .next()
-        .unwrap_or_default()
-        .into()
-}
-
 /// The current time in UTC.
 pub fn now(format: &str) -> String {
     jiff::Timestamp::now().strftime(format).to_string()
-}
-
-pub fn hostname() -> String {
-    nix::unistd::gethostname()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into()
 }
 
 /// A size such as `64k`, `150M` or `1g`, in powers of 1024.
@@ -50,15 +32,6 @@ pub fn parse_bytes(text: &str) -> Option<u64> {
         .iter()
         .position(|unit| unit.eq_ignore_ascii_case(&text[digits.len()..]))?;
     digits.parse::<u64>().ok()?.checked_mul(1 << (10 * power))
-}
-
-/// Matches the wildcards `*` and `?`.
-pub fn wildcard(pattern: &str) -> impl Fn(&str) -> bool + use<> {
-    let pattern = regex_lite::escape(pattern)
-        .replace(r"\*", ".*")
-        .replace(r"\?", ".");
-    let regex = regex_lite::Regex::new(&format!("(?s)^{pattern}$"));
-    move |text| regex.as_ref().is_ok_and(|regex| regex.is_match(text))
 }
 
 /// Signals that are received synchronously. Process 1 gets no others.

@@ -5,19 +5,15 @@
 
 mod apt;
 
-use std::{ffi::OsString, path::Path, process::ExitCode};
+use std::{path::Path, process::ExitCode};
 
-/// Runs the program that `args[0]` names. It refuses to run outside a node, where it would modify
+/// Runs the program that `words[0]` names. It refuses to run outside a node, where it would modify
 /// the host.
-pub fn run_apt(args: Vec<OsString>) -> ExitCode {
-    let words: Vec<String> = args
-        .into_iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
+pub fn run_apt(words: &[String]) -> ExitCode {
     if !mirror::is_node() {
         let word = words.first().map_or("this command", String::as_str);
         eprintln!("kubedrill: {word} works only on a node; start a lab and run it there");
         return ExitCode::from(2);
     }
-    ExitCode::from(apt::run(&words, Path::new("/")))
+    ExitCode::from(apt::run(words, Path::new("/")))
 }

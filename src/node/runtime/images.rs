@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cri::v1::*;
 use cri::{Code, Result, Status};
 use image::{ErrorKind, Image, Sources, Store};
@@ -146,7 +145,7 @@ fn credentials(auth: AuthConfig) -> Option<(String, String)> {
     if !auth.username.is_empty() {
         return Some((auth.username, auth.password));
     }
-    let pair = String::from_utf8(BASE64_STANDARD.decode(auth.auth).ok()?).ok()?;
+    let pair = String::from_utf8(go::base64::decode(auth.auth).ok()?).ok()?;
     let (user, password) = pair.split_once(':')?;
     Some((user.to_owned(), password.to_owned()))
 }

@@ -21,9 +21,6 @@ mod state;
 mod stats;
 mod streams;
 
-use std::ffi::OsString;
-use std::process::ExitCode;
-
 use go::pflag::Kind;
 
 use config::Config;
@@ -41,17 +38,9 @@ Usage: containerd [OPTION]...      serve the Container Runtime Interface
 ";
 
 /// The `containerd` program.
-pub fn run(args: Vec<OsString>) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    if let Err(error) = run_command(&words) {
-        eprintln!("containerd: {error}");
-        return ExitCode::FAILURE;
-    }
-    ExitCode::SUCCESS
+pub fn run(words: &[String]) -> posix::Outcome {
+    run_command(words).map_err(|error| format!("containerd: {error}"))?;
+    Ok(0)
 }
 
 fn run_command(mut words: &[String]) -> Result<(), String> {

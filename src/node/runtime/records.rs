@@ -10,6 +10,7 @@ use cri::v1::{
     PodSandboxConfig, PodSandboxMetadata,
 };
 use cri::{Code, Result, Status};
+use data_encoding::HEXLOWER;
 use parking_lot::Mutex;
 use prost::Message;
 use sandbox::container::{ContainerSpec, remove_tree};
@@ -57,10 +58,7 @@ impl Pod {
     /// The node's, unless the Pod has its own.
     pub fn hostname(&self) -> String {
         match self.config.hostname.as_str() {
-            "" => nix::unistd::gethostname()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned(),
+            "" => posix::hostname(),
             name => name.to_owned(),
         }
     }
@@ -201,7 +199,7 @@ impl<T: Message + Default> Table<T> {
 pub fn new_id() -> Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).failed_to("generate an ID")?;
-    Ok(bytes.map(|byte| format!("{byte:02x}")).concat())
+    Ok(HEXLOWER.encode(&bytes))
 }
 
 pub fn now_nanos() -> i64 {

@@ -15,7 +15,6 @@ mod error;
 mod features;
 mod ids;
 mod lifecycle;
-mod netlink;
 mod node;
 mod paths;
 mod process;
@@ -28,6 +27,7 @@ mod window;
 
 pub mod container;
 pub mod guest;
+pub mod netlink;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

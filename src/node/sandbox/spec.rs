@@ -17,15 +17,6 @@ pub struct Subnet {
 }
 
 impl Subnet {
-    /// Parses CIDR notation, with a prefix length from 0 to 32.
-    pub fn parse(cidr: &str) -> Option<Self> {
-        let (address, prefix) = cidr.split_once('/')?;
-        Some(Self {
-            address: address.parse().ok()?,
-            prefix: prefix.parse().ok().filter(|prefix| *prefix <= 32)?,
-        })
-    }
-
     /// The network address plus `n`.
     pub fn host(&self, n: u32) -> Ipv4Addr {
         Ipv4Addr::from((u32::from(self.address) & self.mask()).saturating_add(n))
@@ -121,11 +112,10 @@ impl SandboxSpec {
             }
             if !self.subnet.contains(node.address) || node.address == self.subnet.gateway() {
                 return wrong(format!(
-                    "the address {} of node {} must be in {}/{} and differ from the bridge's {}",
+                    "the address {} of node {} must be in {} and differ from the bridge's {}",
                     node.address,
                     node.name,
-                    self.subnet.host(0),
-                    self.subnet.prefix,
+                    self.subnet,
                     self.subnet.gateway()
                 ));
             }

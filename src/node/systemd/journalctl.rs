@@ -4,54 +4,33 @@ mod files;
 mod options;
 
 use std::collections::VecDeque;
-use std::ffi::OsString;
 use std::io::{self, Write as _};
-use std::process::{Command, ExitCode, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::journal::{Entry, Reader, format_time, short_time};
 pub(super) use files::bytes;
 use options::{HELP, Options, parse};
+use posix::Outcome;
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let options = match parse(&words) {
-        Ok(options) => options,
-        Err(text) => {
-            if text.is_empty() {
-                println!("{HELP}");
-                return ExitCode::SUCCESS;
-            }
-            eprintln!("{text}");
-            return ExitCode::FAILURE;
+pub fn run(words: &[String]) -> Outcome {
+    let options = match parse(words) {
+        Err(text) if text.is_empty() => {
+            println!("{HELP}");
+            return Ok(0);
         }
+        parsed => parsed?,
     };
     // A closed pipe (`| head`) ends the program quietly.
     sandbox::guest::reset_signals();
     if let Some(action) = &options.action {
-        return match files::run(action, options.quiet) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(text) => {
-                eprintln!("{text}");
-                ExitCode::FAILURE
-            }
-        };
+        return files::run(action, options.quiet).map(|()| 0);
     }
-    let boot = match options.boot.map(boot_at).transpose() {
-        Ok(boot) => boot,
-        Err(text) => {
-            eprintln!("{text}");
-            return ExitCode::FAILURE;
-        }
-    };
+    let boot = options.boot.map(boot_at).transpose()?;
     let mut reader = Reader::open();
     let found = collect(&mut reader, &options, boot.as_deref());
-    let host = host();
+    let host = posix::hostname();
     let mut text = String::new();
     if found.is_empty() && !options.follow && !options.quiet {
         text.push_str("-- No entries --\n");
@@ -65,7 +44,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         return follow(&mut reader, &options, &host);
     }
     print_paged(&text, &options);
-    ExitCode::SUCCESS
+    Ok(0)
 }
 
 /// The boot ID for `-b OFFSET`: 1 is the first boot, 0 the current one, -1 the previous one.
@@ -102,7 +81,7 @@ fn field(entry: &Entry, name: &str) -> Option<String> {
         "_PID" => Some(entry.pid.to_string()),
         "PRIORITY" => Some(entry.priority.to_string()),
         "MESSAGE" => Some(entry.message.clone()),
-        "_HOSTNAME" => Some(host()),
+        "_HOSTNAME" => Some(posix::hostname()),
         "_BOOT_ID" => Some(entry.boot.clone()),
         _ => None,
     }
@@ -119,7 +98,7 @@ fn has_fields(entry: &Entry, wanted: &[(String, String)]) -> bool {
 }
 
 fn matches(entry: &Entry, options: &Options, boot: Option<&str>) -> bool {
-    let of_unit = |wanted: &String| super::syntax::matches(wanted, &entry.unit);
+    let of_unit = |wanted: &String| posix::glob::matches(wanted, &entry.unit);
     // The kernel belongs to the host, so a node's journal has no kernel messages.
     !options.kernel
         && (options.units.is_empty() || options.units.iter().any(of_unit))
@@ -206,13 +185,13 @@ fn show(entry: &Entry, options: &Options, host: &str) -> String {
     }
 }
 
-fn follow(reader: &mut Reader, options: &Options, host: &str) -> ExitCode {
+fn follow(reader: &mut Reader, options: &Options, host: &str) -> Outcome {
     loop {
         while let Some(entry) = reader.next() {
             if matches(&entry, options, None)
                 && writeln!(io::stdout(), "{}", show(&entry, options, host)).is_err()
             {
-                return ExitCode::SUCCESS;
+                return Ok(0);
             }
         }
         std::thread::sleep(Duration::from_millis(100));
@@ -238,12 +217,4 @@ fn print_paged(text: &str, options: &Options) {
         }
     }
     let _ = io::stdout().write_all(text.as_bytes());
-}
-
-/// This node's name.
-pub(super) fn host() -> String {
-    nix::unistd::gethostname()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned()
 }

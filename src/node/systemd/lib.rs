@@ -13,13 +13,11 @@ mod syntax;
 mod systemctl;
 mod unit;
 
-use std::ffi::OsString;
 use std::fs;
 use std::os::fd::{AsFd as _, AsRawFd as _};
 use std::os::unix::fs::symlink;
 use std::os::unix::net::{UnixDatagram, UnixListener};
 use std::path::Path;
-use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -38,6 +36,10 @@ use protocol::CONTROL_SOCKET;
 use requests::Waiter;
 use service::{Exit, Phase};
 use unit::Unit;
+
+pub use journalctl::run as run_journalctl;
+pub use power::run as run_power;
+pub use systemctl::{run as run_systemctl, run_service};
 
 /// The socket for sd_notify(3).
 pub(crate) const NOTIFY_SOCKET: &str = "/run/systemd/notify";
@@ -96,35 +98,9 @@ fn enabling_links(unit: &Unit) -> Vec<(std::path::PathBuf, std::path::PathBuf)> 
     links
 }
 
-/// The `systemctl` program.
-pub fn run_systemctl(args: Vec<OsString>) -> ExitCode {
-    systemctl::run(&args)
-}
-
-/// The `service` program.
-pub fn run_service(args: Vec<OsString>) -> ExitCode {
-    systemctl::run_service(&args)
-}
-
-/// The `journalctl` program.
-pub fn run_journalctl(args: Vec<OsString>) -> ExitCode {
-    journalctl::run(&args)
-}
-
-/// The `reboot`, `poweroff`, `halt` and `shutdown` programs.
-pub fn run_power(args: Vec<OsString>) -> ExitCode {
-    power::run(&args)
-}
-
 /// The `sandbox-init` program.
-pub fn run_init(_args: Vec<OsString>) -> ExitCode {
-    match serve() {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::FAILURE
-        }
-    }
+pub fn run_init() -> posix::Outcome {
+    serve().map_err(|error| error.to_string())
 }
 
 fn serve() -> Result<u8> {

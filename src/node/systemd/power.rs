@@ -1,34 +1,23 @@
 //! The `reboot`, `poweroff`, `halt` and `shutdown` programs.
 
-use std::ffi::OsString;
-use std::path::Path;
-use std::process::ExitCode;
+use posix::Outcome;
 
 use super::protocol::{Request, Response, send_request};
 
 /// Asks init to power off or reboot, and returns without waiting.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let name = words
-        .first()
-        .map(|word| Path::new(word).file_name().unwrap_or_default());
-    let name = name.unwrap_or_default().to_string_lossy().into_owned();
-    if words[1..].iter().any(|word| word == "--help") {
+pub fn run(name: &str, words: &[String]) -> Outcome {
+    if words.iter().any(|word| word == "--help") {
         println!(
             "{name} [--force]\n\nShuts this node down; `reboot` and `shutdown -r` boot it again."
         );
-        return ExitCode::SUCCESS;
+        return Ok(0);
     }
-    match reboots(&name, &words[1..]) {
-        Ok(reboot) => request(reboot),
-        Err(word) => {
-            eprintln!("{name}: '{word}' is not supported: kubedrill nodes only shut down at once");
-            ExitCode::FAILURE
-        }
-    }
+    let reboot = reboots(name, words).map_err(|word| {
+        format!("{name}: '{word}' is not supported: kubedrill nodes only shut down at once")
+    })?;
+    let response =
+        send_request(&Request::Shutdown { reboot }).map_err(|error| error.to_string())?;
+    Ok(u8::from(!matches!(response, Response::Ok)))
 }
 
 /// Whether the command reboots rather than powers off. The error is an argument that asks for
@@ -48,17 +37,6 @@ fn reboots<'a>(name: &str, args: &'a [String]) -> Result<bool, &'a str> {
         }
     }
     Ok(reboot)
-}
-
-pub(super) fn request(reboot: bool) -> ExitCode {
-    match send_request(&Request::Shutdown { reboot }) {
-        Ok(Response::Ok) => ExitCode::SUCCESS,
-        Ok(_) => ExitCode::FAILURE,
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::FAILURE
-        }
-    }
 }
 
 #[cfg(test)]

@@ -305,8 +305,7 @@ impl Service {
     fn check_environment_files(&self) -> Result<()> {
         for (path, optional) in &self.unit.environment_files {
             if let (Err(error), false) = (fs::File::open(path), optional) {
-                let why = error.to_string();
-                let why = why.split(" (os error").next().unwrap_or_default();
+                let why = posix::strerror(&error);
                 return Err(Error::Unit(format!(
                     "Failed to load environment files: {why}"
                 )));

@@ -1,4 +1,4 @@
-//! Unit file syntax: quoting, variables, globs and time spans.
+//! Unit file syntax: quoting, variables and time spans.
 
 use std::time::Duration;
 
@@ -31,29 +31,6 @@ pub(super) fn split_words(text: &str) -> Vec<String> {
     }
     words.extend(word);
     words
-}
-
-/// Splits bundled short options such as `-xeu` or `-n20`. A letter in `with_argument` takes the
-/// rest as its value. `None` if `word` isn't a bundle.
-pub(super) fn split_flags(word: &str, with_argument: &str) -> Option<Vec<String>> {
-    let letters = word
-        .strip_prefix('-')
-        .filter(|rest| !rest.starts_with('-'))?;
-    if letters.chars().count() < 2 {
-        return None;
-    }
-    let mut parts = Vec::new();
-    for (at, letter) in letters.char_indices() {
-        parts.push(format!("-{letter}"));
-        if with_argument.contains(letter) {
-            let argument = &letters[at + letter.len_utf8()..];
-            if !argument.is_empty() {
-                parts.push(argument.to_owned());
-            }
-            break;
-        }
-    }
-    Some(parts)
 }
 
 /// Expands `${NAME}`, and a standalone `$NAME`, whose value is split into words.
@@ -119,53 +96,6 @@ pub(super) fn parse_environment_file(text: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Whether a name is a glob.
-pub(super) fn is_pattern(name: &str) -> bool {
-    name.contains(['*', '?', '['])
-}
-
-/// Matches a glob, like fnmatch(3).
-pub(super) fn matches(pattern: &str, name: &str) -> bool {
-    let mut rest = pattern.chars();
-    let Some(first) = rest.next() else {
-        return name.is_empty();
-    };
-    let mut letters = name.chars();
-    match first {
-        '*' => {
-            let starts = name.char_indices().map(|(at, _)| at);
-            starts
-                .chain([name.len()])
-                .any(|at| matches(rest.as_str(), &name[at..]))
-        }
-        '?' => letters.next().is_some() && matches(rest.as_str(), letters.as_str()),
-        '[' => match (rest.as_str().split_once(']'), letters.next()) {
-            (Some((class, tail)), Some(letter)) => {
-                in_class(class, letter) && matches(tail, letters.as_str())
-            }
-            _ => false,
-        },
-        first => letters.next() == Some(first) && matches(rest.as_str(), letters.as_str()),
-    }
-}
-
-fn in_class(class: &str, letter: char) -> bool {
-    let (class, negated) = match class.strip_prefix(['!', '^']) {
-        Some(rest) => (rest, true),
-        None => (class, false),
-    };
-    let letters: Vec<char> = class.chars().collect();
-    let mut within = false;
-    let mut at = 0;
-    while at < letters.len() {
-        let is_range = letters.get(at + 1) == Some(&'-') && at + 2 < letters.len();
-        let last = letters[if is_range { at + 2 } else { at }];
-        within |= (letters[at]..=last).contains(&letter);
-        at += if is_range { 3 } else { 1 };
-    }
-    within != negated
-}
-
 /// About 3,000 years. A longer span could overflow when it is added to a time.
 const MAX_SPAN_SECONDS: f64 = 1e11;
 
@@ -210,26 +140,4 @@ pub(super) fn duration(value: &str) -> Option<Duration> {
         rest = rest[end..].trim_start();
     }
     Duration::try_from_secs_f64(total.min(MAX_SPAN_SECONDS)).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn patterns_match_as_in_a_shell() {
-        for (pattern, name, expected) in [
-            ("kube*", "kubelet.service", true),
-            ("*.timer", "note.timer", true),
-            ("*.timer", "note.service", false),
-            ("etcd?.service", "etcd1.service", true),
-            ("etcd[0-2].service", "etcd3.service", false),
-            ("etcd[!0-2].service", "etcd3.service", true),
-            ("etcd", "etcd", true),
-            ("a*b*c", "a-b-b-c", true),
-            ("[", "[", false),
-        ] {
-            assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
-        }
-    }
 }

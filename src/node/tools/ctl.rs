@@ -1,17 +1,9 @@
 //! What `hostnamectl` and `timedatectl` share: options and output as in systemd.
 
-use std::ffi::OsString;
-use std::process::ExitCode;
+use posix::{Outcome, getopt::Parser};
 
 /// A command's output or error message.
 pub(crate) type Output = Result<String, String>;
-
-pub(crate) fn arguments(args: &[OsString]) -> Vec<String> {
-    let words = args.iter().skip(1);
-    words
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect()
-}
 
 /// The parsed command line.
 #[derive(Default)]
@@ -26,46 +18,32 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn options(words: &[String]) -> Result<Options, String> {
-    let mut options = Options::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        match word.as_str() {
-            "-h" | "--help" => options.verb = vec!["--help".to_owned()],
+    let (mut options, mut parser) = (Options::default(), Parser::new(words));
+    while let Some(option) = parser.next_option() {
+        match option.as_str() {
+            "-h" | "--help" => parser.operands = vec!["--help".to_owned()],
             "-a" | "--all" | "-l" | "--full" | "--no-pager" | "--no-ask-password" => {}
             "--value" => options.value = true,
-            "--static" | "--transient" | "--pretty" => options.only = Some(word.clone()),
-            "-p" | "--property" => {
-                let name = rest.next();
-                let name =
-                    name.ok_or_else(|| format!("option requires an argument -- '{word}'"))?;
-                options.properties.push(name.clone());
-            }
-            _ => match word.strip_prefix("--property=").or(word.strip_prefix("-p")) {
+            "--static" | "--transient" | "--pretty" => options.only = Some(option),
+            "-p" | "--property" => match parser.value() {
                 Some(name) => options.properties.push(name.to_owned()),
-                None if word.starts_with('-') => {
-                    return Err(format!("unrecognized option '{word}'"));
-                }
-                None => options.verb.push(word.clone()),
+                None => return Err(format!("option requires an argument -- '{option}'")),
             },
+            _ => return Err(format!("unrecognized option '{}'", parser.word())),
         }
     }
+    options.verb = parser.operands;
     Ok(options)
 }
 
-pub(crate) fn finish(answer: Output, program: &str) -> ExitCode {
+pub(crate) fn finish(answer: Output, program: &str) -> Outcome {
+    let is_usage = |text: &str| text.starts_with("option ") || text.starts_with("unrecognized ");
     match answer {
-        Ok(text) => {
-            print!("{text}");
-            ExitCode::SUCCESS
-        }
-        Err(text) => {
-            match text.starts_with("option ") || text.starts_with("unrecognized ") {
-                true => eprintln!("{program}: {text}"),
-                false => eprintln!("{text}"),
-            }
-            ExitCode::FAILURE
-        }
+        Ok(text) => print!("{text}"),
+        Err(text) if is_usage(&text) => return Err(format!("{program}: {text}")),
+        Err(text) => return Err(text),
     }
+    Ok(0)
 }
 
 /// Formats rows with right-aligned labels, like systemd.

@@ -1,12 +1,12 @@
 //! The `hostnamectl` program. The real one needs D-Bus, which nodes don't have, so this one reads
 //! the files directly.
 
-use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
-use std::process::ExitCode;
 
-use crate::ctl::{Output, arguments, finish, options, table};
+use posix::Outcome;
+
+use crate::ctl::{Output, finish, options, table};
 
 const HOSTNAMECTL: &str = "hostnamectl [OPTIONS...] COMMAND ...\n\n\
 Query the names of this node.\n\n\
@@ -15,8 +15,8 @@ status      Show current hostname settings\n  \
 hostname    Get the hostname";
 
 /// The `hostnamectl` program.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    finish(hostname(&arguments(args), Path::new("/")), "hostnamectl")
+pub fn run(arguments: &[String]) -> Outcome {
+    finish(hostname(arguments, Path::new("/")), "hostnamectl")
 }
 
 fn read(root: &Path, path: &str) -> String {
@@ -27,8 +27,7 @@ fn read(root: &Path, path: &str) -> String {
 fn hostname(words: &[String], root: &Path) -> Output {
     let options = options(words)?;
     let words: Vec<&str> = options.verb.iter().map(String::as_str).collect();
-    let name = nix::unistd::gethostname().unwrap_or_default();
-    let name = name.to_string_lossy();
+    let name = posix::hostname();
     match (&words[..], options.only.as_deref()) {
         ([] | ["status" | "hostname"], Some("--static")) => {
             return Ok(read(root, "etc/hostname") + "\n");
@@ -47,7 +46,7 @@ fn hostname(words: &[String], root: &Path) -> Output {
                 .find_map(|line| line.strip_prefix("PRETTY_NAME="));
             let mut rows = vec![("Static hostname", own.clone())];
             if own != name {
-                rows.push(("Transient hostname", name.into_owned()));
+                rows.push(("Transient hostname", name));
             }
             let boot = read(root, "proc/sys/kernel/random/boot_id");
             let kernel = read(root, "proc/sys/kernel/osrelease");

@@ -1,10 +1,10 @@
 //! The `su` program. The host's `su` uses PAM and sets groups, which fails if only one user is
 //! mapped.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
-use std::process::ExitCode;
 
+use posix::Outcome;
+use posix::getopt::Parser;
 use sandbox::guest::{self, Plan, User};
 
 #[derive(Debug, Default, PartialEq)]
@@ -19,72 +19,55 @@ struct Options {
 }
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let options = match parse(&words) {
-        Ok(options) => options,
-        Err(text) => {
-            eprintln!("{text}");
-            return ExitCode::FAILURE;
-        }
-    };
+pub fn run(words: &[String]) -> Outcome {
+    let options = parse(words)?;
     let name = options.user.as_deref().unwrap_or("root");
-    let Ok(user) = User::find(name) else {
-        eprintln!(
-            "su: user {name} does not exist or the user entry does not contain all the required fields"
-        );
-        return ExitCode::FAILURE;
-    };
+    let user = User::find(name).map_err(|_| {
+        format!("su: user {name} does not exist or the user entry does not contain all the required fields")
+    })?;
     if !nix::unistd::geteuid().is_root() {
-        eprintln!("su: Authentication failure");
-        eprintln!("su: kubedrill does not support passwords; use `sudo su`");
-        return ExitCode::FAILURE;
+        return Err("su: Authentication failure\n\
+                    su: kubedrill does not support passwords; use `sudo su`"
+            .into());
     }
     let (status, text) = guest::execute(&plan(options, user));
     eprintln!("su: {text}");
-    ExitCode::from(status)
+    Ok(status)
 }
 
 fn parse(words: &[String]) -> Result<Options, String> {
-    let mut options = Options::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        let (name, value) = match word.split_once('=') {
-            Some((name, value)) if word.starts_with("--") => (name, Some(value.to_owned())),
-            _ => (word.as_str(), None),
-        };
-        let mut argument = || {
-            value.clone().or_else(|| rest.next().cloned()).ok_or_else(|| {
-                format!("su: option requires an argument -- '{}'\nTry 'su --help' for more information.",
-                    name.trim_start_matches('-'))
-            })
-        };
-        match name {
-            "-" | "-l" | "--login" => options.login = true,
-            "-c" | "--command" => options.command = Some(argument()?),
-            "-s" | "--shell" => options.shell = Some(argument()?),
+    const HINT: &str = "Try 'su --help' for more information.";
+    let (mut options, mut parser) = (Options::default(), Parser::new(words));
+    while let Some(option) = parser.next_option() {
+        let name = option.trim_start_matches('-');
+        let missing = || format!("su: option requires an argument -- '{name}'\n{HINT}");
+        match option.as_str() {
+            "-l" | "--login" => options.login = true,
+            "-c" | "--command" => {
+                options.command = Some(parser.value().ok_or_else(missing)?.into())
+            }
+            "-s" | "--shell" => options.shell = Some(parser.value().ok_or_else(missing)?.into()),
             "-m" | "-p" | "--preserve-environment" => options.keep_env = true,
             "-P" | "--pty" | "-f" | "--fast" => {}
-            "-lc" => {
-                options.login = true;
-                options.command = Some(argument()?);
-            }
             "-h" | "--help" => {
                 return Err("Usage: su [options] [-] [<user> [<argument>...]]".to_owned());
             }
-            other if other.starts_with('-') && options.user.is_none() => {
+            _ if parser.operands.iter().all(|word| word == "-") => {
                 return Err(format!(
-                    "su: unrecognized option '{other}'\nTry 'su --help' for more information."
+                    "su: unrecognized option '{}'\n{HINT}",
+                    parser.word()
                 ));
             }
-            _ if options.user.is_none() => options.user = Some(word.clone()),
-            _ => options.rest.push(word.clone()),
+            // After the user, unknown options are for the shell.
+            _ => {
+                parser.attached();
+                parser.operands.push(parser.word().into());
+            }
         }
     }
+    options.login |= parser.operands.iter().any(|word| word == "-");
+    let mut operands = parser.operands.into_iter().filter(|word| word != "-");
+    (options.user, options.rest) = (operands.next(), operands.collect());
     Ok(options)
 }
 

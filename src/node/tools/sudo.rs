@@ -9,8 +9,9 @@ mod sudoers;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::process::ExitCode;
 
+use posix::Outcome;
+use posix::getopt::Parser;
 use sandbox::guest::{self, DEFAULT_PATH, Plan, User};
 
 const USAGE: &str = "usage: sudo -h | -K | -k | -V\n\
@@ -60,139 +61,59 @@ impl Caller {
 }
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let options = match parse(&words) {
-        Ok(options) => options,
-        Err(text) => {
-            eprintln!("{text}");
-            return ExitCode::FAILURE;
-        }
-    };
+pub fn run(words: &[String]) -> Outcome {
+    let options = parse(words)?;
     match options.only {
         Some('V') => {
             println!("Sudo for kubedrill nodes");
-            return ExitCode::SUCCESS;
+            return Ok(0);
         }
         Some('h') => {
             println!("sudo - execute a command as another user\n\n{USAGE}");
-            return ExitCode::SUCCESS;
+            return Ok(0);
         }
-        Some('k' | 'K') => return ExitCode::SUCCESS,
+        Some('k' | 'K') => return Ok(0),
         _ if !nix::unistd::geteuid().is_root() => return broker::send_request(words),
         Some('l') => {
             println!("User root may run the following commands on this host:\n    (ALL : ALL) ALL");
-            return ExitCode::SUCCESS;
+            return Ok(0);
         }
-        Some(_) => return ExitCode::SUCCESS,
+        Some(_) => return Ok(0),
         None => {}
     }
     let name = options.user.as_deref().unwrap_or("root");
     let name = name.strip_prefix('#').unwrap_or(name);
-    let Ok(user) = User::find(name) else {
-        eprintln!("sudo: unknown user {name}");
-        eprintln!("sudo: error initializing audit plugin sudoers_audit");
-        return ExitCode::FAILURE;
-    };
+    let user = User::find(name).map_err(|_| policy::unknown_user(name))?;
     let plan = plan(&options, &Caller::this_process(), user);
     let program = plan.argv[0].clone();
     let (status, text) = guest::execute(&plan);
-    if status == 127 {
-        eprintln!(
-            "sudo: {}: command not found",
-            options.command.first().unwrap_or(&program)
-        );
-    } else {
-        eprintln!("sudo: {text}");
-    }
-    ExitCode::FAILURE
+    let command = options.command.first().unwrap_or(&program);
+    Err(match status {
+        127 => format!("sudo: {command}: command not found"),
+        _ => format!("sudo: {text}"),
+    })
 }
 
 fn parse(words: &[String]) -> Result<Options, String> {
-    let mut options = Options::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        let mut argument = |inline: &str| {
-            if inline.is_empty() {
-                rest.next().cloned().ok_or_else(|| {
-                    format!(
-                        "sudo: option requires an argument -- '{}'\n{USAGE}",
-                        &word[1..]
-                    )
-                })
-            } else {
-                Ok(inline.trim_start_matches('=').to_owned())
-            }
-        };
-        match word.as_str() {
-            "--" => {
-                options.command.extend(rest.cloned());
-                break;
-            }
-            "--login" => options.login = true,
-            "--shell" => options.shell = true,
-            "--preserve-env" => options.keep_env = true,
-            "--set-home" => options.set_home = true,
-            "--non-interactive" | "--stdin" | "--reset-timestamp" => {}
-            "--user" => options.user = Some(argument("")?),
-            "--help" => options.only = Some('h'),
-            "--version" => options.only = Some('V'),
-            long if long.starts_with("--user=") => options.user = Some(long[7..].to_owned()),
-            long if long.starts_with("--preserve-env=") => {
-                options
-                    .preserved
-                    .extend(long[15..].split(',').map(str::to_owned));
-            }
-            long if long.starts_with("--") => {
-                return Err(format!("sudo: unrecognized option '{long}'\n{USAGE}"));
-            }
-            short if short.starts_with('-') && short.len() > 1 => {
-                for (at, letter) in short.char_indices().skip(1) {
-                    let tail = &short[at + letter.len_utf8()..];
-                    match letter {
-                        'i' => options.login = true,
-                        's' => options.shell = true,
-                        'E' => options.keep_env = true,
-                        'H' => options.set_home = true,
-                        'n' | 'S' | 'A' | 'B' | 'P' | 'N' => {}
-                        'b' | 'e' | 'g' | 'R' | 'U' => {
-                            return Err(format!("sudo: kubedrill does not support -{letter}"));
-                        }
-                        'v' | 'k' | 'K' | 'l' | 'V' | 'h' => options.only = Some(letter),
-                        'u' => {
-                            options.user = Some(argument(tail)?);
-                            break;
-                        }
-                        'D' => {
-                            options.directory = Some(PathBuf::from(argument(tail)?));
-                            break;
-                        }
-                        // Accepted and ignored: prompt, timeout and so on.
-                        'p' | 'C' | 'T' | 'r' | 't' => {
-                            argument(tail)?;
-                            break;
-                        }
-                        other => {
-                            return Err(format!("sudo: invalid option -- '{other}'\n{USAGE}"));
-                        }
-                    }
-                }
-            }
-            plain => match plain.split_once('=') {
-                Some((name, value)) if is_variable(name) => {
-                    options.variables.push((name.to_owned(), value.to_owned()));
-                }
-                _ => {
-                    options.command.push(plain.to_owned());
-                    options.command.extend(rest.cloned());
-                    break;
-                }
-            },
+    let mut options = Options {
+        command: words.to_vec(),
+        ..Options::default()
+    };
+    // Options and assignments may alternate, up to the command or `--`.
+    loop {
+        let words = std::mem::take(&mut options.command);
+        let mut parser = Parser::until_operand(&words);
+        while let Some(option) = parser.next_option() {
+            options.set(&option, &mut parser)?;
         }
+        let assignment = parser.word().split_once('=');
+        let assignment = assignment.filter(|(name, _)| is_variable(name));
+        options.command = parser.operands;
+        let Some((name, value)) = assignment else {
+            break;
+        };
+        options.variables.push((name.into(), value.into()));
+        options.command.remove(0);
     }
     if !options.command.is_empty() && options.only == Some('k') {
         options.only = None;
@@ -201,6 +122,55 @@ fn parse(words: &[String]) -> Result<Options, String> {
         return Err(USAGE.to_owned());
     }
     Ok(options)
+}
+
+impl Options {
+    fn set(&mut self, option: &str, parser: &mut Parser<'_>) -> Result<(), String> {
+        let word = parser.word();
+        let missing = || {
+            format!(
+                "sudo: option requires an argument -- '{}'\n{USAGE}",
+                &word[1..]
+            )
+        };
+        let mut value = || {
+            parser
+                .value()
+                .map(|value| value.trim_start_matches('='))
+                .ok_or_else(missing)
+        };
+        let unrecognized = || Err(format!("sudo: unrecognized option '{word}'\n{USAGE}"));
+        match option {
+            "-u" | "--user" => self.user = Some(value()?.into()),
+            "-D" => self.directory = Some(value()?.into()),
+            // Accepted and ignored: prompt, timeout and so on.
+            "-p" | "-C" | "-T" | "-r" | "-t" => _ = value()?,
+            "--preserve-env" if word != option => self
+                .preserved
+                .extend(value()?.split(',').map(str::to_owned)),
+            _ if word.starts_with("--") && word != option => return unrecognized(),
+            "-i" | "--login" => self.login = true,
+            "-s" | "--shell" => self.shell = true,
+            "-E" | "--preserve-env" => self.keep_env = true,
+            "-H" | "--set-home" => self.set_home = true,
+            "-n" | "-S" | "-A" | "-B" | "-P" | "-N" => {}
+            "--non-interactive" | "--stdin" | "--reset-timestamp" => {}
+            "--help" => self.only = Some('h'),
+            "--version" => self.only = Some('V'),
+            "-v" | "-k" | "-K" | "-l" | "-V" | "-h" => self.only = option.chars().nth(1),
+            "-b" | "-e" | "-g" | "-R" | "-U" => {
+                return Err(format!("sudo: kubedrill does not support {option}"));
+            }
+            _ if word.starts_with("--") => return unrecognized(),
+            _ => {
+                return Err(format!(
+                    "sudo: invalid option -- '{}'\n{USAGE}",
+                    &option[1..]
+                ));
+            }
+        }
+        Ok(())
+    }
 }
 
 fn is_variable(name: &str) -> bool {

@@ -1,15 +1,14 @@
 //! The `timedatectl` program. The real one needs D-Bus, which nodes don't have, so this one reads
 //! the files directly.
 
-use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use posix::Outcome;
 
-use crate::ctl::{Output, arguments, finish, options, table};
+use crate::ctl::{Output, finish, options, table};
 
 const TIMEDATECTL: &str = "timedatectl [OPTIONS...] COMMAND ...\n\n\
 Query or change the time zone of this node.\n\n\
@@ -20,8 +19,8 @@ set-timezone ZONE   Set the time zone\n  \
 list-timezones      Show known time zones";
 
 /// The `timedatectl` program.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    finish(time(&arguments(args), Path::new("/")), "timedatectl")
+pub fn run(arguments: &[String]) -> Outcome {
+    finish(time(arguments, Path::new("/")), "timedatectl")
 }
 
 /// The name of the node's time zone.

@@ -39,7 +39,7 @@ fn delegate_config(own: &Value) -> Result<Value, String> {
         .map_err(|error| failed(format!("open {path}: {}", go::errno(&error))))?;
     let subnet = variables
         .lines()
-        .find_map(|line| sandbox::Subnet::parse(line.strip_prefix("FLANNEL_SUBNET=")?))
+        .find_map(|line| network::nft::parse_cidr(line.strip_prefix("FLANNEL_SUBNET=")?))
         .ok_or_else(|| failed(format!("{path} is missing FLANNEL_SUBNET")))?;
     let mut config = Value::Object(own["delegate"].as_object().cloned().unwrap_or_default());
     // The real default is `bridge`, where Services would need the module br_netfilter.

@@ -8,8 +8,9 @@ use std::{
     path::Path,
 };
 
+use ipnet::IpAdd as _;
 use kube_api::object::text;
-use sandbox::Subnet;
+use network::nft::parse_cidr;
 use serde_json::{Value, json};
 
 use super::Call;
@@ -55,25 +56,25 @@ struct Range {
 impl Range {
     fn parse(range: &Value) -> Result<Self, String> {
         let cidr = range["subnet"].as_str().ok_or("no IP ranges specified")?;
-        let subnet = Subnet::parse(cidr).ok_or_else(|| format!("invalid CIDR address: {cidr}"))?;
-        if subnet.prefix > 30 {
+        let subnet = parse_cidr(cidr).ok_or_else(|| format!("invalid CIDR address: {cidr}"))?;
+        if subnet.prefix_len() > 30 {
             return Err(format!(
                 "invalid range set 0: Network {cidr} too small to allocate from"
             ));
         }
-        let address = |key: &str, default| match range[key].as_str() {
-            None => Ok(subnet.host(default)),
+        let address = |key: &str, default: u32| match range[key].as_str() {
+            None => Ok(subnet.network().saturating_add(default)),
             Some(given) => given
-                .parse()
+                .parse::<Ipv4Addr>()
                 .ok()
-                .filter(|address| subnet.contains(*address))
+                .filter(|address| subnet.contains(address))
                 .ok_or_else(|| format!("invalid range set 0: {key} {given} not in network {cidr}")),
         };
         Ok(Self {
             first: address("rangeStart", 1)?,
-            last: address("rangeEnd", (u32::MAX >> subnet.prefix) - 1)?,
+            last: address("rangeEnd", subnet.hostmask().to_bits() - 1)?,
             gateway: address("gateway", 1)?,
-            prefix: subnet.prefix,
+            prefix: subnet.prefix_len(),
         })
     }
 

@@ -150,5 +150,6 @@ fn delegate(plugin: &str, config: &Value) -> Result<Value, String> {
 
 /// The Pod's address in a plugin's result.
 fn address(result: &Value) -> Option<std::net::Ipv4Addr> {
-    Some(sandbox::Subnet::parse(result["ips"][0]["address"].as_str()?)?.address)
+    let cidr = result["ips"][0]["address"].as_str()?;
+    Some(cidr.parse::<ipnet::Ipv4Net>().ok()?.addr())
 }

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use kube_api::object::{list, text};
-use network::nft::{Chain, Cidr, Field, Hook, Installer, Protocol, Statement, Table, Verdict};
+use network::nft::{Chain, Field, Hook, Installer, Protocol, Statement, Table, Verdict};
 use serde_json::Value;
 
 use super::{Call, address};
@@ -58,8 +58,8 @@ fn chains(mappings: &[Value], pod: Ipv4Addr) -> Result<Vec<Chain>, String> {
         };
         let mut rule = match text(mapping, "hostIP") {
             "" | "0.0.0.0" => vec![],
-            host => match host.parse() {
-                Ok(host) => vec![Statement::InCidr(Field::Destination, Cidr::host(host))],
+            host => match host.parse::<Ipv4Addr>() {
+                Ok(host) => vec![Statement::InCidr(Field::Destination, host.into())],
                 // Pods have no IPv6 address to forward to.
                 Err(_) => continue,
             },
@@ -77,8 +77,8 @@ fn chains(mappings: &[Value], pod: Ipv4Addr) -> Result<Vec<Chain>, String> {
     let mut masquerading = Chain::nat("masquerading", Hook::Postrouting, 100);
     for source in [pod, Ipv4Addr::LOCALHOST] {
         masquerading.rule(vec![
-            Statement::InCidr(Field::Source, Cidr::host(source)),
-            Statement::InCidr(Field::Destination, Cidr::host(pod)),
+            Statement::InCidr(Field::Source, source.into()),
+            Statement::InCidr(Field::Destination, pod.into()),
             Statement::Masquerade,
         ]);
     }

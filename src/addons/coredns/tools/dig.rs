@@ -1,5 +1,6 @@
 //! `dig`. Unlike in BIND's, options apply to all of a command's queries.
 
+use data_encoding::HEXLOWER;
 use simple_dns::{PacketFlag, RCODE};
 
 use super::{COOKIE, Resolver, Response, UNREACHABLE, VERSION};
@@ -323,11 +324,7 @@ fn print_header(reply: &Message) {
             edns.udp_packet_size
         );
         for cookie in edns.opt_codes.iter().filter(|option| option.code == COOKIE) {
-            let hex: String = cookie
-                .data
-                .iter()
-                .map(|byte| format!("{byte:02x}"))
-                .collect();
+            let hex = HEXLOWER.encode(&cookie.data);
             println!(
                 "; COOKIE: {hex}{}",
                 if cookie.data.len() == 8 {

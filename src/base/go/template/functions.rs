@@ -1,8 +1,8 @@
 //! The built-in template functions (`text/template/funcs.go`), and kubectl's own.
 
 use super::eval::MaybeValue;
-use crate::{fmt::verb_v, quote};
-use base64::Engine as _;
+use crate::fmt::{type_of, verb_v};
+use crate::quote;
 use serde_json::Value;
 use std::cmp::Ordering;
 
@@ -97,34 +97,10 @@ pub(super) fn call(name: &str, args: Vec<MaybeValue>) -> Result<MaybeValue, Stri
         "printf" => text(printf(&shown(&args[0]), &args[1..])),
         "html" => text(escape_html(&print(&args))),
         "urlquery" => text(crate::url::query_escape(&print(&args))),
-        _ => {
-            let encoded = shown(&args[0]);
-            let decoded = base64::engine::general_purpose::STANDARD.decode(&encoded);
-            match decoded {
-                Ok(bytes) => text(String::from_utf8_lossy(&bytes).into_owned()),
-                Err(e) => {
-                    let at = match e {
-                        base64::DecodeError::InvalidByte(at, _) => at,
-                        _ => encoded.len() / 4 * 4,
-                    };
-                    Err(format!(
-                        "base64 decode failed: illegal base64 data at input byte {at}"
-                    ))
-                }
-            }
-        }
-    }
-}
-
-fn type_of(value: &Value) -> &'static str {
-    match value {
-        Value::Null => "nil",
-        Value::Bool(_) => "bool",
-        Value::Number(n) if n.is_f64() => "float64",
-        Value::Number(_) => "int64",
-        Value::String(_) => "string",
-        Value::Array(_) => "[]interface {}",
-        Value::Object(_) => "map[string]interface {}",
+        _ => match crate::base64::decode(shown(&args[0])) {
+            Ok(bytes) => text(String::from_utf8_lossy(&bytes).into_owned()),
+            Err(error) => Err(format!("base64 decode failed: {error}")),
+        },
     }
 }
 

@@ -3,7 +3,6 @@
 use super::messages::{go_message, missing_bracket};
 use super::resolve::{Resolved, resolve, resolve_key, to_value};
 use super::stray;
-use base64::Engine as _;
 use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, Span, Tag};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -453,7 +452,7 @@ impl<'t> Reader<'t> {
                 Some("str") => return Ok(Value::String(text.to_owned())),
                 Some("int" | "float" | "bool" | "null") => {}
                 Some("binary") => {
-                    let bytes = base64::engine::general_purpose::STANDARD.decode(text.trim());
+                    let bytes = crate::base64::decode(text.trim());
                     let bytes = bytes.map_err(|_| {
                         self.error(
                             span,

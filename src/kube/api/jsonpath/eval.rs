@@ -243,12 +243,7 @@ fn descend<'v>(input: Matches<'v>, out: &mut Matches<'v>) {
 fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "interface {}",
-        Value::Bool(_) => "bool",
-        Value::Number(n) if n.is_f64() => "float64",
-        Value::Number(_) => "int64",
-        Value::String(_) => "string",
-        Value::Array(_) => "[]interface {}",
-        Value::Object(_) => "map[string]interface {}",
+        other => go::fmt::type_of(other),
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::object::list;
+use crate::object::{list, strings};
 use go::quote;
 use serde_json::{Value, json};
 
@@ -28,10 +28,6 @@ enum Target {
 pub struct Permission {
     verb: String,
     target: Target,
-}
-
-fn strings<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> + Clone {
-    list(rule, field).iter().filter_map(Value::as_str)
 }
 
 /// Splits a rule into individual permissions.

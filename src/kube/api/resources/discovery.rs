@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::{Registry, Resource, Subresource, join_api_version, split_api_version};
-use crate::object::{flag, list, text};
+use crate::object::{flag, list, set_nonempty, text};
 
 /// The `Accept` header that asks `/api` and `/apis` for aggregated discovery, if they have it.
 pub const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
@@ -50,9 +50,7 @@ pub fn aggregated_group(registry: &Registry, group: &str, versions: &[&str]) -> 
         json!({"version": version, "freshness": "Current", "resources": resources})
     };
     let mut metadata = json!({});
-    if !group.is_empty() {
-        metadata["name"] = json!(group);
-    }
+    set_nonempty(&mut metadata, "name", group);
     json!({"metadata": metadata, "versions": versions.iter().map(entry).collect::<Value>()})
 }
 
@@ -78,12 +76,8 @@ fn aggregated_resource(r: &Resource) -> Value {
 }
 
 fn with_aliases(resource: &Resource, mut entry: Value) -> Value {
-    if !resource.short_names.is_empty() {
-        entry["shortNames"] = json!(resource.short_names);
-    }
-    if !resource.categories.is_empty() {
-        entry["categories"] = json!(resource.categories);
-    }
+    set_nonempty(&mut entry, "shortNames", json!(resource.short_names));
+    set_nonempty(&mut entry, "categories", json!(resource.categories));
     entry
 }
 

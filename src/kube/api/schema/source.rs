@@ -9,7 +9,7 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value};
 
 use super::{Struct, Type};
-use crate::object::{flag, map, text};
+use crate::object::{entries, flag, text};
 use crate::schema::structural::{self, INT_OR_STRING, PRESERVE_UNKNOWN};
 
 /// The schema of a kind. Nothing is generated before it is needed.
@@ -109,7 +109,7 @@ struct Converter<'a> {
 impl Converter<'_> {
     fn structure(&mut self, name: &str, schema: &Value) -> Arc<Struct> {
         let mut fields = BTreeMap::new();
-        for (field, schema) in map(schema, "properties").into_iter().flatten() {
+        for (field, schema) in entries(schema, "properties") {
             fields.insert(field.clone(), self.type_of(field, schema));
         }
         Arc::new(Struct {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{DecodeError, decode_as, object_meta};
-use crate::object::{self, flag, map, set, strings, text};
+use crate::object::{self, entries, flag, set, strings, text};
 
 pub(crate) const EMBEDDED: &str = "x-kubernetes-embedded-resource";
 pub(crate) const INT_OR_STRING: &str = "x-kubernetes-int-or-string";
@@ -134,7 +134,7 @@ pub(crate) fn apply_defaults(schema: &Value, value: &mut Value) {
             .iter_mut()
             .for_each(|item| apply_defaults(&schema["items"], item)),
         Value::Object(fields) => {
-            for (name, property) in map(schema, "properties").into_iter().flatten() {
+            for (name, property) in entries(schema, "properties") {
                 if let Some(default) = property.get("default") {
                     fields.entry(name).or_insert_with(|| default.clone());
                 }

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
+use super::or;
 use super::{age, format_labels, format_selector, number, or_none};
-use crate::object::{at, condition, flag, int, list, map, text};
+use crate::object::{at, condition, entries, flag, int, list, map, strings, text};
 
 /// The row of an Event, of either API group.
 pub(crate) fn event(object: &Value, now: i64) -> Vec<Value> {
@@ -80,9 +81,7 @@ pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
     if flag(object, "spec.unschedulable") {
         status.push("SchedulingDisabled".to_string());
     }
-    let mut roles: Vec<&str> = map(object, "metadata.labels")
-        .into_iter()
-        .flatten()
+    let mut roles: Vec<&str> = entries(object, "metadata.labels")
         .filter_map(
             |(key, value)| match key.strip_prefix("node-role.kubernetes.io/") {
                 Some(role) => (!role.is_empty()).then_some(role),
@@ -122,10 +121,7 @@ pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
 /// The row of a Service.
 pub(crate) fn service(object: &Value, now: i64) -> Vec<Value> {
     let kind = text(object, "spec.type");
-    let externals: Vec<&str> = list(object, "spec.externalIPs")
-        .iter()
-        .filter_map(Value::as_str)
-        .collect();
+    let externals: Vec<&str> = strings(object, "spec.externalIPs").collect();
     let external = match kind {
         "ExternalName" => text(object, "spec.externalName").to_string(),
         "LoadBalancer" => {
@@ -222,22 +218,14 @@ pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
             None => port["name"].as_str().unwrap_or("*").to_string(),
         })
         .collect();
-    let ports = if ports.is_empty() {
-        "<unset>".to_string()
-    } else {
-        join_limited(&ports, 3)
-    };
+    let ports = or(&join_limited(&ports, 3), "<unset>");
     let addresses: Vec<String> = list(object, "endpoints")
         .iter()
         .flat_map(|endpoint| list(endpoint, "addresses"))
         .filter_map(Value::as_str)
         .map(str::to_string)
         .collect();
-    let addresses = if addresses.is_empty() {
-        "<unset>".to_string()
-    } else {
-        join_limited(&addresses, 3)
-    };
+    let addresses = or(&join_limited(&addresses, 3), "<unset>");
     vec![
         at(object, "addressType").clone(),
         json!(ports),
@@ -293,11 +281,7 @@ pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
         .map(|rule| text(rule, "host").to_string())
         .filter(|host| !host.is_empty())
         .collect();
-    let hosts = if hosts.is_empty() {
-        "*".to_string()
-    } else {
-        join_limited(&hosts, 3)
-    };
+    let hosts = or(&join_limited(&hosts, 3), "*");
     let ports = if list(object, "spec.tls").is_empty() {
         "80"
     } else {
@@ -341,9 +325,7 @@ pub(crate) fn budget(object: &Value, now: i64) -> Vec<Value> {
 
 pub(crate) fn quota(object: &Value, now: i64) -> Vec<Value> {
     let part = |limits: bool| {
-        let parts: Vec<String> = map(object, "status.hard")
-            .into_iter()
-            .flatten()
+        let parts: Vec<String> = entries(object, "status.hard")
             .filter(|(name, _)| name.starts_with("limits.") == limits)
             .map(|(name, hard)| {
                 let used = at(object, "status.used")

@@ -3,20 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{age, or_none};
-use crate::object::{at, flag, list, map, text};
-
-fn access_modes(modes: &[Value]) -> String {
-    let known = [
-        ("ReadWriteOnce", "RWO"),
-        ("ReadOnlyMany", "ROX"),
-        ("ReadWriteMany", "RWX"),
-        ("ReadWriteOncePod", "RWOP"),
-    ];
-    let present = known
-        .iter()
-        .filter(|(long, _)| modes.iter().any(|mode| mode == long));
-    Vec::from_iter(present.map(|(_, short)| *short)).join(",")
-}
+use crate::object::{at, flag, list, map, strings, text};
+use crate::volumes::access_modes;
 
 pub(crate) fn volume(object: &Value, now: i64) -> Vec<Value> {
     let claim = match map(object, "spec.claimRef") {
@@ -94,9 +82,7 @@ pub(crate) fn driver(object: &Value, now: i64) -> Vec<Value> {
     let audiences = list(object, "spec.tokenRequests")
         .iter()
         .map(|request| text(request, "audience"));
-    let modes = list(object, "spec.volumeLifecycleModes")
-        .iter()
-        .filter_map(Value::as_str);
+    let modes = strings(object, "spec.volumeLifecycleModes");
     vec![
         json!(flag(object, "spec.attachRequired")),
         json!(flag(object, "spec.podInfoOnMount")),

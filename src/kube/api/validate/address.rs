@@ -2,6 +2,8 @@
 
 use core::net::{IpAddr, Ipv4Addr};
 
+use ipnet::IpNet;
+
 use super::field::Field;
 
 /// Reads an address as Go's older parser does, which takes `010.0.0.1` for `10.0.0.1`.
@@ -37,75 +39,36 @@ pub(super) fn ip(field: &Field<'_>) -> Option<IpAddr> {
     Some(ip)
 }
 
-/// A CIDR block: an address and a prefix length.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Block {
-    start: IpAddr,
-    bits: u32,
+/// Reads a CIDR block with a [`parse_sloppy`] address, and keeps its host bits.
+fn sloppy_cidr(text: &str) -> Option<IpNet> {
+    let (address, length) = text.split_once('/')?;
+    let length = length.parse().ok().filter(|_| !length.starts_with('+'))?;
+    IpNet::new(parse_sloppy(address)?, length).ok()
 }
 
-impl Block {
-    fn parse(text: &str) -> Option<(IpAddr, Block)> {
-        let (address, length) = text.split_once('/')?;
-        let ip = parse_sloppy(address)?;
-        if length.is_empty() || !length.bytes().all(|b| b.is_ascii_digit()) {
-            return None;
-        }
-        let bits: u32 = length.parse().ok()?;
-        let start = match ip {
-            IpAddr::V4(ip) if bits <= 32 => {
-                IpAddr::from(Ipv4Addr::from(u32::from(ip) & mask(bits, 32) as u32))
-            }
-            IpAddr::V6(ip) if bits <= 128 => {
-                IpAddr::from(core::net::Ipv6Addr::from(u128::from(ip) & mask(bits, 128)))
-            }
-            _ => return None,
-        };
-        Some((ip, Block { start, bits }))
-    }
-
-    /// Whether `other` is a strict subset of this block.
-    pub(super) fn has_within(self, other: Block) -> bool {
-        let inside = match (self.start, other.start) {
-            (IpAddr::V4(a), IpAddr::V4(b)) => {
-                u32::from(a) == u32::from(b) & mask(self.bits, 32) as u32
-            }
-            (IpAddr::V6(a), IpAddr::V6(b)) => u128::from(a) == u128::from(b) & mask(self.bits, 128),
-            _ => false,
-        };
-        inside && self.bits < other.bits
-    }
-
-    /// Whether this is an IPv6 block.
-    pub(super) fn is_v6(self) -> bool {
-        self.start.is_ipv6()
-    }
-}
-
-/// The first `bits` of `width` bits.
-fn mask(bits: u32, width: u32) -> u128 {
-    let all = u128::MAX >> (128 - width);
-    all & !all.checked_shr(bits).unwrap_or(0)
+/// Whether `part` is a strict subset of `whole`.
+pub(super) fn is_strict_subset(part: IpNet, whole: IpNet) -> bool {
+    whole.contains(&part) && whole.prefix_len() < part.prefix_len()
 }
 
 /// Requires a CIDR block such as `10.0.0.0/24`. Existing values, listed in `known`, stay valid.
 /// Returns the block if it can be parsed at all.
-pub(super) fn cidr(field: &Field<'_>, known: &[&str]) -> Option<Block> {
+pub(super) fn cidr(field: &Field<'_>, known: &[&str]) -> Option<IpNet> {
     let text = field.text();
-    let parsed = Block::parse(text);
+    let parsed = sloppy_cidr(text);
     if known.contains(&text) {
-        return parsed.map(|(_, block)| block);
+        return parsed;
     }
-    let Some((ip, block)) = parsed else {
+    let Some(block) = parsed else {
         field.invalid("must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
         return None;
     };
     let (address, length) = text.split_once('/').unwrap_or((text, ""));
     if address.parse::<IpAddr>().is_err() || (length.starts_with('0') && length != "0") {
         field.invalid("must not have leading 0s in IP or prefix length");
-    } else if is_ipv4_mapped(ip) {
+    } else if is_ipv4_mapped(block.addr()) {
         field.invalid("must not have an IPv4-mapped IPv6 address");
-    } else if ip != block.start {
+    } else if block != block.trunc() {
         field.invalid("must not have bits set beyond the prefix length");
     }
     Some(block)
@@ -180,11 +143,11 @@ pub(super) fn warn_unless_canonical(field: &Field<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use super::Block;
+    use super::{is_strict_subset, sloppy_cidr};
 
     #[test]
     fn a_cidr_block_contains_its_strict_subsets() {
-        let block = |text: &str| Block::parse(text).expect(text).1;
+        let block = |text: &str| sloppy_cidr(text).expect(text);
         for (outer, inner, within) in [
             ("10.0.0.0/8", "10.1.0.0/16", true),
             ("10.0.0.0/8", "10.0.0.0/8", false),
@@ -194,13 +157,13 @@ mod tests {
             ("2001:db8::/64", "2001:db8::1/128", true),
         ] {
             assert_eq!(
-                block(outer).has_within(block(inner)),
+                is_strict_subset(block(inner), block(outer)),
                 within,
                 "{outer} {inner}"
             );
         }
         for bad in ["10.0.0.0", "10.0.0.0/33", "10.0.0.0/+8", "x/8", "::/129"] {
-            assert_eq!(Block::parse(bad), None, "{bad}");
+            assert_eq!(sloppy_cidr(bad), None, "{bad}");
         }
     }
 }

@@ -1,6 +1,5 @@
 //! Validation of ConfigMaps and Secrets. (`pkg/apis/core/validation`, 1.37.)
 
-use base64::Engine as _;
 use serde_json::Value;
 
 use super::field::Field;
@@ -66,7 +65,7 @@ fn immutable_data(object: &Field<'_>, fields: &[&str]) {
 
 fn bytes(value: &Value) -> Vec<u8> {
     let text = value.as_str().unwrap_or("");
-    let decoded = base64::engine::general_purpose::STANDARD.decode(text);
+    let decoded = go::base64::decode(text);
     decoded.unwrap_or_default()
 }
 

@@ -88,7 +88,7 @@ fn ip_block(block: &Field<'_>, known: &[&str]) {
     };
     for except in block.items("except") {
         if let Some(part) = cidr(&except, known)
-            && !whole.has_within(part)
+            && !super::address::is_strict_subset(part, whole)
         {
             except.invalid("must be a strict subset of `cidr`");
         }

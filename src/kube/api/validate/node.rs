@@ -17,7 +17,9 @@ pub(crate) fn node(node: &Field<'_>) {
     features(node);
     let (list, blocks) = (node.at("spec.podCIDRs"), node.items("spec.podCIDRs"));
     let parsed: Vec<_> = blocks.iter().map(|block| cidr(block, &[])).collect();
-    if blocks.len() > 1 && !matches!(parsed[..], [Some(a), Some(b)] if a.is_v6() != b.is_v6()) {
+    if blocks.len() > 1
+        && !matches!(parsed[..], [Some(a), Some(b)] if a.addr().is_ipv6() != b.addr().is_ipv6())
+    {
         if let Some(index) = parsed.iter().position(Option::is_none) {
             let bad = blocks[index].text();
             list.internal_error(&format!("invalid PodCIDRs. failed to check with dual stack with error:invalid CIDR[{index}]: <nil> (invalid CIDR address: {bad})"));

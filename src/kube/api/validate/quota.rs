@@ -11,7 +11,7 @@ use crate::object::at;
 use crate::quantity::Quantity;
 
 /// Object count resources, which must be integers.
-const COUNT_RESOURCES: [&str; 9] = [
+pub(super) const COUNT_RESOURCES: [&str; 9] = [
     "pods",
     "resourcequotas",
     "services",

@@ -155,7 +155,7 @@ pub(super) fn is_native(name: &str) -> bool {
 
 /// Checks the name of any resource. Returns whether it is valid.
 pub(super) fn resource_name(name: &str, amount: &Field<'_>) -> bool {
-    const STANDARD: [&str; 20] = [
+    const STANDARD: [&str; 11] = [
         "cpu",
         "memory",
         "ephemeral-storage",
@@ -165,17 +165,8 @@ pub(super) fn resource_name(name: &str, amount: &Field<'_>) -> bool {
         "limits.cpu",
         "limits.memory",
         "limits.ephemeral-storage",
-        "pods",
-        "resourcequotas",
-        "services",
-        "replicationcontrollers",
-        "secrets",
-        "configmaps",
-        "persistentvolumeclaims",
         "storage",
         "requests.storage",
-        "services.nodeports",
-        "services.loadbalancers",
     ];
     let shown = Value::from(name);
     let problems = qualified_name(name);
@@ -185,7 +176,8 @@ pub(super) fn resource_name(name: &str, amount: &Field<'_>) -> bool {
     let standard = name.contains('/')
         || is_huge_pages(name)
         || name.starts_with("requests.hugepages-")
-        || STANDARD.contains(&name);
+        || STANDARD.contains(&name)
+        || super::quota::COUNT_RESOURCES.contains(&name);
     if problems.is_empty() && !standard {
         amount.invalid_as(
             &shown,

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::field::Field;
 use super::names::{dns_label, dns_subdomain, label_value, qualified_name};
-use crate::object::{at, list, map, text};
+use crate::object::{at, entries, list, text};
 
 /// The effects of taints.
 const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
@@ -164,9 +164,7 @@ fn label_keys(term: &Field<'_>) {
         }
     }
     let wanted = list(term.value, "matchLabelKeys");
-    let mut known: HashSet<&str> = map(selector, "matchLabels")
-        .into_iter()
-        .flatten()
+    let mut known: HashSet<&str> = entries(selector, "matchLabels")
         .map(|(key, _)| key.as_str())
         .collect();
     for rule in list(selector, "matchExpressions") {

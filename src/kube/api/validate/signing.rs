@@ -1,6 +1,5 @@
 //! Validation of CertificateSigningRequests. (`pkg/apis/certificates/validation`, 1.37.)
 
-use base64::Engine as _;
 use pki::signing::Request;
 use x509_parser::pem::Pem;
 
@@ -38,7 +37,7 @@ const USAGES: [&str; 23] = [
 /// A CertificateSigningRequest.
 pub(crate) fn request(request: &Field<'_>) {
     let spec = request.at("spec");
-    let pem = base64::engine::general_purpose::STANDARD.decode(spec.text_at("request"));
+    let pem = go::base64::decode(spec.text_at("request"));
     let parsed = pem
         .map_err(|e| e.to_string())
         .and_then(|pem| Request::parse(&pem));
@@ -180,9 +179,7 @@ fn compare_condition_count(request: &Field<'_>, kind: &str) -> std::cmp::Orderin
 
 /// The PEM blocks in a base64 field.
 pub(super) fn pem_blocks(encoded: &str) -> Vec<Pem> {
-    let bytes = base64::engine::general_purpose::STANDARD
-        .decode(encoded)
-        .unwrap_or_default();
+    let bytes = go::base64::decode(encoded).unwrap_or_default();
     Pem::iter_from_buffer(&bytes)
         .map_while(Result::ok)
         .collect()
@@ -210,13 +207,12 @@ fn certificates(encoded: &str) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::request;
-    use base64::Engine as _;
     use serde_json::{Value, json};
 
     const GOOD: &str = include_str!("../../pki/signing/two-groups.csr");
 
     fn said(change: impl FnOnce(&mut Value)) -> Vec<String> {
-        let text = base64::engine::general_purpose::STANDARD.encode(GOOD);
+        let text = go::base64::encode(GOOD);
         let mut object = json!({"spec": {"request": text, "usages": ["client auth"],
             "signerName": "kubernetes.io/kube-apiserver-client"}});
         change(&mut object["spec"]);

@@ -1,6 +1,5 @@
 //! CertificateApproval, CertificateSigning and CertificateSubjectRestriction.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use kube_api::object::{at, text};
 use pki::signing;
 use serde_json::Value;
@@ -56,5 +55,5 @@ pub async fn subject(request: &Request<'_>, csr: &Value) -> Verdict {
 
 /// The PKCS #10 request; `None` if it is malformed, which validation reports.
 pub fn parse(csr: &Value) -> Option<signing::Request> {
-    signing::Request::parse(&STANDARD.decode(text(csr, "spec.request")).ok()?).ok()
+    signing::Request::parse(&go::base64::decode(text(csr, "spec.request")).ok()?).ok()
 }

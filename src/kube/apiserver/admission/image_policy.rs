@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kube_api::object::{flag, list, map, text};
+use kube_api::object::{entries, flag, list, text};
 use serde_json::{Value, json};
 
 use super::{Request, Verdict};
@@ -49,7 +49,7 @@ pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
         .collect();
     let mut review = json!({"apiVersion": "imagepolicy.k8s.io/v1alpha1", "kind": "ImageReview", "metadata": {},
         "spec": {"containers": images, "namespace": request.namespace}, "status": {"allowed": false}});
-    for (key, value) in map(pod, "metadata.annotations").into_iter().flatten() {
+    for (key, value) in entries(pod, "metadata.annotations") {
         if key.contains(".image-policy.k8s.io/") {
             review["spec"]["annotations"][key] = value.clone();
         }
@@ -69,7 +69,7 @@ pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
         }
         Err(error) => return Err(request.forbidden(error)),
     };
-    for (key, value) in map(&status, "auditAnnotations").into_iter().flatten() {
+    for (key, value) in entries(&status, "auditAnnotations") {
         request
             .notes
             .annotate(&format!("{PREFIX}/{key}"), value.as_str().unwrap_or(""));

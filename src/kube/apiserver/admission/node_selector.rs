@@ -1,6 +1,6 @@
 //! PodNodeSelector: a namespace's annotation confines its Pods to certain nodes.
 
-use kube_api::object::{at, map, text};
+use kube_api::object::{at, entries, text};
 use kube_api::resources::NAMESPACES;
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
         *slot = json!(value);
     }
     let allowed = parse(text(config, request.namespace))?;
-    let mut labels = map(pod, "spec.nodeSelector").into_iter().flatten();
+    let mut labels = entries(pod, "spec.nodeSelector");
     if !allowed.is_empty()
         && labels.any(|(key, value)| !allowed.contains(&(key, value.as_str().unwrap_or(""))))
     {

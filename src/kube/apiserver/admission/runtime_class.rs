@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kube_api::object::{at, list, map, set};
+use kube_api::object::{at, entries, list, map, set};
 use kube_api::resources::RUNTIME_CLASSES;
 use serde_json::Value;
 
@@ -32,7 +32,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
         }
         set(pod, "spec.overhead", overhead.clone().into());
     }
-    for (key, value) in map(&class, "scheduling.nodeSelector").into_iter().flatten() {
+    for (key, value) in entries(&class, "scheduling.nodeSelector") {
         let slot = &mut pod["spec"]["nodeSelector"][key];
         if let (Some(own), Some(value)) = (slot.as_str(), value.as_str())
             && own != value

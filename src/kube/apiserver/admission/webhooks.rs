@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use go::quote;
 use kube_api::kubeconfig::ResolvedContext;
-use kube_api::object::{self, at, flag, int, list, map, strings, text};
+use kube_api::object::{self, at, entries, flag, int, list, map, strings, text};
 use kube_api::resources::{self, NAMESPACES, Resource};
 use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
@@ -127,7 +126,7 @@ async fn call(
     for warning in strings(&response, "warnings") {
         request.notes.warn(warning.to_owned());
     }
-    for (key, value) in map(&response, "auditAnnotations").into_iter().flatten() {
+    for (key, value) in entries(&response, "auditAnnotations") {
         request
             .notes
             .annotate(&format!("{name}/{key}"), value.as_str().unwrap_or(""));
@@ -278,7 +277,7 @@ fn review_request(request: &Request<'_>, uid: &str, new: &Value) -> Value {
         ("requestSubResource", request.subresource),
     ]);
     let api_version = text(subject, "apiVersion");
-    let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
+    let (group, version) = kube_api::resources::split_api_version(api_version);
     for [kind_field, resource_field] in [["kind", "resource"], ["requestKind", "requestResource"]] {
         described[kind_field] =
             json!({"group": group, "version": version, "kind": subject["kind"]});
@@ -301,9 +300,7 @@ fn review_request(request: &Request<'_>, uid: &str, new: &Value) -> Value {
 
 /// Applies a response's JSON patch, if it has one.
 fn patch(request: &Request<'_>, hook: &Value, response: &Value, object: &mut Value) -> Verdict {
-    let bytes = STANDARD
-        .decode(text(response, "patch"))
-        .map_err(Failure::internal)?;
+    let bytes = go::base64::decode(text(response, "patch")).map_err(Failure::internal)?;
     if bytes.is_empty() || bytes == b"[]" {
         return Ok(());
     }

@@ -1,6 +1,5 @@
 //! Bootstrap tokens: `ID.SECRET`, stored in the Secret `kube-system/bootstrap-token-ID`.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use kube_api::object::{self, text};
 use kube_api::resources::SECRETS;
 use sha2::{Digest, Sha256};
@@ -22,9 +21,7 @@ pub async fn authenticate(caches: &Caches, token: &str) -> Option<User> {
         .find(&SECRETS, "kube-system", &format!("bootstrap-token-{id}"))
         .await?;
     let field = |key: &str| {
-        let bytes = STANDARD
-            .decode(text(&secret["data"], key))
-            .unwrap_or_default();
+        let bytes = go::base64::decode(text(&secret["data"], key)).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     };
     let (expiration, extra_groups) = (field("expiration"), field("auth-extra-groups"));

@@ -86,17 +86,14 @@ fn subject(certificate: &Certificate) -> Option<User> {
     let groups = subject
         .iter_organization()
         .filter_map(|group| group.as_str().ok());
-    let digest: String = Sha256::digest(certificate)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let digest = Sha256::digest(certificate);
     Some(User {
         name: subject.iter_common_name().last()?.as_str().ok()?.to_owned(),
         uid: String::new(),
         groups: groups.map(str::to_owned).collect(),
         extra: [(
             CREDENTIAL_ID.to_owned(),
-            vec![format!("X509SHA256={digest}")],
+            vec![format!("X509SHA256={digest:x}")],
         )]
         .into(),
     })

@@ -1,6 +1,5 @@
 //! Service account tokens, which are valid as long as the account and the bound object exist.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use component::token::{LEGACY_ISSUER, LEGACY_PREFIX, Tokens};
 use kube_api::object::{self, text};
 use kube_api::resources::{NODES, PODS, SECRETS, SERVICE_ACCOUNTS};
@@ -74,7 +73,7 @@ async fn check_secret(caches: &Caches, claims: &Value, token: &str) -> Result<Va
     let secret = secret
         .filter(|secret| !object::is_deleting(secret))
         .ok_or("Token has been invalidated")?;
-    if text(&secret, "data.token") != STANDARD.encode(token) {
+    if text(&secret, "data.token") != go::base64::encode(token) {
         return Err("Token does not match server's copy".into());
     }
     Ok(json!({"namespace": claim("namespace"), "serviceaccount":

@@ -6,7 +6,7 @@
 
 use std::sync::LazyLock;
 
-use kube_api::object::{self, map, text};
+use kube_api::object::{self, entries, text};
 use kube_api::resources::{PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS};
 use kube_api::selector::FieldSelector;
 use serde_json::Value;
@@ -167,9 +167,7 @@ fn needs_secret(volume: &Value, namespace: &str, name: &str) -> bool {
         "nodeExpandSecretRef",
     ];
     let default = text(volume, "spec.claimRef.namespace");
-    map(volume, "spec")
-        .into_iter()
-        .flatten()
+    entries(volume, "spec")
         .flat_map(|(_, source)| fields.map(|field| &source[field]))
         .any(|secret| {
             secret["name"] == name && secret["namespace"].as_str().unwrap_or(default) == namespace

@@ -1,6 +1,6 @@
 //! The Webhook mode, which sends a SubjectAccessReview to another server.
 
-use kube_api::object::{flag, text};
+use kube_api::object::{flag, set_nonempty, text};
 use serde_json::json;
 
 use super::{Attributes, Decision, non_empty};
@@ -23,9 +23,7 @@ impl Remote {
         } else {
             "group"
         }] = json!(user.groups);
-        if !user.extra.is_empty() {
-            spec["extra"] = json!(user.extra);
-        }
+        set_nonempty(&mut spec, "extra", json!(user.extra));
         if wanted.resource.is_empty() {
             spec["nonResourceAttributes"] =
                 non_empty(&[("path", &wanted.path), ("verb", &wanted.verb)]);

@@ -60,13 +60,8 @@ fn lease_name(host: &str) -> String {
         hash.update((part.len() as u16).to_be_bytes());
         hash.update(part);
     }
-    let bits = hash.finalize()[..16]
-        .iter()
-        .fold(0, |all, byte| all << 8 | u128::from(*byte));
-    let digit = |index: u32| {
-        char::from(b"abcdefghijklmnopqrstuvwxyz234567"[(bits << (5 * index) >> 123) as usize])
-    };
-    "apiserver-".chars().chain((0..26).map(digit)).collect()
+    let digits = data_encoding::BASE32_NOPAD.encode(&hash.finalize()[..16]);
+    format!("apiserver-{}", digits.to_lowercase())
 }
 
 fn authentication(flags: &Flags) -> Value {

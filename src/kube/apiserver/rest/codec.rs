@@ -1,5 +1,6 @@
 //! Reads request bodies: media types, kinds, `fieldValidation` and limits.
 
+use data_encoding::HEXLOWER;
 use go::json::{MAX_DEPTH, type_name};
 use kube_api::object::{self, text};
 use kube_api::resources::{EVICTIONS, Registry, Resource};
@@ -312,7 +313,7 @@ fn body_excerpt(bytes: &[u8]) -> String {
     let shown: String = match start {
         [] => "<empty>".into(),
         [b'{', ..] => String::from_utf8_lossy(start).into(),
-        _ => start.iter().map(|byte| format!("{byte:02x}")).collect(),
+        _ => HEXLOWER.encode(start),
     };
     shown + if rest.is_empty() { "" } else { " ..." }
 }

@@ -1,6 +1,5 @@
 //! API discovery: `/api`, `/apis`, resource lists, and the aggregated form.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, Response};
 use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, discovery};
 use serde_json::{Value, json};
@@ -53,7 +52,7 @@ fn resource_list(registry: &Registry, group: &str, version: &str) -> Option<Valu
                 }
                 None => format!("{}/{}/{}", stored.group, stored.version, stored.kind),
             });
-            entry["storageVersionHash"] = STANDARD.encode(&hash[..8]).into();
+            entry["storageVersionHash"] = go::base64::encode(&hash[..8]).into();
         }
     }
     if group.is_empty() {

@@ -245,7 +245,7 @@ fn read_configuration(
 /// E.g. `/v1, Kind=Pod`.
 fn type_name(object: &Value) -> String {
     let version = text(object, "apiVersion");
-    let (group, version) = version.split_once('/').unwrap_or(("", version));
+    let (group, version) = kube_api::resources::split_api_version(version);
     format!("{group}/{version}, Kind={}", text(object, "kind"))
 }
 

@@ -5,6 +5,7 @@
 use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 
+use ipnet::{IpAdd as _, Ipv4Net};
 use kube_api::object::{self, at, list, set, text};
 use kube_api::resources::{self, Resource};
 use kube_api::validate::FieldError;
@@ -14,10 +15,8 @@ use super::Context;
 use crate::status::Failure;
 
 /// Whether an address is in the network, and is neither its first nor its last.
-fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
-    let mask = u32::MAX.checked_shl(32 - u32::from(network.1)).unwrap_or(0);
-    let first = u32::from(network.0) & mask;
-    (first + 1..first | !mask).contains(&address.into())
+fn in_network(network: Ipv4Net, address: Ipv4Addr) -> bool {
+    network.network() < address && address < network.broadcast()
 }
 
 /// On update, keeps allocated values that the client omitted, and drops defaulted fields that the
@@ -278,12 +277,10 @@ fn offsets(size: u32, reserved: u32) -> impl Iterator<Item = u32> {
     (start..size).chain(reserved..start).chain(0..reserved)
 }
 
-fn free_address(network: (Ipv4Addr, u8), taken: &HashSet<String>) -> Option<Ipv4Addr> {
-    let size = 1u32
-        .checked_shl(32 - u32::from(network.1))
-        .unwrap_or(u32::MAX);
+fn free_address(network: Ipv4Net, taken: &HashSet<String>) -> Option<Ipv4Addr> {
+    let size = network.hostmask().to_bits().saturating_add(1);
     offsets(size, (size / 16).clamp(16, 256)).find_map(|offset| {
-        let address = Ipv4Addr::from(u32::from(network.0).wrapping_add(offset));
+        let address = network.network().saturating_add(offset);
         let usable = offset > 1 && offset + 1 < size;
         (usable && !taken.contains(&address.to_string())).then_some(address)
     })

@@ -31,16 +31,10 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Handl
         object::remove(&mut new, "status.nominatedNodeName");
         object::remove(&mut new, "metadata.resourceVersion");
         set(&mut new, "spec.nodeName", json!(node));
-        for (key, value) in object::map(&binding, "metadata.annotations")
-            .into_iter()
-            .flatten()
-        {
+        for (key, value) in object::entries(&binding, "metadata.annotations") {
             object::set_annotation(&mut new, key, value.as_str().unwrap_or(""));
         }
-        for (key, value) in object::map(&binding, "metadata.labels")
-            .into_iter()
-            .flatten()
-        {
+        for (key, value) in object::entries(&binding, "metadata.labels") {
             new["metadata"]["labels"][key] = json!(value.as_str().unwrap_or(""));
         }
         let time = kube_api::time::rfc3339(now());

@@ -99,7 +99,7 @@ async fn bind(context: &Context, reference: &Value) -> Result<Value, Failure> {
     }
     let [version, kind, name, uid] =
         ["apiVersion", "kind", "name", "uid"].map(|field| text(reference, field));
-    let (group, version) = version.split_once('/').unwrap_or(("", version));
+    let (group, version) = kube_api::resources::split_api_version(version);
     let resource = [&PODS, &SECRETS, &NODES]
         .into_iter()
         .find(|own| own.kind == kind && group.is_empty());

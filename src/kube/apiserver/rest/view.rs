@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use kube_api::apply::Writer;
-use kube_api::object::{self, at, int, set};
+use kube_api::object::{self, at, int, set, set_nonempty};
 use kube_api::resources::{Resource, SCALES};
 use kube_api::selector::selector_text;
 use kube_api::validate::FieldError;
@@ -66,9 +66,7 @@ pub fn to_client(context: &Context, resource: &Resource, object: &Value) -> Valu
     };
     let mut scale = SCALES.with_type_meta(&json!({"spec": {},
         "status": {"replicas": int(object, actual).unwrap_or(0)}}));
-    if !selector.is_empty() {
-        scale["status"]["selector"] = selector.into();
-    }
+    set_nonempty(&mut scale, "status.selector", selector);
     for field in [
         "name",
         "namespace",

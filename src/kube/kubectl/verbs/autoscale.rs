@@ -10,6 +10,7 @@ use crate::flags;
 use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::source::{self, ResolveOptions};
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use kube_api::resources;
 use serde_json::{Value, json};
 
@@ -56,15 +57,7 @@ async fn autoscale(cx: &Cx) -> Outcome {
     }
     let metrics = metrics(cx)?;
     let results = ResultPrinter::new(cx)?;
-    let (items, errors) = source::resolve(
-        cx,
-        cx.args(),
-        ResolveOptions {
-            by_selector: false,
-            fetch: true,
-        },
-    )
-    .await?;
+    let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::NAMED).await?;
     Error::collect(errors)?;
     let res = &resources::HORIZONTAL_POD_AUTOSCALERS;
     for item in items {
@@ -85,9 +78,7 @@ async fn autoscale(cx: &Cx) -> Outcome {
         if least > 0 {
             spec["minReplicas"] = Value::from(least);
         }
-        if !metrics.is_empty() {
-            spec["metrics"] = json!(metrics);
-        }
+        set_nonempty(&mut spec, "metrics", metrics.clone());
         let object = json!({
             "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
             "metadata": {"name": name}, "spec": spec,

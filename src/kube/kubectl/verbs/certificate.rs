@@ -108,7 +108,7 @@ async fn certificate(cx: &Cx) -> Outcome {
             {
                 return Ok(csr);
             }
-            let now = kube_api::time::rfc3339(crate::cx::now());
+            let now = kube_api::time::rfc3339(component::now());
             let condition = json!({"type": kind, "status": "True", "reason": reason, "message": message, "lastUpdateTime": now});
             if !csr["status"]["conditions"].is_array() {
                 csr["status"]["conditions"] = json!([]);

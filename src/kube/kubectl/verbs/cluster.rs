@@ -11,7 +11,7 @@ use crate::flags;
 use crate::mapping::SharedResource;
 use crate::print::{Format, tabwriter::LIST};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, text};
+use kube_api::object::{list, strings, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use owo_colors::Style;
@@ -181,12 +181,7 @@ async fn api_versions(cx: &Cx) -> Outcome {
         .flat_map(|g| list(g, "versions"))
         .map(|v| text(v, "groupVersion").to_owned())
         .collect();
-    versions.extend(
-        list(&core, "versions")
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_owned),
-    );
+    versions.extend(strings(&core, "versions").map(str::to_owned));
     versions.sort();
     write_out(&(versions.join("\n") + "\n"))
 }

@@ -75,11 +75,7 @@ fn path(cx: &Cx, item: &Item) -> String {
 /// # Errors
 /// The arguments are invalid or a request fails.
 pub async fn selected_objects(cx: &Cx) -> Outcome<Vec<Item>> {
-    let wanted = ResolveOptions {
-        by_selector: true,
-        fetch: true,
-    };
-    let (items, errors) = source::resolve(cx, cx.args(), wanted).await?;
+    let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await?;
     Error::collect(errors).map(|()| items)
 }
 

@@ -9,7 +9,7 @@ use crate::error::{Error, Outcome, fail};
 use crate::print::Format;
 use crate::{files, flags};
 use go::pflag::{Flag, FlagSet, Kind};
-use kube_api::object::{list, text};
+use kube_api::object::{list, strings, text};
 use serde_json::{Value, json};
 
 pub static KUBERC: Command = Command {
@@ -153,12 +153,7 @@ pub fn expand(words: &mut Vec<String>) -> Outcome<Value> {
     let Some((at, alias)) = found else {
         return Ok(Value::Null);
     };
-    let args = |field| {
-        list(alias, field)
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_owned)
-    };
+    let args = |field| strings(alias, field).map(str::to_owned);
     words.splice(
         at..=at,
         command_of(alias).into_iter().chain(args("prependArgs")),

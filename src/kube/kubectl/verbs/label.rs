@@ -12,6 +12,7 @@ use crate::print::{DryRun, ResultPrinter, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use kube_api::request::Target;
 use serde_json::{Map, Value, json};
 
@@ -296,9 +297,7 @@ async fn update_one(
     let version = cx.text("resource-version");
     let mut body = json!({"metadata": {field: patch}});
     record(cx, &mut body);
-    if !version.is_empty() {
-        body["metadata"]["resourceVersion"] = Value::from(version);
-    }
+    set_nonempty(&mut body, "metadata.resourceVersion", version);
     let path = with_dry_run(Target::new(item.path()), dry_run)
         .with("fieldManager", cx.text("field-manager"))
         .finish();

@@ -50,8 +50,7 @@ use serde_json::Value;
 
 pub use diff::as_diff_failure;
 
-/// The annotation in which `apply` keeps the configuration that it sent.
-pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub use kube_api::apply::LAST_APPLIED;
 
 /// kubectl itself. Its commands are in the order in which upstream's lists and suggests them.
 #[rustfmt::skip]

@@ -8,6 +8,7 @@ use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
 use http::{Request, Response, StatusCode, header};
+use kube_api::request::unescape;
 use net::http::{Body, Handler, Incoming, Server};
 use nix::sys::stat::{Mode, umask};
 use regex_lite::Regex;
@@ -193,19 +194,6 @@ impl Proxy {
         }
         Ok(response.map(Body::new))
     }
-}
-
-/// Decodes `%` escapes. Only ASCII matters to the filters.
-fn unescape(path: &str) -> String {
-    let mut parts = path.split('%');
-    let mut out = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        out += &match part.get(..2).map(|hex| u8::from_str_radix(hex, 16)) {
-            Some(Ok(byte)) => format!("{}{}", char::from(byte), &part[2..]),
-            _ => format!("%{part}"),
-        };
-    }
-    out
 }
 
 fn plain(status: StatusCode, text: &str) -> Response<Body> {

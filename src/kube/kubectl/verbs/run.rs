@@ -14,7 +14,7 @@ use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::record::record;
 use crate::source::{self, Item, ResolveOptions};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, text};
+use kube_api::object::{list, set_nonempty, text};
 use kube_api::resources;
 use serde_json::{Map, Value, json};
 
@@ -177,9 +177,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
             _ => json!({"name": key, "value": value}),
         });
     }
-    if !env.is_empty() {
-        container["env"] = Value::Array(env);
-    }
+    set_nonempty(&mut container, "env", env);
     match cx.text("image-pull-policy") {
         "" => {}
         policy @ ("Always" | "IfNotPresent" | "Never") => {
@@ -225,9 +223,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
         };
         annotations.insert(key.to_owned(), Value::from(value));
     }
-    if !annotations.is_empty() {
-        object["metadata"]["annotations"] = Value::Object(annotations);
-    }
+    set_nonempty(&mut object, "metadata.annotations", annotations);
     Ok(object)
 }
 
@@ -357,15 +353,7 @@ fn exposed(item: &Item) -> Outcome<Exposed> {
 /// The arguments are invalid or a request fails.
 async fn expose(cx: &Cx) -> Outcome {
     let results = ResultPrinter::new(cx)?;
-    let (items, errors) = source::resolve(
-        cx,
-        cx.args(),
-        ResolveOptions {
-            by_selector: false,
-            fetch: true,
-        },
-    )
-    .await?;
+    let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::NAMED).await?;
     Error::collect(errors)?;
     let affinity = cx.text("session-affinity");
     if !matches!(affinity, "" | "None" | "ClientIP") {
@@ -448,9 +436,7 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
         "spec": {"selector": selector},
         "status": {"loadBalancer": {}},
     });
-    if !ports.is_empty() {
-        service["spec"]["ports"] = Value::Array(ports);
-    }
+    set_nonempty(&mut service, "spec.ports", ports);
     let labels = match cx.text("labels") {
         "" => item.object["metadata"]["labels"].clone(),
         text => pairs(text)?,

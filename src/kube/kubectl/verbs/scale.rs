@@ -48,11 +48,7 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
-    let wanted = ResolveOptions {
-        by_selector: true,
-        fetch: true,
-    };
-    let (items, mut errors) = source::resolve(cx, cx.args(), wanted).await?;
+    let (items, mut errors) = source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await?;
     if items.is_empty() {
         Error::collect(errors)?;
         return fail("no objects passed to scale");

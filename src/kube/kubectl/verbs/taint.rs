@@ -11,7 +11,7 @@ use crate::print::{DryRun, ResultPrinter, dry_run};
 use crate::source::{self, Item};
 use crate::{discovery, mapping};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, text};
+use kube_api::object::{list, set_nonempty, text};
 use kube_api::{names, resources};
 use serde_json::{Value, json};
 
@@ -167,9 +167,7 @@ fn parse(spec: &str) -> Outcome<Value> {
         }
     }
     let mut taint = json!({"key": key, "effect": effect});
-    if !value.is_empty() {
-        taint["value"] = value.into();
-    }
+    set_nonempty(&mut taint, "value", value);
     Ok(taint)
 }
 

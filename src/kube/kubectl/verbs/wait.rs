@@ -189,15 +189,7 @@ async fn wait_for_creation(
     deadline: tokio::time::Instant,
 ) -> Outcome<(Vec<Item>, Vec<Error>)> {
     loop {
-        let (items, errors) = source::resolve(
-            cx,
-            cx.args(),
-            ResolveOptions {
-                by_selector: true,
-                fetch: true,
-            },
-        )
-        .await?;
+        let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await?;
         if errors.iter().any(|e| !e.is_not_found()) || (errors.is_empty() && !items.is_empty()) {
             return Ok((items, errors));
         }

@@ -1,7 +1,7 @@
 //! A certificate request's contents, ordered and titled as in `kubectl describe`.
 
 use super::{ADDRESS, DNS, EMAIL, Request, URI};
-use core::net::IpAddr;
+use crate::certificate::ip_address;
 use x509_parser::oid_registry::{OID_X509_POSTAL_CODE, OID_X509_STREET_ADDRESS};
 use x509_parser::prelude::{FromDer, X509Name};
 use x509_parser::x509::AttributeTypeAndValue;
@@ -62,12 +62,7 @@ fn given(mut parts: Vec<Part>) -> Vec<Part> {
 }
 
 fn shown(tag: u8, bytes: &[u8]) -> String {
-    let address = match (tag, bytes.len()) {
-        (ADDRESS, 4) => <[u8; 4]>::try_from(bytes).ok().map(IpAddr::from),
-        (ADDRESS, 16) => <[u8; 16]>::try_from(bytes).ok().map(IpAddr::from),
-        _ => None,
-    };
-    match address {
+    match ip_address(bytes).filter(|_| tag == ADDRESS) {
         Some(address) => address.to_string(),
         None => String::from_utf8_lossy(bytes).into_owned(),
     }

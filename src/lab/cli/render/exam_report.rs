@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use grade::{ExamReport, exam_report::ItemReport, verdict::points};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::{grades::verdict, tasks::MAX_LISTED_LABS};
 use crate::{
@@ -68,10 +69,7 @@ fn is_weak(item: &ItemReport) -> bool {
 
 /// One line per lab, with the tasks that were lost.
 fn table(exam_report: &ExamReport, page: Page) -> String {
-    let width = exam_report
-        .items
-        .iter()
-        .map(|item| item.lab.chars().count());
+    let width = exam_report.items.iter().map(|item| item.lab.len());
     let width = width.max().unwrap_or(0);
     let mut text = String::new();
     for item in &exam_report.items {
@@ -84,7 +82,7 @@ fn table(exam_report: &ExamReport, page: Page) -> String {
         let score = format!("{} of {} %", points(item.earned_hundredths), item.weight);
         let line = format!("{:<width$}  {score:>13}  ", item.lab);
         let left = page.columns.unwrap_or(usize::MAX);
-        let left = left.saturating_sub(line.chars().count());
+        let left = left.saturating_sub(line.width());
         let state = match state.starts_with("lost") {
             true => excerpt(&state, left),
             false => state,

@@ -8,6 +8,7 @@ use engine::{
     view::{LabView, Progress, TaskView},
 };
 use grade::verdict::points;
+use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     fit::{Part, excerpt, fit},
@@ -116,7 +117,7 @@ impl LabScreen<'_> {
             Some(_) => String::new(),
         };
         let about = format!("{} points{time}", self.lab.points());
-        let wide = self.lab.title.chars().count() + 2 + about.chars().count();
+        let wide = self.lab.title.width() + 2 + about.width();
         let gap = match self.page.columns {
             Some(columns) if columns < wide => "\n",
             _ => "  ",
@@ -181,7 +182,7 @@ impl LabScreen<'_> {
     /// One line per task.
     fn table(&self) -> String {
         let tasks = &self.lab.tasks;
-        let names = tasks.iter().map(|task| task.id.chars().count());
+        let names = tasks.iter().map(|task| task.id.len());
         let width = names.max().unwrap_or(0);
         let any = tasks
             .iter()
@@ -201,7 +202,7 @@ impl LabScreen<'_> {
                 task.points
             );
             let left = self.page.columns.unwrap_or(80);
-            let left = left.saturating_sub(line.chars().count());
+            let left = left.saturating_sub(line.width());
             let gist = self.page.paint.dim(&excerpt(&task.text, left));
             let _ = writeln!(text, "{}", format!("{line}{gist}").trim_end());
         }
@@ -251,7 +252,7 @@ impl LabScreen<'_> {
         };
         let line = format!("{:>3}  {:>2} %  {state:<7}  ", at + 1, place.weight);
         let left = self.page.columns.unwrap_or(usize::MAX);
-        let left = left.saturating_sub(line.chars().count());
+        let left = left.saturating_sub(line.width());
         let line = format!("{line}{}", excerpt(&place.title, left));
         match place.state {
             LabState::Here => self.page.paint.bold(&line),

@@ -62,11 +62,7 @@ fn measure(
 
 /// Times one run of `verify` in a child process.
 fn verify(dir: &Path) -> Result<Duration, Error> {
-    let io = |source| Error::Io {
-        what: "verify",
-        path: dir.to_owned(),
-        source,
-    };
+    let io = Error::io("verify", dir);
     let begun = Instant::now();
     let output = Command::new("/proc/self/exe")
         .arg("verify")

@@ -96,11 +96,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     );
     interrupt::install_handlers(&room, move || Some(goes_on.clone()))?;
     let script = (!interactive).then(input::Script::from_stdin).transpose();
-    let script = script.map_err(|source| Error::Io {
-        what: "read",
-        path: "standard input".into(),
-        source,
-    })?;
+    let script = script.map_err(Error::io("read", "standard input"))?;
     let mut candidate = Candidate {
         exam,
         interactive,
@@ -320,11 +316,7 @@ impl Candidate {
 
     fn shell(&self, running_lab: &RunningLab) -> Result<(Child, ScriptOutput), Error> {
         let node = running_lab.lab.home_node();
-        let failed = |source| Error::Io {
-            what: "open a shell on",
-            path: node.into(),
-            source,
-        };
+        let failed = Error::io("open a shell on", node);
         let Some(script) = &self.script else {
             let shell = running_lab.sandbox.shell(node)?.spawn().map_err(failed)?;
             return Ok((shell, ScriptOutput::default()));
@@ -405,11 +397,7 @@ fn grade_lab(running_lab: &RunningLab) -> Result<Report, Error> {
 
 fn print_report(exam_report: &ExamReport, format: Format, page: Page) -> Result<(), Error> {
     match format {
-        Format::Json => {
-            let text = serde_json::to_string_pretty(exam_report)
-                .map_err(|error| Error::Failed(error.to_string()))?;
-            println!("{text}");
-        }
+        Format::Json => print!("{}", crate::render::json(exam_report)?),
         Format::Text => print!("{}", render::render(exam_report, page)),
     }
     Ok(())

@@ -10,6 +10,7 @@ use grade::verdict::escape_controls;
 use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, model::Script};
 use serde::Serialize;
 use serde_json::json;
+use unicode_width::UnicodeWidthStr as _;
 
 use super::submissions::{workflow_data, workflow_property};
 use crate::{
@@ -73,9 +74,9 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
     }
     let text = match args.format {
         LintFormat::Text => render_text(&findings, labs),
-        LintFormat::Json => pretty(&json!(findings))?,
+        LintFormat::Json => crate::render::json(&json!(findings))?,
         LintFormat::Github => findings.iter().map(annotation).collect(),
-        LintFormat::Sarif => pretty(&sarif(&findings))?,
+        LintFormat::Sarif => crate::render::json(&sarif(&findings))?,
     };
     match args.format {
         LintFormat::Github => print::workflow_commands(&text),
@@ -117,14 +118,8 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
     for seed in 0..SEEDS {
         match grade::load(dir, seed) {
             Ok(lab) if seed == 0 => {
-                let text =
-                    lab_format::standard::read(dir, &dir.join("lab.toml")).map_err(|source| {
-                        Error::Io {
-                            what: "read",
-                            path: dir.join("lab.toml"),
-                            source,
-                        }
-                    })?;
+                let text = lab_format::standard::read(dir, &dir.join("lab.toml"))
+                    .map_err(Error::io("read", &dir.join("lab.toml")))?;
                 let mut found = Findings {
                     file: file.clone(),
                     text,
@@ -277,8 +272,7 @@ fn lint_tasks(lab: &Lab, found: &mut Findings) {
             );
         }
         // Paragraphs are reflowed, but indented blocks are printed verbatim.
-        let is_wide =
-            |line: &&str| line.starts_with("    ") && line.chars().count() > MAX_BLOCK_WIDTH;
+        let is_wide = |line: &&str| line.starts_with("    ") && line.width() > MAX_BLOCK_WIDTH;
         if let Some(line) = task.text.lines().find(is_wide) {
             found.warn(
                 "wide-block",
@@ -306,11 +300,7 @@ fn lint_tasks(lab: &Lab, found: &mut Findings) {
 /// Checks a script's syntax with `bash -n`.
 fn check_script(lab: &Lab, script: &Script, found: &mut Findings) -> Result<(), Error> {
     let path = lab.dir.join(&script.file);
-    let to_error = |source| Error::Io {
-        what: "run",
-        path: "bash".into(),
-        source,
-    };
+    let to_error = Error::io("run", "bash");
     let text = lab_format::standard::read(&lab.dir, &path).map_err(to_error)?;
     let mut bash = Command::new("bash")
         .arg("-n")
@@ -376,12 +366,6 @@ fn annotation(found: &Finding) -> String {
         workflow_property(&found.rule),
         workflow_data(&found.message)
     )
-}
-
-fn pretty(value: &serde_json::Value) -> Result<String, Error> {
-    serde_json::to_string_pretty(value)
-        .map(|text| text + "\n")
-        .map_err(|error| Error::Failed(error.to_string()))
 }
 
 /// The findings as a SARIF 2.1.0 log (OASIS, section 3.13).

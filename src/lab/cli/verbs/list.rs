@@ -45,9 +45,7 @@ pub struct Row {
 pub fn run(args: &List) -> Result<u8, Error> {
     let rows = rows()?;
     if args.format == Format::Json {
-        let text = serde_json::to_string_pretty(&rows)
-            .map_err(|error| Error::Failed(error.to_string()))?;
-        println!("{text}");
+        print!("{}", crate::render::json(&rows)?);
         return Ok(status::DONE);
     }
     // List the labs even if `order.toml` is invalid.

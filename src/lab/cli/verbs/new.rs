@@ -102,11 +102,7 @@ pub fn run(args: &New) -> Result<u8, Error> {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Error> {
-    let io = |source| Error::Io {
-        what: "write",
-        path: path.to_owned(),
-        source,
-    };
+    let io = Error::io("write", path);
     if let Some(dir) = path.parent() {
         fs::create_dir_all(dir).map_err(io)?;
     }

@@ -75,11 +75,7 @@ pub fn run(format: Format) -> Result<u8, Error> {
     let order = find::order().unwrap_or_default();
     let overview = overview(&rows, &order);
     match format {
-        Format::Json => {
-            let text = serde_json::to_string_pretty(&overview)
-                .map_err(|error| Error::Failed(error.to_string()))?;
-            println!("{text}");
-        }
+        Format::Json => print!("{}", crate::render::json(&overview)?),
         Format::Text => print!("{}", render_text(&overview, &rows, Page::for_stdout())),
     }
     Ok(status::DONE)

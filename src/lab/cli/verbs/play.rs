@@ -14,6 +14,7 @@ use engine::{
     session::{Session, seed_or_random},
     view::{LabView, Progress},
 };
+use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     args::Play,
@@ -69,11 +70,10 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     let played = screen
         .show(begin.as_bytes())
         .and_then(|()| run_steps(&running_lab, &steps, &mut screen, paint));
-    played.map_err(|source| Error::Io {
-        what: "run the solution on",
-        path: running_lab.lab.home_node().into(),
-        source,
-    })?;
+    played.map_err(Error::io(
+        "run the solution on",
+        running_lab.lab.home_node(),
+    ))?;
     let report = with_progress("checking", |on_event| running_lab.check(on_event))?;
     let text = render::report(
         &report,
@@ -155,7 +155,7 @@ impl Pager {
     fn show(&mut self, mut text: &[u8]) -> io::Result<()> {
         while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
             self.out.write_all(&text[..=end])?;
-            self.column += String::from_utf8_lossy(&text[..end]).chars().count();
+            self.column += String::from_utf8_lossy(&text[..end]).width();
             text = &text[end + 1..];
             // A long line wraps onto several rows.
             self.lines += 1 + self.column.saturating_sub(1) / self.columns;
@@ -165,7 +165,7 @@ impl Pager {
             }
         }
         self.out.write_all(text)?;
-        self.column += String::from_utf8_lossy(text).chars().count();
+        self.column += String::from_utf8_lossy(text).width();
         self.out.flush()
     }
 

@@ -20,8 +20,6 @@ pub fn run(args: &Schema) -> Result<u8, Error> {
             return Ok(status::DONE);
         }
     };
-    let text =
-        serde_json::to_string_pretty(&schema).map_err(|error| Error::Failed(error.to_string()))?;
-    println!("{text}");
+    print!("{}", crate::render::json(&schema)?);
     Ok(status::DONE)
 }

@@ -58,11 +58,7 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
         } else {
             sandbox.command(node, &Exec::new(["bash", "-s"]))?
         };
-        let failed = |source| Error::Io {
-            what: "open a shell on",
-            path: node.into(),
-            source,
-        };
+        let failed = Error::io("open a shell on", node);
         let mut output = ScriptOutput::default();
         if !interactive {
             let script = Script::from_stdin().map_err(failed)?;

@@ -200,11 +200,9 @@ fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error
         loop {
             let boots = reboot::boots(&running_lab.sandbox)?;
             let mut shell = running_lab.sandbox.shell(running_lab.lab.home_node())?;
-            let mut child = shell.spawn().map_err(|source| Error::Io {
-                what: "open a shell on",
-                path: running_lab.lab.home_node().into(),
-                source,
-            })?;
+            let mut child = shell
+                .spawn()
+                .map_err(Error::io("open a shell on", running_lab.lab.home_node()))?;
             wait(&mut child, control, &running_lab.sandbox)?;
             if control.any() {
                 return Ok(());
@@ -218,11 +216,7 @@ fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error
 
 /// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
 fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<(), Error> {
-    let to_error = |source| Error::Io {
-        what: "wait for",
-        path: "the shell".into(),
-        source,
-    };
+    let to_error = Error::io("wait for", "the shell");
     loop {
         if child.try_wait().map_err(to_error)?.is_some() {
             return Ok(());
@@ -296,11 +290,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     let mut command = running_lab
         .sandbox
         .command(running_lab.lab.home_node(), &running_lab.script_shell())?;
-    let failed = |source| Error::Io {
-        what: "run the script on",
-        path: running_lab.lab.home_node().into(),
-        source,
-    };
+    let failed = Error::io("run the script on", running_lab.lab.home_node());
     let script = input::Script::from_stdin().map_err(failed)?;
     script.connect(&mut command).map_err(failed)?;
     // With JSON, standard output is for the grade.
@@ -369,11 +359,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     };
     io::stdout()
         .write_all(print::printable(&text, Page::for_stdout().paint).as_bytes())
-        .map_err(|source| Error::Io {
-            what: "write to",
-            path: "standard output".into(),
-            source,
-        })?;
+        .map_err(Error::io("write to", "standard output"))?;
     if args.discard {
         running_lab.sandbox.stop()?;
         running_lab.session.remove()?;

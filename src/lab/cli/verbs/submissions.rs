@@ -113,10 +113,7 @@ fn render_text(graded: &Graded) -> String {
 }
 
 fn origin(graded: &Graded) -> String {
-    format!(
-        "Lab {}, seed {} ({}).\n",
-        graded.lab, graded.seed, graded.provenance
-    )
+    graded.provenance.origin(&graded.lab, graded.seed) + ".\n"
 }
 
 /// A line with the submission's hash; empty if it wasn't read.

@@ -86,11 +86,7 @@ pub fn serving<T>(
 ) -> Result<T, Error> {
     let socket = running_lab.session.socket();
     let opened = listen(&socket).and_then(|listener| Ok((listener, io::pipe()?)));
-    let (listener, (done, working)) = opened.map_err(|source| Error::Io {
-        what: "listen on",
-        path: socket,
-        source,
-    })?;
+    let (listener, (done, working)) = opened.map_err(Error::io("listen on", &socket))?;
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
         scope.spawn(|| serve(&listener, running_lab, control, &done));

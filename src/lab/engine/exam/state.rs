@@ -65,11 +65,7 @@ pub fn save_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
     let dir = path.parent().unwrap_or(at);
     fs::create_dir_all(dir)
         .and_then(|()| state_file::replace(&path, &text))
-        .map_err(|source| Error::Io {
-            what: "write",
-            path: path.clone(),
-            source,
-        })?;
+        .map_err(Error::io("write", &path))?;
     Ok(path)
 }
 
@@ -145,11 +141,7 @@ impl ExamState {
         let path = file(room);
         let text =
             serde_json::to_vec_pretty(self).map_err(|error| Error::Failed(error.to_string()))?;
-        state_file::replace(&path, &text).map_err(|source| Error::Io {
-            what: "write",
-            path,
-            source,
-        })
+        state_file::replace(&path, &text).map_err(Error::io("write", &path))
     }
 
     /// What the student sees of each lab in `pack`.

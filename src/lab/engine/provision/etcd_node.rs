@@ -4,9 +4,10 @@
 
 use std::net::Ipv4Addr;
 
+use pki::cluster::ClusterPki;
 use sandbox::{Account, Directory, File, NodeSpec};
 
-use super::{Error, initial_cluster, pair_files, pki::ClusterPki};
+use super::{Error, initial_cluster, pair_files};
 
 const DATA_DIR: &str = "/var/lib/etcd";
 const UNIT: &str = "etcd.service";
@@ -48,7 +49,7 @@ pub fn prepare(node: &mut NodeSpec, pki: &ClusterPki, uid: u32) -> Result<(), Er
     });
     let mut files = vec![File::new(
         "/etc/kubernetes/pki/etcd/ca.crt",
-        pki.etcd.pair.cert.clone(),
+        pki.etcd.cert.clone(),
     )];
     for (name, pair) in pki.member(&node.name, node.address)? {
         files.extend(pair_files(name, &pair));

@@ -2,12 +2,10 @@
 
 use std::net::Ipv4Addr;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-
-use super::pki::Pair;
+use pki::certificate::Pair;
 
 fn config(ca: &str, api: Ipv4Addr, context_user: &str, user_name: &str, user: &str) -> String {
-    let ca = STANDARD.encode(ca);
+    let ca = go::base64::encode(ca);
     format!(
         "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: {ca}\n    \
          server: https://{api}:6443\n  name: kubernetes\ncontexts:\n- context:\n    \
@@ -21,8 +19,8 @@ fn config(ca: &str, api: Ipv4Addr, context_user: &str, user_name: &str, user: &s
 pub fn embedded(ca: &str, api: Ipv4Addr, user: &str, pair: &Pair) -> String {
     let login = format!(
         "    client-certificate-data: {}\n    client-key-data: {}\n",
-        STANDARD.encode(&pair.cert),
-        STANDARD.encode(&pair.key)
+        go::base64::encode(&pair.cert),
+        go::base64::encode(&pair.key)
     );
     config(ca, api, user, user, &login)
 }

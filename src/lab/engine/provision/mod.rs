@@ -5,7 +5,6 @@ pub mod addons;
 mod etcd_node;
 mod kubeconfig;
 mod manifests;
-mod pki;
 mod runtime;
 mod uploads;
 
@@ -13,11 +12,12 @@ use std::{net::Ipv4Addr, path::PathBuf};
 
 use kube_api::version::{NODE_FILE, Version};
 use lab_format::model::{Lab, Spare};
+use pki::certificate::{CertificateError, Pair};
+use pki::cluster::ClusterPki;
 use sandbox::{Directory, File, HostBind, NodeSpec, SandboxSpec};
 use time::OffsetDateTime;
 
 use crate::session::{BinaryOverrides, Session};
-use pki::{ClusterPki, Pair};
 pub use uploads::uploads;
 
 const POD_SUBNET: &str = "10.244.0.0/16";
@@ -103,7 +103,7 @@ pub struct Step {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("could not create the cluster's certificates: {0}")]
-    Certificates(#[from] rcgen::Error),
+    Certificates(#[from] CertificateError),
     #[error("could not write {}: {source}", path.display())]
     Write {
         path: PathBuf,
@@ -123,7 +123,7 @@ pub fn nodes(
     now: OffsetDateTime,
 ) -> Result<SandboxSpec, Error> {
     let mut sandbox = SandboxSpec::new(session.sandbox_dir());
-    let pki = ClusterPki::new(now)?;
+    let pki = ClusterPki::new(now.unix_timestamp())?;
     save_grader_certificates(session, &pki)?;
     let cluster = lab.cluster;
     let version = cluster.kubernetes.0;
@@ -174,7 +174,7 @@ pub fn nodes(
         let pki_dir = "/etc/kubernetes/pki";
         node.files.push(File::new(
             format!("{pki_dir}/ca.crt"),
-            pki.kubernetes.pair.cert.clone(),
+            pki.kubernetes.cert.clone(),
         ));
         node.files
             .extend(kubelet_files(&pki, name, *address, api, false)?);
@@ -312,10 +312,10 @@ fn control_plane_files(
         // The authority's key stays with the members.
         files.push(File::new(
             "/etc/kubernetes/pki/etcd/ca.crt",
-            pki.etcd.pair.cert.clone(),
+            pki.etcd.cert.clone(),
         ));
     }
-    for (name, pair) in pki.control_plane(name, address)? {
+    for (name, pair) in pki.control_plane(name, address, SERVICE_ADDRESS)? {
         files.extend(pair_files(name, &pair));
     }
     files.push(
@@ -332,7 +332,7 @@ fn control_plane_files(
     let config = |user: &str, group: &str| -> Result<String, Error> {
         let pair = pki.user(user, group)?;
         Ok(kubeconfig::embedded(
-            &pki.kubernetes.pair.cert,
+            &pki.kubernetes.cert,
             address,
             user,
             &pair,
@@ -390,7 +390,7 @@ fn stacked_member_files(
     members: &[(String, Ipv4Addr)],
 ) -> Result<Vec<File>, Error> {
     let mut files = Vec::new();
-    files.extend(pair_files("etcd/ca", &pki.etcd.pair));
+    files.extend(pair_files("etcd/ca", &pki.etcd));
     for (file, pair) in pki.member(name, address)? {
         files.extend(pair_files(file, &pair));
     }
@@ -423,7 +423,7 @@ fn kubelet_files(
 ) -> Result<Vec<File>, Error> {
     let client = pki.user(&format!("system:node:{name}"), "system:nodes")?;
     let server = pki.kubelet_server(name, address)?;
-    let conf = kubeconfig::kubelet(&pki.kubernetes.pair.cert, api, name);
+    let conf = kubeconfig::kubelet(&pki.kubernetes.cert, api, name);
     let register = match control_plane {
         true => {
             "registerWithTaints:\n- effect: NoSchedule\n  \
@@ -473,10 +473,10 @@ fn save_grader_certificates(session: &Session, pki: &ClusterPki) -> Result<(), E
     let etcd = pki.etcd_user("kubedrill-grader")?;
     let api = pki.user("kubedrill-grader", "system:masters")?;
     let texts = [
-        &pki.etcd.pair.cert,
+        &pki.etcd.cert,
         &etcd.cert,
         &etcd.key,
-        &pki.kubernetes.pair.cert,
+        &pki.kubernetes.cert,
         &api.cert,
         &api.key,
     ];

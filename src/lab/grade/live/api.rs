@@ -99,13 +99,7 @@ impl Api {
     /// # Errors
     /// It does not answer, or says that it is not.
     pub async fn ready(&self) -> Result<(), String> {
-        match self
-            .send_request(Method::GET, "/readyz", Bytes::new())
-            .await?
-        {
-            (StatusCode::OK, _) => Ok(()),
-            (other, body) => Err(error_response(other, &body)),
-        }
+        self.text("/readyz").await.map(drop)
     }
 
     /// Submits a review, such as a SubjectAccessReview, which the server doesn't store.

@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use net::http::{Connection, Keepalive};
 use net::tls::ClientConfig;
+use wire::request::prefix_end;
 use wire::{
     etcdserverpb::{
         Member, MemberListRequest, RangeRequest, RangeResponse, StatusRequest, StatusResponse,
@@ -43,18 +44,6 @@ pub struct Etcd {
     config: ClientConfig,
     /// Trusts the same authority and shows no certificate.
     anonymous: ClientConfig,
-}
-
-/// The end of the range of keys that begin with `prefix`.
-fn prefix_end(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.pop() {
-        if last < 0xff {
-            end.push(last + 1);
-            return end;
-        }
-    }
-    vec![0]
 }
 
 impl Etcd {

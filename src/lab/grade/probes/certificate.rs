@@ -67,13 +67,7 @@ impl Probe for CertificateProbe {
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let location = context.node.location(&self.path);
-        let text = context
-            .node
-            .text(&self.path)
-            .map_err(|outcome| match outcome {
-                Ok(found) => Outcome::failed(&location, found, "a certificate"),
-                Err(cannot_check) => cannot_check,
-            })?;
+        let text = context.node.required_text(&self.path, "a certificate")?;
         let failed = |found: String, expected: &str| Outcome::failed(&location, found, expected);
         let der = CertificateDer::from_pem_slice(text.as_bytes())
             .map_err(|error| failed(format!("no certificate: {error}"), "a certificate"))?;
@@ -208,13 +202,7 @@ fn key_matches(
 ) -> Result<()> {
     let location = context.node.location(&probe.private_key);
     let expected = format!("the private key of {}", probe.path);
-    let text = context
-        .node
-        .text(&probe.private_key)
-        .map_err(|outcome| match outcome {
-            Ok(found) => Outcome::failed(&location, found, &expected),
-            Err(cannot_check) => cannot_check,
-        })?;
+    let text = context.node.required_text(&probe.private_key, &expected)?;
     let failed = |found: String| Outcome::failed(&location, found, &expected);
     match net::tls::key_pair(certificate_pem.as_bytes(), text.as_bytes()) {
         Ok(_) => Ok(()),

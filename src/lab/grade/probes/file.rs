@@ -74,13 +74,7 @@ impl Probe for FileProbe {
             }
         }
         if !self.lines.is_empty() {
-            let text = context
-                .node
-                .text(&self.path)
-                .map_err(|outcome| match outcome {
-                    Ok(found) => Outcome::failed(&location, found, "a text file"),
-                    Err(cannot_check) => cannot_check,
-                })?;
+            let text = context.node.required_text(&self.path, "a text file")?;
             let missing = self
                 .lines
                 .iter()

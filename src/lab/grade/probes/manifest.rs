@@ -207,10 +207,7 @@ pub fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
 
 fn read(node: &Node<'_>, path: &str) -> Result<Value> {
     let expected = "the manifest of a static Pod";
-    let text = node.text(path).map_err(|outcome| match outcome {
-        Ok(found) => Outcome::failed(node.location(path), found, expected),
-        Err(cannot_check) => cannot_check,
-    })?;
+    let text = node.required_text(path, expected)?;
     let mut documents = go::yaml::parse_documents(&text)
         .map_err(|error| Outcome::failed(node.location(path), error.to_string(), expected))?;
     match documents.pop() {

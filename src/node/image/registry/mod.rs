@@ -5,8 +5,8 @@ mod transport;
 use std::cell::RefCell;
 use std::io::Read;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use http::Method;
+use kube_api::request::escape;
 
 use self::transport::{Response, Transport, is_loopback, parse_url};
 use crate::error::{DENIED, Error, Result};
@@ -38,10 +38,7 @@ impl<'a> Registry<'a> {
             (None, host) => format!("https://{host}"),
         };
         let basic = credentials.map(|(user, password)| {
-            format!(
-                "Basic {}",
-                BASE64_STANDARD.encode(format!("{user}:{password}"))
-            )
+            format!("Basic {}", go::base64::encode(format!("{user}:{password}")))
         });
         Ok(Self {
             reference,
@@ -203,12 +200,4 @@ fn parameter<'a>(challenge: &'a str, name: &str) -> Option<&'a str> {
             key.eq_ignore_ascii_case(name)
                 .then(|| value.trim_matches('"'))
         })
-}
-
-fn escape(text: &str) -> String {
-    let escape = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(escape).collect()
 }

@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use base64::{Engine as _, prelude::BASE64_STANDARD};
 use rustls::version::{TLS12, TLS13};
 
 use super::client::{Client, Failure, Request, Step, read_some};
@@ -190,7 +189,7 @@ fn request(options: &Options, url: &str, body: Option<Vec<u8>>) -> Option<Reques
     if let Some(user) = options.get("u").or(user.as_deref()) {
         headers.add(
             "Authorization",
-            &format!("Basic {}", BASE64_STANDARD.encode(user)),
+            &format!("Basic {}", go::base64::encode(user)),
         );
     }
     headers.add(

@@ -5,8 +5,6 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 use std::{fs, path::Path};
 
-use base64::{Engine as _, prelude::BASE64_STANDARD};
-
 use super::client::{Client, Failure, Request, Step, read_some};
 use super::tls;
 use crate::getopt::Options;
@@ -165,7 +163,7 @@ impl Wget<'_> {
         if let Some(user) = super::take_credentials(&mut url) {
             headers.add(
                 "Authorization",
-                &format!("Basic {}", BASE64_STANDARD.encode(user)),
+                &format!("Basic {}", go::base64::encode(user)),
             );
         }
         headers.add("Host", &url.authority);

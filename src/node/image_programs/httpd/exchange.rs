@@ -7,9 +7,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
+use posix::glob;
+
 use super::config::{Config, Scope, redirect};
 use super::{access_log, errno, signature};
-use crate::process::{self, wildcard};
+use crate::process;
 use crate::web::{self, Request, Response, Site, client::Url, files};
 
 const DOCTYPE: &str = "<!DOCTYPE HTML PUBLIC \"-//W3C//DTD HTML 4.01//EN\" \"http://www.w3.org/TR/html4/strict.dtd\">";
@@ -21,7 +23,9 @@ impl Config {
         let mut first = None;
         for (index, host) in (1..).zip(self.main.all("<virtualhost")) {
             let address = host.args[0].replace("_default_", "*");
-            if address != local.ip().to_string() && !wildcard(&address)(&local.to_string()) {
+            // The brackets of an IPv6 address are no character class.
+            let pattern = address.replace('[', "[[]");
+            if address != local.ip().to_string() && !glob::matches(&pattern, &local.to_string()) {
                 continue;
             }
             let names = [host.all("servername"), host.all("serveralias")].concat();
@@ -29,7 +33,7 @@ impl Config {
                 .iter()
                 .flat_map(|names| &names.args)
                 .filter_map(|name| name.split(':').next());
-            if names.any(|pattern| wildcard(&pattern.to_lowercase())(name)) {
+            if names.any(|pattern| glob::matches(&pattern.to_lowercase(), name)) {
                 return index;
             }
             first.get_or_insert(index);
@@ -156,7 +160,7 @@ impl Exchange<'_> {
             let mut sections: Vec<_> = scope.0.iter().flat_map(|outer| outer.all(kind)).collect();
             sections.retain(|section| match kind {
                 "<directory" => path.starts_with(&section.args[0]),
-                "<files" => wildcard(&section.args[0])(&name),
+                "<files" => glob::matches(&section.args[0], &name),
                 _ => strip_path_prefix(uri, &section.args[0]).is_some(),
             });
             if kind == "<directory" {

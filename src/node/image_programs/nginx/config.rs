@@ -61,16 +61,8 @@ pub fn covers(rule: &str, ip: IpAddr) -> Option<bool> {
     if rule == "all" {
         return Some(true);
     }
-    let bits = |ip| match ip {
-        IpAddr::V4(ip) => u128::from(ip.to_bits()) << 96,
-        IpAddr::V6(ip) => ip.to_bits(),
-    };
-    let (network, length) = rule.split_once('/').unwrap_or((rule, "128"));
-    let network: IpAddr = network.parse().ok()?;
-    Some(
-        (bits(network) ^ bits(ip)).leading_zeros() >= length.parse().ok()?
-            && network.is_ipv4() == ip.is_ipv4(),
-    )
+    let network = rule.parse::<IpAddr>().map(ipnet::IpNet::from);
+    Some(network.or_else(|_| rule.parse()).ok()?.contains(&ip))
 }
 
 pub fn duration(text: &str) -> Option<Duration> {

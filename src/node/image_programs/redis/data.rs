@@ -112,7 +112,7 @@ impl Data {
                 Frame::ok()
             }
             ("keys", [pattern]) => {
-                let matches = crate::process::wildcard(&text(pattern));
+                let matches = |key: &str| posix::glob::matches(&text(pattern), key);
                 Frame::list(
                     self.0
                         .keys()

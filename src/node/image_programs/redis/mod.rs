@@ -245,7 +245,7 @@ impl Redis {
                     "dir",
                     env::current_dir().unwrap_or_default().display().to_string(),
                 );
-                let matches = process::wildcard(&name);
+                let matches = |key: &str| posix::glob::matches(&name, key);
                 let found = self.settings.iter().filter(|(name, _)| matches(name));
                 Ok(Frame::list(
                     found

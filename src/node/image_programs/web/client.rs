@@ -93,11 +93,13 @@ pub fn exchange(
     headers.write(line, &mut stream)?;
     stream.write_all(body)?;
     let mut stream = BufReader::new(stream);
-    let line = read_line(&mut stream)?;
-    let mut words = line.splitn(3, ' ').skip(1);
-    let status = words.next().and_then(|status| status.parse().ok());
+    let (line, mut head) = (
+        read_line(&mut stream)? + "\n",
+        httparse::Response::new(&mut []),
+    );
+    let status = head.parse(line.as_bytes()).ok().and(head.code);
     let mut response = Response::empty(status.ok_or(io::ErrorKind::InvalidData)?);
-    response.reason = words.next().unwrap_or_default().into();
+    response.reason = head.reason.unwrap_or_default().into();
     response.headers = Headers::read(&mut stream)?;
     response.body = response.headers.body(Box::new(stream), u64::MAX)?;
     Ok(response)

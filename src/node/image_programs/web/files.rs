@@ -92,10 +92,9 @@ pub fn glob(pattern: &Path) -> Vec<PathBuf> {
     let Some(dir) = pattern.parent().filter(|_| name.contains(['*', '?'])) else {
         return vec![pattern.into()];
     };
-    let matches = crate::process::wildcard(&name);
     let entries = list(dir).unwrap_or_default().into_iter();
     entries
-        .filter(|(name, _)| matches(name))
+        .filter(|(entry, _)| posix::glob::matches(&name, entry))
         .map(|(name, _)| dir.join(name))
         .collect()
 }

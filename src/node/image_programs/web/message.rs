@@ -4,6 +4,8 @@ use std::io::{self, BufRead, Cursor, Read, Write};
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+
 const MAX_HEAD_BYTES: u64 = 32 << 10;
 /// Request bodies are kept in memory.
 const MAX_BODY_BYTES: u64 = 64 << 20;
@@ -63,13 +65,15 @@ impl Headers {
         let (mut headers, mut from) = (Self::default(), from.take(MAX_HEAD_BYTES));
         loop {
             let line = read_line(&mut from)?;
-            match line.split_once(':') {
-                Some((name, value)) if !name.contains([' ', '\t']) => {
-                    headers.0.push((name.into(), value.trim().into()))
-                }
-                None if line.is_empty() => return Ok(headers),
-                _ => return Err(io::ErrorKind::InvalidData.into()),
+            if line.is_empty() {
+                return Ok(headers);
             }
+            // Line by line, so that a bad one is refused at once.
+            let (line, mut parsed) = (line + "\n\n", [httparse::EMPTY_HEADER]);
+            httparse::parse_headers(line.as_bytes(), &mut parsed)
+                .or(Err(io::ErrorKind::InvalidData))?;
+            let value = String::from_utf8_lossy(parsed[0].value);
+            headers.0.push((parsed[0].name.into(), value.into()));
         }
     }
 
@@ -117,9 +121,11 @@ struct Framed<'a> {
 impl Read for Framed<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.left_bytes == 0 && self.has_more_chunks {
-            let line = read_line(&mut self.from)?;
-            let size = line.split(';').next().unwrap_or_default();
-            self.left_bytes = u64::from_str_radix(size.trim(), 16).map_err(io::Error::other)?;
+            let line = read_line(&mut self.from)? + "\r\n";
+            self.left_bytes = match httparse::parse_chunk_size(line.as_bytes()) {
+                Ok(httparse::Status::Complete((_, size))) if line != "\r\n" => size,
+                _ => return Err(io::Error::other("invalid chunk size")),
+            };
             if self.left_bytes == 0 {
                 self.has_more_chunks = false;
                 Headers::read(&mut self.from)?;
@@ -289,18 +295,10 @@ pub fn http_date(unix_seconds: i64) -> String {
         .to_string()
 }
 
+/// `None` if there is an invalid escape or a zero byte.
 fn decode(text: &str) -> Option<String> {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next()?.as_bytes().to_vec();
-    for part in parts {
-        bytes.push(
-            u8::from_str_radix(part.get(..2)?, 16)
-                .ok()
-                .filter(|byte| *byte != 0)?,
-        );
-        bytes.extend(part[2..].bytes());
-    }
-    Some(String::from_utf8_lossy(&bytes).into())
+    let bytes = go::url::path_unescape(text.as_bytes()).ok()?;
+    (!bytes.contains(&0)).then(|| String::from_utf8_lossy(&bytes).into())
 }
 
 /// Resolves `.`, `..` and `//`; `None` if the path is relative or leaves the root.
@@ -320,9 +318,46 @@ pub fn normalize(path: &str) -> Option<String> {
 }
 
 pub fn escape_path(path: &str) -> String {
-    let escape = |byte: u8| match byte.is_ascii_graphic() && !b"\"#%<>?".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    path.bytes().map(escape).collect()
+    #[rustfmt::skip]
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'%').add(b'<').add(b'>').add(b'?');
+    utf8_percent_encode(path, ESCAPED).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Request {
+        let (mut from, address) = (text.as_bytes(), SocketAddr::from(([127, 0, 0, 1], 80)));
+        let mut request = Request::read(&mut from, [address; 2], "").unwrap();
+        request.read_body(&mut from);
+        request
+    }
+
+    #[test]
+    fn a_chunked_request_is_decoded() {
+        let request = read(
+            "PUT /a%20b/../%C3%A4 HTTP/1.1\r\nhost:  web \r\nX-Empty:\nTransfer-Encoding: chunked\r\n\r\n\
+             2;name=value\r\nab\r\nA\r\n0123456789\r\n0\r\n\r\n",
+        );
+        assert_eq!((request.fault, request.path.as_str()), (None, "/ä"));
+        assert_eq!(request.headers.0[0], ("host".into(), "web".into()));
+        assert_eq!(request.body, b"ab0123456789");
+        assert_eq!(escape_path("/ä b?&"), "/%C3%A4%20b%3F&");
+    }
+
+    #[test]
+    fn malformed_requests_get_400() {
+        for text in [
+            "GET /%zz HTTP/1.0\n\n",
+            "GET /%4 HTTP/1.0\n\n",
+            "GET /%00 HTTP/1.0\n\n",
+            "GET / HTTP/1.0\nno colon\n\n",
+            "GET / HTTP/1.0\nHost : web\n\n",
+            "PUT / HTTP/1.0\nTransfer-Encoding: chunked\n\nx\n\n",
+            "PUT / HTTP/1.0\nTransfer-Encoding: chunked\n\n\n\n",
+        ] {
+            assert_eq!(read(text).fault, Some(400), "{text:?}");
+        }
+    }
 }

@@ -3,10 +3,9 @@
 use nix::libc::{self, IFA_ADDRESS, IFA_BROADCAST, IFA_LABEL, IFA_LOCAL, RTM_NEWADDR};
 
 use super::args::{Args, Names, Prefix, SCOPES, show_address};
-use super::kernel::{self, INET, Record, word};
+use super::kernel::{self, INET, Messages, Record, word};
 use super::link::{Filter, Links, needs_device};
 use super::{Error, Options, Result, unsupported};
-use crate::netfilter::Messages;
 
 const IFA_FLAGS: u16 = 8;
 /// `dynamic` is the absence of the flag `permanent`.

@@ -5,9 +5,8 @@ use nix::libc::{
 };
 
 use super::args::{Args, Names, show_address};
-use super::kernel::{self, Record, word};
+use super::kernel::{self, Messages, Record, word};
 use super::{Error, Options, Result, unsupported};
-use crate::netfilter::Messages;
 
 const UP: u32 = libc::IFF_UP as u32;
 const VETH_INFO_PEER: u16 = 1;

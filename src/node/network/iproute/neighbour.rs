@@ -3,9 +3,9 @@
 use nix::libc::{self, NDA_DST, NDA_LLADDR, NUD_NOARP, NUD_PERMANENT, RTM_NEWNEIGH};
 
 use super::args::{Args, Names, Prefix, show_address};
+use super::kernel::{self, Messages};
 use super::link::Links;
-use super::{Error, Options, Result, kernel, unsupported};
-use crate::netfilter::Messages;
+use super::{Error, Options, Result, unsupported};
 
 const STATES: Names = Names(&[
     (0, "INCOMPLETE"),

@@ -8,10 +8,9 @@ use nix::libc::{
 };
 
 use super::args::{Args, Names, Prefix, SCOPES, show_address};
-use super::kernel::{self, INET, INET6, Record, word};
+use super::kernel::{self, INET, INET6, Messages, Record, word};
 use super::link::Links;
 use super::{Error, Options, Result, unsupported};
-use crate::netfilter::Messages;
 
 const RTA_PREF: u16 = 20;
 const RTA_UID: u16 = 25;

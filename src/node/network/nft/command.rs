@@ -1,6 +1,6 @@
 //! The `nft` command, for inspecting and removing rules. It can't add any.
 
-use std::{ffi::OsString, io, process::ExitCode};
+use std::io;
 
 use nix::errno::Errno;
 
@@ -9,7 +9,7 @@ use super::{
     print::{self, FAMILIES, Selection},
     uapi::*,
 };
-use crate::netfilter::{IPV4, Messages, Object, Socket};
+use crate::netfilter::{IPV4, Messages, Record, Socket, head};
 
 const USAGE: &str = "Usage: nft [-a|--handle] [-t|--terse] COMMAND
 
@@ -22,18 +22,9 @@ kubedrill's nft has these commands:
   flush|delete chain|set|map [FAMILY] TABLE NAME";
 
 /// The `nft` program.
-pub fn run(args: Vec<OsString>) -> ExitCode {
-    let args: Vec<_> = args[1..].iter().map(|arg| arg.to_string_lossy()).collect();
-    match output(&args.join(" ")) {
-        Ok(text) => {
-            print!("{text}");
-            ExitCode::SUCCESS
-        }
-        Err(message) => {
-            eprintln!("{message}");
-            ExitCode::FAILURE
-        }
-    }
+pub fn run(args: &[String]) -> posix::Outcome {
+    print!("{}", output(&args.join(" "))?);
+    Ok(0)
 }
 
 /// Runs a command line, given without the program's name.
@@ -136,7 +127,7 @@ impl<'a> Command<'a> {
         result.map_err(|error| self.error(&error, end - 1))
     }
 
-    fn list(&self, socket: &Socket, table: &Object, options: &Selection<'_>) -> io::Result<String> {
+    fn list(&self, socket: &Socket, table: &Record, options: &Selection<'_>) -> io::Result<String> {
         let kind = match self.kind {
             "tables" => return Ok(print::heading(table) + "\n"),
             "ruleset" | "table" => "",
@@ -163,7 +154,7 @@ impl<'a> Command<'a> {
             _ => (message::DELETE_SET, set::NAME),
         };
         let mut request = Messages::default();
-        request.message(kind, 0, self.family, &|out| {
+        request.message(kind, 0, &head(self.family), &|out| {
             for (name, attribute) in self.names.iter().zip([TABLE, name_attribute]) {
                 out.text(attribute, name);
             }

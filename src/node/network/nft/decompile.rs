@@ -3,6 +3,8 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use data_encoding::HEXLOWER;
+
 use super::uapi::*;
 use crate::netfilter::Attribute;
 
@@ -266,9 +268,7 @@ pub fn value(code: u32, bytes: &[u8]) -> String {
         ((_, datatype::PROTOCOL), [17, ..]) => "udp".into(),
         ((_, datatype::PROTOCOL), [132, ..]) => "sctp".into(),
         ((_, datatype::INTEGER), _) => native(bytes).to_string(),
-        _ => bytes
-            .iter()
-            .fold("0x".into(), |text, byte| format!("{text}{byte:02x}")),
+        _ => format!("0x{}", HEXLOWER.encode(bytes)),
     }
 }
 

@@ -1,9 +1,10 @@
 //! Turns sets, chains and rules into netlink requests.
 
+use ipnet::Ipv4Net;
 use nix::libc::{NLM_F_APPEND, NLM_F_CREATE};
 
-use super::{Chain, Cidr, Element, Field, Rule, Set, SetKind, Statement, Value, Verdict, uapi::*};
-use crate::netfilter::{IPV4, Messages};
+use super::{Chain, Element, Field, Rule, Set, SetKind, Statement, Value, Verdict, uapi::*};
+use crate::netfilter::{IPV4, Messages, head};
 use register::FIRST;
 
 const MAX_COMMENT_BYTES: usize = 128;
@@ -21,7 +22,7 @@ pub struct Requests {
 
 impl Requests {
     fn push(&mut self, kind: u16, flags: i32, fill: &dyn Fn(&mut Messages)) {
-        self.messages.message(kind, flags, IPV4, &|out| {
+        self.messages.message(kind, flags, &head(IPV4), &|out| {
             out.text(TABLE, self.table);
             fill(out);
         });
@@ -395,11 +396,11 @@ impl Expressions<'_> {
         self.push_with("cmp", &numbers, &|out| value(out, cmp::DATA, bytes))
     }
 
-    fn compare_cidr(&mut self, operator: u32, cidr: Cidr) -> &mut Self {
-        if cidr.prefix < 32 {
-            self.bitwise(cidr.mask().to_bits().to_be(), 0);
+    fn compare_cidr(&mut self, operator: u32, cidr: Ipv4Net) -> &mut Self {
+        if cidr.prefix_len() < 32 {
+            self.bitwise(cidr.netmask().to_bits().to_be(), 0);
         }
-        self.compare(operator, &cidr.network.octets())
+        self.compare(operator, &cidr.network().octets())
     }
 
     fn between(&mut self, first: u16, last: u16) -> &mut Self {

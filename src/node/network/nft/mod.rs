@@ -8,7 +8,9 @@ mod install;
 mod print;
 mod uapi;
 
-use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
+use std::{collections::BTreeMap, net::Ipv4Addr};
+
+use ipnet::Ipv4Net;
 
 pub use install::Installer;
 
@@ -214,9 +216,9 @@ pub enum Verdict {
 #[derive(Clone, PartialEq)]
 pub enum Statement {
     /// `ip saddr 10.0.0.0/8`. The field must be an address.
-    InCidr(Field, Cidr),
+    InCidr(Field, Ipv4Net),
     /// `ip saddr != 10.0.0.0/8`
-    NotInCidr(Field, Cidr),
+    NotInCidr(Field, Ipv4Net),
     /// `fib saddr type local`. The field must be an address.
     IsLocal(Field),
     /// `iifname "cali*"`. Holds the prefix, without the asterisk.
@@ -256,51 +258,7 @@ pub enum Statement {
     Verdict(Verdict),
 }
 
-/// An IPv4 network.
-#[derive(Clone, Copy, PartialEq)]
-pub struct Cidr {
-    network: Ipv4Addr,
-    prefix: u8,
-}
-
-impl Cidr {
-    /// Parses `10.0.0.0/8`, ignoring host bits. Returns `None` for anything else, including IPv6.
-    pub fn parse(text: &str) -> Option<Self> {
-        sandbox::Subnet::parse(text).map(Cidr::from)
-    }
-
-    /// The network that consists of one address.
-    pub fn host(network: Ipv4Addr) -> Self {
-        Cidr {
-            network,
-            prefix: 32,
-        }
-    }
-
-    pub fn network(self) -> Ipv4Addr {
-        self.network
-    }
-
-    pub fn mask(self) -> Ipv4Addr {
-        (!u32::MAX.unbounded_shr(self.prefix.into())).into()
-    }
-
-    pub fn contains(self, address: Ipv4Addr) -> bool {
-        address & self.mask() == self.network
-    }
-}
-
-impl From<sandbox::Subnet> for Cidr {
-    fn from(subnet: sandbox::Subnet) -> Self {
-        Cidr {
-            network: subnet.host(0),
-            prefix: subnet.prefix,
-        }
-    }
-}
-
-impl fmt::Display for Cidr {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.network, self.prefix)
-    }
+/// Parses `10.0.0.0/8`, dropping host bits. Returns `None` for anything else, including IPv6.
+pub fn parse_cidr(text: &str) -> Option<Ipv4Net> {
+    text.parse().ok().as_ref().map(Ipv4Net::trunc)
 }

@@ -6,7 +6,7 @@ use super::{
     decompile::{self, flag_names, type_name, value, verdict, verdict_name},
     uapi::*,
 };
-use crate::netfilter::{Attribute, Object, Socket};
+use crate::netfilter::{Attribute, Record, Socket};
 
 pub const FAMILIES: [(&str, u8); 6] = [
     ("inet", 1),
@@ -44,17 +44,17 @@ impl Selection<'_> {
 }
 
 /// For example `table ip kube-proxy`.
-pub fn heading(table: &Object) -> String {
-    let family = FAMILIES.iter().find(|family| family.1 == table.family);
+pub fn heading(table: &Record) -> String {
+    let family = FAMILIES.iter().find(|family| family.1 == table.family());
     let family = family.map_or("unknown", |family| family.0);
     format!("table {family} {}", table.at(TABLE).text())
 }
 
 /// Fails with `ENOENT` if the selection names an object that doesn't exist.
-pub fn table(socket: &Socket, table: &Object, selection: &Selection<'_>) -> io::Result<String> {
+pub fn table(socket: &Socket, table: &Record, selection: &Selection<'_>) -> io::Result<String> {
     let table_name = table.at(TABLE).text();
     let dump = |kind| {
-        let mut objects = socket.dump(kind, table.family, &|out| out.text(TABLE, &table_name))?;
+        let mut objects = socket.dump(kind, table.family(), &|out| out.text(TABLE, &table_name))?;
         objects.retain(|object| object.at(TABLE).0 == table.at(TABLE).0);
         io::Result::Ok(objects)
     };
@@ -113,7 +113,7 @@ fn block(head: &str, lines: &[String]) -> String {
     format!("\t{head}\n{lines}\t}}\n")
 }
 
-fn base_chain(chain: &Object) -> Option<String> {
+fn base_chain(chain: &Record) -> Option<String> {
     let attachment = Some(chain.at(chain::HOOK)).filter(|hook| hook.exists())?;
     let hook = *HOOKS.get(attachment.at(hook::NUMBER).number() as usize)?;
     let priority = attachment.at(hook::PRIORITY).number() as i32;
@@ -146,11 +146,11 @@ fn base_chain(chain: &Object) -> Option<String> {
     ))
 }
 
-fn has_flag(set: &Object, flag: u32) -> bool {
+fn has_flag(set: &Record, flag: u32) -> bool {
     set.at(set::FLAGS).number() & flag != 0
 }
 
-fn set_block(set: &Object, elements: &[String], selection: &Selection<'_>) -> Option<String> {
+fn set_block(set: &Record, elements: &[String], selection: &Selection<'_>) -> Option<String> {
     let (name, key) = (set.at(set::NAME).text(), set.at(set::KEY_TYPE).number());
     let (mut kind, mut lines) = ("set", vec![format!("type {}", type_name(key))]);
     if has_flag(set, set_flag::MAP) {
@@ -191,8 +191,8 @@ fn set_block(set: &Object, elements: &[String], selection: &Selection<'_>) -> Op
         .then(|| block(&head, &lines))
 }
 
-fn read_elements(socket: &Socket, set: &Object) -> io::Result<Vec<String>> {
-    let replies = socket.dump(message::GET_ELEMENTS, set.family, &|out| {
+fn read_elements(socket: &Socket, set: &Record) -> io::Result<Vec<String>> {
+    let replies = socket.dump(message::GET_ELEMENTS, set.family(), &|out| {
         out.bytes(TABLE, set.at(TABLE).0);
         out.bytes(elements::SET, set.at(set::NAME).0);
     })?;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use mirror::architecture;
+use posix::glob;
 
 use super::{
     FAILED, Options, PACKAGE, VERSION, is_installed, note_single_package, status_paragraph,
@@ -21,7 +22,7 @@ pub fn run(verb: &str, cache: bool, options: &Options, root: &Path) -> u8 {
         "list" => {
             println!("Listing... Done");
             let there = is_installed(root);
-            let fits = |name: &String| glob(name, PACKAGE);
+            let fits = |name: &String| glob::matches(name, PACKAGE);
             // There is only one version, so nothing is ever upgradable.
             if (names.is_empty() || names.iter().any(fits))
                 && (there || !options.installed_only)
@@ -101,19 +102,6 @@ fn matches(pattern: &str, names_only: bool) -> bool {
         || (!names_only && fits(&format!("{SUMMARY}\n the lab's own etcdctl and etcdutl")))
 }
 
-/// Matches a glob with `*`, as `apt list` does.
-fn glob(pattern: &str, name: &str) -> bool {
-    match pattern.split_once('*') {
-        None => pattern == name,
-        Some((head, tail)) => name.strip_prefix(head).is_some_and(|rest| {
-            rest.char_indices()
-                .map(|(at, _)| at)
-                .chain([rest.len()])
-                .any(|at| glob(tail, &rest[at..]))
-        }),
-    }
-}
-
 /// The package's line in `apt list` and `apt search`.
 fn line(root: &Path) -> String {
     let state = if is_installed(root) {
@@ -173,7 +161,11 @@ mod tests {
         ] {
             assert_eq!(matches(pattern, names_only), expected, "{pattern}");
         }
-        assert!(glob("etcd*", PACKAGE) && glob("*client*", PACKAGE) && !glob("etcd", PACKAGE));
+        assert!(
+            glob::matches("etcd*", PACKAGE)
+                && glob::matches("*client*", PACKAGE)
+                && !glob::matches("etcd", PACKAGE)
+        );
         assert_eq!(package_of("etcd-client=3.5.16-4"), PACKAGE);
     }
 

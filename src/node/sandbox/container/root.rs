@@ -15,8 +15,6 @@ use crate::{cgroup, sys};
 
 pub(super) const BASE_FLAGS: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
 
-const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
-
 /// Builds the file system in the empty directory `root` and pivots into it. Runs in the container's
 /// namespaces as the node's root user.
 pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
@@ -182,7 +180,7 @@ pub(super) fn top_level_links(root: &Path) -> Result<()> {
 fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     let own = root.join("dev");
     new("tmpfs", &own, MsFlags::MS_NOSUID, "mode=755,size=1m")?;
-    for name in DEVICES {
+    for name in node::DEVICES {
         let source = Path::new("/dev").join(name);
         if source.exists() {
             fs::File::create(own.join(name)).with_context(|| format!("create /dev/{name}"))?;
@@ -204,14 +202,5 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     ensure_dir(&queues, 0o755)?;
     // The kernel may have been built without message queues.
     let _ = new("mqueue", &queues, BASE_FLAGS | MsFlags::MS_NOEXEC, "");
-    for (link, target) in [
-        ("ptmx", "pts/ptmx"),
-        ("fd", "/proc/self/fd"),
-        ("stdin", "/proc/self/fd/0"),
-        ("stdout", "/proc/self/fd/1"),
-        ("stderr", "/proc/self/fd/2"),
-    ] {
-        symlink(target, own.join(link)).context("create a link in /dev")?;
-    }
-    Ok(())
+    node::link_devices(&own)
 }

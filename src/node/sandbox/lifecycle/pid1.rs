@@ -132,7 +132,9 @@ fn start(spec: &SandboxSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
             .iter()
             .filter(|(_, gateway)| *gateway == node.address)
         {
-            crate::replace_route(*subnet, *gateway).context("add a route in the sandbox")?;
+            netlink
+                .replace_route(subnet.host(0), subnet.prefix, *gateway)
+                .context("add a route in the sandbox")?;
         }
     }
     // With forwarding on and no route out, connections to the internet fail at once instead of

@@ -23,7 +23,8 @@ use crate::{cgroup, sys};
 
 pub(crate) use files::random_id;
 pub(crate) use mounts::{
-    bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
+    DEVICES, bind, ensure_dir, ensure_target, link_devices, open_path, overlay_with, path_of,
+    remount_bind,
 };
 
 /// The exit status with which a node's init asks to be booted again.

@@ -15,7 +15,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
 /// The devices of the host that a node sees.
-pub(super) const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
+pub(crate) const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 
 /// From statvfs(3); the `libc` crate defines it only for glibc. With musl the flag is never
 /// reported, and the kernel then keeps the current setting.
@@ -335,6 +335,11 @@ fn mount_dev(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
     ensure_dir(Path::new("/dev/shm"), 0o1777)?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     mount_new("tmpfs", "/dev/shm", flags, "mode=1777,size=256m")?;
+    link_devices(Path::new("/dev"))
+}
+
+/// Creates the usual symbolic links in a `/dev`.
+pub(crate) fn link_devices(dev: &Path) -> Result<()> {
     for (link, target) in [
         ("ptmx", "pts/ptmx"),
         ("fd", "/proc/self/fd"),
@@ -342,7 +347,7 @@ fn mount_dev(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         ("stdout", "/proc/self/fd/1"),
         ("stderr", "/proc/self/fd/2"),
     ] {
-        symlink(target, Path::new("/dev").join(link)).context("create a link in /dev")?;
+        symlink(target, dev.join(link)).context("create a link in /dev")?;
     }
     Ok(())
 }

@@ -1,13 +1,11 @@
 //! The command line of `journalctl`.
 
-use std::collections::VecDeque;
-
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
+use posix::getopt::Parser;
 
 use super::files::{Action, Vacuum, parse_size};
-use crate::syntax::split_flags;
 use crate::unit::full_name;
 
 #[derive(Debug, Default, PartialEq)]
@@ -67,26 +65,10 @@ pub(super) fn parse(words: &[String]) -> Result<Options, String> {
         hostname: true,
         ..Options::default()
     };
-    let mut rest: VecDeque<String> = words.iter().cloned().collect();
-    while let Some(word) = rest.pop_front() {
-        if let Some(parts) = split_flags(&word, WITH_ARGUMENT) {
-            for part in parts.into_iter().rev() {
-                rest.push_front(part);
-            }
-            continue;
-        }
-        let (name, mut value) = match word.split_once('=') {
-            Some((name, value)) if word.starts_with("--") => {
-                (name.to_owned(), Some(value.to_owned()))
-            }
-            _ => (word.clone(), None),
-        };
-        let mut argument = || {
-            value
-                .take()
-                .or_else(|| rest.pop_front())
-                .ok_or_else(|| format!("journalctl: option '{name}' requires an argument"))
-        };
+    let mut parser = Parser::new(words);
+    while let Some(name) = parser.next_option() {
+        let missing = || format!("journalctl: option '{name}' requires an argument");
+        let mut argument = || parser.value().map(str::to_owned).ok_or_else(missing);
         match name.as_str() {
             "-u" | "--unit" => options.units.push(full_name(&argument()?)),
             "-t" | "--identifier" => options.identifiers.push(argument()?),
@@ -94,20 +76,11 @@ pub(super) fn parse(words: &[String]) -> Result<Options, String> {
             "-e" | "--pager-end" => options.end = true,
             "-r" | "--reverse" => options.reverse = true,
             "-b" | "--boot" => {
-                let number = |text: &String| text.parse().ok();
-                options.boot = match value.take() {
-                    Some(text) => {
-                        let offset = number(&text);
-                        Some(offset.ok_or_else(|| format!("Failed to parse boot '{text}'"))?)
-                    }
-                    None => match rest.front().and_then(number) {
-                        Some(offset) => {
-                            rest.pop_front();
-                            Some(offset)
-                        }
-                        None => Some(0),
-                    },
-                };
+                let text = parser
+                    .value_if(|text| text.parse::<i64>().is_ok())
+                    .unwrap_or("0");
+                let wrong = |_| format!("Failed to parse boot '{text}'");
+                options.boot = Some(text.parse().map_err(wrong)?);
             }
             "-q" | "--quiet" => options.quiet = true,
             "--no-pager" => options.no_pager = true,
@@ -119,15 +92,11 @@ pub(super) fn parse(words: &[String]) -> Result<Options, String> {
             "-S" | "--since" => options.since = Some(parse_time(&argument()?)?),
             "-U" | "--until" => options.until = Some(parse_time(&argument()?)?),
             "-n" | "--lines" => {
-                let text = match value.take() {
-                    Some(text) => text,
-                    None => match rest.front() {
-                        Some(next) if next == "all" || next.parse::<usize>().is_ok() => {
-                            rest.pop_front().unwrap_or_default()
-                        }
-                        _ => "10".to_owned(),
-                    },
-                };
+                let is_count = |text: &str| text == "all" || text.parse::<usize>().is_ok();
+                let text = parser
+                    .attached()
+                    .or_else(|| parser.value_if(is_count))
+                    .unwrap_or("10");
                 options.all_lines = text == "all";
                 options.lines = text.parse().ok();
                 if !options.all_lines && options.lines.is_none() {
@@ -148,15 +117,13 @@ pub(super) fn parse(words: &[String]) -> Result<Options, String> {
                     "journalctl: {other} is not supported by this node's journal"
                 ));
             }
-            other if other.starts_with('-') => {
-                return Err(format!("journalctl: unrecognized option '{other}'"));
-            }
-            other => {
-                let wrong = || format!("Failed to add match '{other}': Invalid argument");
-                let (name, value) = word.split_once('=').ok_or_else(wrong)?;
-                options.fields.push((name.to_owned(), value.to_owned()));
-            }
+            other => return Err(format!("journalctl: unrecognized option '{other}'")),
         }
+    }
+    for word in parser.operands {
+        let wrong = || format!("Failed to add match '{word}': Invalid argument");
+        let (name, value) = word.split_once('=').ok_or_else(wrong)?;
+        options.fields.push((name.to_owned(), value.to_owned()));
     }
     Ok(options)
 }
@@ -170,9 +137,6 @@ fn parse_vacuum(option: &str, text: &str) -> Result<Vacuum, String> {
     };
     limit.ok_or_else(|| format!("Failed to parse vacuum limit: {text}"))
 }
-
-/// Short options that take an argument.
-const WITH_ARGUMENT: &str = "utnpgSUoF";
 
 /// Options of the real journalctl that aren't supported.
 const UNSUPPORTED: [&str; 11] = [

@@ -6,16 +6,14 @@ mod show;
 mod system;
 mod width;
 
-use std::collections::VecDeque;
-use std::ffi::OsString;
 use std::io::IsTerminal as _;
-use std::process::ExitCode;
 
+use posix::getopt::Parser;
+use posix::glob::{is_pattern, matches};
 use sandbox::{Error, Result};
 
 use super::manager::{NOT_ACTIVE, Outcome};
 use super::protocol::{Request, Response, UnitInfo, send_request};
-use super::syntax::{is_pattern, matches, split_flags};
 use super::unit::full_name;
 
 /// The command-line options.
@@ -81,74 +79,51 @@ System Commands:\n\
   reboot, poweroff, halt      Shut down the node";
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let (options, words) = match parse(&words) {
-        Ok(parsed) => parsed,
+pub fn run(words: &[String]) -> posix::Outcome {
+    let (options, words) = match parse(words) {
         Err(text) if text.is_empty() => {
             println!("{HELP}");
-            return ExitCode::SUCCESS;
+            return Ok(0);
         }
-        Err(text) => {
-            eprintln!("{text}");
-            return ExitCode::FAILURE;
-        }
+        parsed => parsed?,
     };
     let verb = words.first().map_or("list-units", String::as_str);
     let units: Vec<String> = words.iter().skip(1).map(|name| full_name(name)).collect();
-    let units = match expand(verb, units) {
-        Ok(units) => units,
-        Err(code) => return code,
-    };
-    match dispatch(verb, &units, &options) {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::FAILURE
-        }
-    }
+    let outcome = expand(verb, units).and_then(|units| match units {
+        Some(units) => dispatch(verb, &units, &options),
+        None => Ok(if verb == "is-active" { 3 } else { 0 }),
+    });
+    outcome.map_err(|error| error.to_string())
 }
 
 /// The `service` program: `systemctl` with its arguments swapped. Source: `service.in` in Debian's
 /// init-system-helpers 1.66.
-pub(crate) fn run_service(args: &[OsString]) -> ExitCode {
+pub fn run_service(words: &[String]) -> posix::Outcome {
     const USAGE: &str =
         "Usage: service < option > | --status-all | [ service_name [ command | --full-restart ] ]";
-    let words: Vec<_> = args.iter().skip(1).map(|w| w.to_string_lossy()).collect();
     let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
     let asked: &[&str] = match words[..] {
         ["-h" | "--help", ..] => {
             println!("{USAGE}");
-            return ExitCode::SUCCESS;
+            return Ok(0);
         }
         ["--status-all", ..] => &["list-units", "--type=service", "--all"],
         [name, "--full-restart"] => &["restart", name],
         [name, "force-reload"] => &["reload-or-restart", name],
         [name, command] => &[command, name],
-        _ => {
-            eprintln!("{USAGE}");
-            return ExitCode::FAILURE;
-        }
+        _ => return Err(USAGE.to_owned()),
     };
-    let asked = ["systemctl"].iter().chain(asked).map(OsString::from);
-    run(&asked.collect::<Vec<_>>())
+    run(&Vec::from_iter(asked.iter().map(|word| word.to_string())))
 }
 
 /// Expands globs to the loaded units they match, except for the `list-` commands, which do their
-/// own matching. `Err` is the status to exit with if there is nothing to do.
-fn expand(verb: &str, units: Vec<String>) -> std::result::Result<Vec<String>, ExitCode> {
+/// own matching. `None` if no unit is left.
+fn expand(verb: &str, units: Vec<String>) -> Result<Option<Vec<String>>> {
     let lists = ["list-units", "list-unit-files", "list-timers"].contains(&verb);
     if lists || !units.iter().any(|name| is_pattern(name)) {
-        return Ok(units);
+        return Ok(Some(units));
     }
-    let loaded = all_units().map_err(|error| {
-        eprintln!("{error}");
-        ExitCode::FAILURE
-    })?;
+    let loaded = all_units()?;
     let mut found = Vec::new();
     for name in units {
         if !is_pattern(&name) {
@@ -158,38 +133,16 @@ fn expand(verb: &str, units: Vec<String>) -> std::result::Result<Vec<String>, Ex
         let matching = loaded.iter().filter(|(unit, _)| matches(&name, unit));
         found.extend(matching.map(|(unit, _)| unit.clone()));
     }
-    match found.is_empty() {
-        true => Err(ExitCode::from(if verb == "is-active" { 3 } else { 0 })),
-        false => Ok(found),
-    }
+    Ok((!found.is_empty()).then_some(found))
 }
 
-/// Short options that take an argument.
-const WITH_ARGUMENT: &str = "npPts";
-
 fn parse(words: &[String]) -> Result<(Options, Vec<String>), String> {
-    let mut options = Options::default();
-    let mut rest: VecDeque<String> = words.iter().cloned().collect();
-    let mut plain = Vec::new();
-    while let Some(word) = rest.pop_front() {
-        if let Some(parts) = split_flags(&word, WITH_ARGUMENT) {
-            for part in parts.into_iter().rev() {
-                rest.push_front(part);
-            }
-            continue;
-        }
-        let (name, value) = match word.split_once('=') {
-            Some((name, value)) if word.starts_with("--") => (name, Some(value.to_owned())),
-            _ => (word.as_str(), None),
-        };
-        let mut argument = || {
-            value
-                .clone()
-                .or_else(|| rest.pop_front())
-                .ok_or_else(|| format!("systemctl: option '{name}' requires an argument"))
-        };
+    let (mut options, mut parser) = (Options::default(), Parser::new(words));
+    while let Some(name) = parser.next_option() {
+        let missing = || format!("systemctl: option '{name}' requires an argument");
+        let mut argument = || parser.value().map(str::to_owned).ok_or_else(missing);
         let list = |text: String| text.split(',').map(str::to_owned).collect::<Vec<_>>();
-        match name {
+        match name.as_str() {
             "--now" => options.now = true,
             "--no-block" => options.no_block = true,
             "--no-pager" => options.no_pager = true,
@@ -221,13 +174,10 @@ fn parse(words: &[String]) -> Result<(Options, Vec<String>), String> {
             "--failed" => options.states.push("failed".to_owned()),
             "-h" | "--help" => return Err(String::new()),
             "--version" => return Err("this node runs kubedrill's init, not systemd".to_owned()),
-            other if other.starts_with('-') && other.len() > 1 => {
-                return Err(format!("systemctl: unrecognized option '{other}'"));
-            }
-            other => plain.push(other.to_owned()),
+            other => return Err(format!("systemctl: unrecognized option '{other}'")),
         }
     }
-    Ok((options, plain))
+    Ok((options, parser.operands))
 }
 
 fn dispatch(verb: &str, units: &[String], options: &Options) -> Result<u8> {

@@ -3,11 +3,11 @@
 use std::fs;
 
 use owo_colors::Style;
+use posix::glob::matches;
 use sandbox::{Error, Result};
 
 use super::super::journal::format_time;
 use super::super::journalctl::bytes;
-use super::super::syntax::matches;
 use super::files::enablement;
 use super::width::{self, last_lines, shorten};
 use super::{Options, UnitInfo, all_units, infos, system, uses_colours, warn_outdated};

@@ -4,7 +4,6 @@ use owo_colors::Style;
 use sandbox::Result;
 
 use super::super::journal::format_time;
-use super::super::journalctl::host;
 use super::show::{command_line, time_span};
 use super::width::shorten;
 use super::{Options, UnitInfo, all_units, uses_colours};
@@ -74,7 +73,7 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
         true => colour.style(text).to_string(),
         false => text.to_owned(),
     };
-    println!("{} {}", paint("●"), host());
+    println!("{} {}", paint("●"), posix::hostname());
     println!("    State: {}", paint(state));
     println!("    Units: {} loaded (incl. loaded aliases)", units.len());
     println!("     Jobs: 0 queued\n   Failed: {failed} units");

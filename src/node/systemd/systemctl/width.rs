@@ -3,7 +3,6 @@
 use std::io::IsTerminal as _;
 
 use super::super::journal::Reader;
-use super::super::journalctl::host;
 
 /// The maximum line width; `None` with `--full` or without a terminal.
 pub(super) fn columns(full: bool) -> Option<usize> {
@@ -37,7 +36,7 @@ pub(super) fn shorten(text: &str, columns: Option<usize>, percent: usize) -> Opt
 pub(super) fn last_lines(name: &str, count: usize, columns: Option<usize>) -> (String, bool) {
     let mut reader = Reader::open();
     let mut lines = std::collections::VecDeque::new();
-    let host = host();
+    let host = posix::hostname();
     while let Some(entry) = reader.next() {
         if entry.unit == name {
             let line = entry.line(&host);

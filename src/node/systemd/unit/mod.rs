@@ -8,9 +8,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use posix::glob::is_pattern;
 use sandbox::{Error, Result};
 
-use super::syntax::{duration, is_pattern, parse_timeout, split_words};
+use super::syntax::{duration, parse_timeout, split_words};
 pub(super) use timer::Timer;
 
 /// The unit search path, in order of precedence.
@@ -464,10 +465,7 @@ impl Unit {
                 Some('t') => out.push_str("/run"),
                 Some('S') => out.push_str("/var/lib"),
                 Some('h') => out.push_str("/root"),
-                Some('H' | 'l') => {
-                    let name = nix::unistd::gethostname().unwrap_or_default();
-                    out.push_str(&name.to_string_lossy());
-                }
+                Some('H' | 'l') => out.push_str(&posix::hostname()),
                 Some(other) => out.extend(['%', other]),
                 None => out.push('%'),
             }

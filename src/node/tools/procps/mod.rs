@@ -7,8 +7,8 @@ mod ps;
 
 use std::{fs, io, os::unix::fs::MetadataExt as _, path::Path};
 
-pub(crate) use pgrep::run as run_pgrep;
-pub(crate) use ps::run as run_ps;
+pub use pgrep::run as run_pgrep;
+pub use ps::run as run_ps;
 
 /// `USER_HZ`, which is 100 on every architecture that kubedrill is built for.
 const TICKS_PER_SECOND: u64 = 100;
@@ -112,15 +112,8 @@ fn processes() -> io::Result<Vec<Process>> {
 
 /// Resolves a user name or number to a UID.
 fn user_id(name: &str) -> Option<u32> {
-    name.parse().ok().or_else(|| {
-        let users = fs::read_to_string("/etc/passwd").ok()?;
-        let mut fields = users
-            .lines()
-            .map(|line| line.split(':').collect::<Vec<_>>())
-            .find(|fields| fields.first() == Some(&name))?
-            .into_iter();
-        fields.nth(2)?.parse().ok()
-    })
+    let listed = || Some(sandbox::guest::User::find(name).ok()?.uid);
+    name.parse().ok().or_else(listed)
 }
 
 #[cfg(test)]

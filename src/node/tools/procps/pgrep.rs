@@ -1,11 +1,12 @@
 //! `pgrep` and `pkill`: processes by name, command line, user or parent.
 
-use std::{ffi::OsString, io::Write as _, process::ExitCode};
+use std::{io::Write as _, process::ExitCode};
 
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use posix::getopt::Parser;
 use regex_lite::{Regex, RegexBuilder};
 
 use super::{Process, processes, user_id};
@@ -72,17 +73,8 @@ impl Options {
     }
 }
 
-/// The entry point; `args[0]` is its name.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let (name, words) = words
-        .split_first()
-        .map_or(("pgrep", &words[..]), |(first, rest)| {
-            (first.as_str(), rest)
-        });
+/// Runs `pgrep` or `pkill`, whichever is `name`.
+pub fn run(name: &str, words: &[String]) -> ExitCode {
     let kills = name == "pkill";
     let outcome = parse(words, kills)
         .and_then(|wanted| Ok((signal(&wanted)?, matcher(&wanted)?, wanted)))
@@ -106,50 +98,30 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
 }
 
 fn parse(words: &[String], kills: bool) -> Result<Options, String> {
-    let mut wanted = Options::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        if word == "--" {
-            wanted.patterns.extend(rest.by_ref().cloned());
-        } else if let Some(long) = word.strip_prefix("--") {
-            let (long, value) = match long.split_once('=') {
-                Some((long, value)) => (long, Some(value.to_owned())),
-                None => (long, None),
-            };
-            let known = OPTIONS.iter().find(|(name, ..)| *name == long);
-            match known.ok_or_else(|| format!("unrecognized option '--{long}'"))? {
-                (_, letter, true) => {
-                    let value = value.or_else(|| rest.next().cloned());
-                    let missing = || format!("option '--{long}' requires an argument");
-                    wanted.values.push((*letter, value.ok_or_else(missing)?));
-                }
-                (_, letter, false) => wanted.flags.push(*letter),
-            }
-        } else if let Some(short) = word.strip_prefix('-').filter(|short| !short.is_empty()) {
-            if kills && parse_signal(short).is_some() {
-                wanted.values.push(('S', short.to_owned()));
-                continue;
-            }
-            let mut letters = short.chars();
-            while let Some(letter) = letters.next() {
-                let known = OPTIONS.iter().find(|(_, one, _)| *one == letter);
-                match known.filter(|_| letter != 'S') {
-                    Some((.., true)) => {
-                        let value = Some(letters.as_str().to_owned());
-                        let value = value.filter(|value| !value.is_empty());
-                        let value = value.or_else(|| rest.next().cloned());
-                        let missing = || format!("option requires an argument -- '{letter}'");
-                        wanted.values.push((letter, value.ok_or_else(missing)?));
-                        break;
-                    }
-                    Some(_) => wanted.flags.push(letter),
-                    None => return Err(format!("invalid option -- '{letter}'")),
-                }
-            }
-        } else {
-            wanted.patterns.push(word.clone());
+    let (mut wanted, mut parser) = (Options::default(), Parser::new(words));
+    while let Some(option) = parser.next_option() {
+        let signal = &parser.word()[1..];
+        if kills && parse_signal(signal).is_some() {
+            wanted.values.push(('S', signal.to_owned()));
+            parser.attached();
+            continue;
+        }
+        let known = OPTIONS.iter().find(|(name, letter, _)| {
+            option == format!("--{name}") || option == format!("-{letter}") && *letter != 'S'
+        });
+        let (is_long, short) = (option.starts_with("--"), &option[1..]);
+        match known {
+            None if is_long => return Err(format!("unrecognized option '{option}'")),
+            None => return Err(format!("invalid option -- '{short}'")),
+            Some((_, letter, false)) => wanted.flags.push(*letter),
+            Some((_, letter, true)) => match parser.value() {
+                Some(value) => wanted.values.push((*letter, value.to_owned())),
+                None if is_long => return Err(format!("option '{option}' requires an argument")),
+                None => return Err(format!("option requires an argument -- '{short}'")),
+            },
         }
     }
+    wanted.patterns = parser.operands;
     Ok(wanted)
 }
 

@@ -1,6 +1,8 @@
 //! `ps`: lists the node's processes.
 
-use std::{ffi::OsString, io::Write as _, process::ExitCode};
+use std::io::Write as _;
+
+use posix::Outcome;
 
 use super::{
     Process,
@@ -36,11 +38,9 @@ struct Options {
     wide: bool,
 }
 
-/// The entry point; `args[0]` is its name.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words = args.iter().skip(1).map(|word| word.to_string_lossy());
-    let words: Vec<String> = words.map(|word| word.into_owned()).collect();
-    let lines = parse(&words).and_then(|asked| {
+/// The entry point.
+pub fn run(words: &[String]) -> Outcome {
+    let lines = parse(words).and_then(|asked| {
         let all = processes().map_err(|error| format!("/proc: {error}"))?;
         let machine = Machine::read();
         let found = select(all, &asked, &machine)?;
@@ -51,21 +51,16 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         }
         Ok((text, found.is_empty()))
     });
-    match lines {
-        Ok((lines, none)) => {
-            // Ignore a closed pipe.
-            let text: String = lines.into_iter().map(|line| line + "\n").collect();
-            let _ = std::io::stdout().write_all(text.as_bytes());
-            ExitCode::from(u8::from(none))
-        }
-        Err(text) => {
-            eprintln!(
-                "error: {text}\n\n\
-                 This is a minimal ps. For the full version, install procps on your own machine."
-            );
-            ExitCode::FAILURE
-        }
-    }
+    let (lines, is_empty) = lines.map_err(|text| {
+        format!(
+            "error: {text}\n\n\
+             This is a minimal ps. For the full version, install procps on your own machine."
+        )
+    })?;
+    // Ignore a closed pipe.
+    let text: String = lines.into_iter().map(|line| line + "\n").collect();
+    let _ = std::io::stdout().write_all(text.as_bytes());
+    Ok(u8::from(is_empty))
 }
 
 fn parse(words: &[String]) -> Result<Options, String> {

@@ -1,6 +1,5 @@
 //! The `ssh` program.
 
-use std::ffi::OsString;
 use std::io::{self, BufReader, IsTerminal as _, Read as _, Write as _};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::process::ExitCode;
@@ -8,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use nix::sys::signal::{SigSet, Signal};
+use posix::getopt::Parser;
 use sandbox::guest::{RawMode, User, window_size};
 
 use super::{
@@ -33,13 +33,8 @@ struct Options {
 }
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let outcome = parse(&words).and_then(|options| run_session(&options));
+pub fn run(words: &[String]) -> ExitCode {
+    let outcome = parse(words).and_then(|options| run_session(&options));
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(text) => {
@@ -51,46 +46,28 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
 
 fn parse(words: &[String]) -> Result<Options, String> {
     let mut options = Options::default();
-    let mut rest = words.iter();
-    let mut ended = false;
-    while let Some(word) = rest.next() {
-        if !ended && word.len() > 1 && word.starts_with('-') {
-            // Options may come before the host and after it, up to the command.
-            match word.as_str() {
-                "--" => ended = true,
-                _ => take_options(&mut options, word, &mut rest)?,
-            }
-        } else if options.host.is_empty() {
-            let plain = word.strip_prefix("ssh://").unwrap_or(word);
-            let (user, host) = match plain.rsplit_once('@') {
-                Some((user, host)) => (Some(user), host),
-                None => (None, plain),
-            };
-            // As with all ssh options, the first value wins.
-            options.user = options.user.or(user.map(str::to_owned));
-            options.host = host.to_owned();
-            ended = false;
-        } else {
-            options.command.push(word.clone());
-            options.command.extend(rest.cloned());
-            break;
-        }
-    }
+    // Options may come before the host and after it, up to the command.
+    let operands = take_options(&mut options, words)?;
+    let (destination, rest) = operands.split_first().ok_or(USAGE)?;
+    let plain = destination.strip_prefix("ssh://").unwrap_or(destination);
+    let (user, host) = plain.rsplit_once('@').unzip();
+    // As with all ssh options, the first value wins.
+    options.user = options.user.or(user.map(str::to_owned));
+    options.host = host.unwrap_or(plain).to_owned();
+    options.command = take_options(&mut options, rest)?;
     if options.host.is_empty() {
-        Err(USAGE.to_owned())
-    } else {
-        Ok(options)
+        return Err(USAGE.to_owned());
     }
+    Ok(options)
 }
 
-/// Parses a bundle of short options. The last one may take its value from the next argument.
-fn take_options<'a>(
-    options: &mut Options,
-    word: &str,
-    rest: &mut impl Iterator<Item = &'a String>,
-) -> Result<(), String> {
-    for (at, letter) in word.char_indices().skip(1) {
-        let tail = &word[at + letter.len_utf8()..];
+/// Parses options up to the first operand, and returns the remaining arguments.
+fn take_options(options: &mut Options, words: &[String]) -> Result<Vec<String>, String> {
+    let mut parser = Parser::until_operand(words);
+    while let Some(letter) = parser
+        .next_option()
+        .and_then(|option| option.chars().nth(1))
+    {
         match letter {
             't' => {
                 options.force_tty = options.tty == Some(true);
@@ -107,41 +84,37 @@ fn take_options<'a>(
                 ));
             }
             'i' | 'l' | 'o' | 'p' | 'F' | 'E' | 'c' | 'm' | 'b' | 'B' | 'e' | 'I' | 'S' => {
-                let value = match tail {
-                    "" => rest.next().cloned(),
-                    tail => Some(tail.to_owned()),
-                };
-                let value = value
+                let value = parser
+                    .value()
                     .ok_or_else(|| format!("option requires an argument -- {letter}\n{USAGE}"))?;
                 match letter {
-                    'l' => options.user = options.user.take().or(Some(value)),
+                    'l' => options.user = options.user.take().or(Some(value.into())),
                     'p' => {
                         let port = value.parse().map_err(|_| format!("Bad port '{value}'"))?;
                         options.port = options.port.or(Some(port));
                     }
                     _ => {}
                 }
-                break;
             }
             other => return Err(format!("unknown option -- {other}\n{USAGE}")),
         }
     }
-    Ok(())
+    Ok(parser.operands)
 }
 
 fn run_session(options: &Options) -> Result<u8, String> {
     let (host, port) = (&options.host, options.port.unwrap_or(PORT));
-    let mut addresses = (host.as_str(), port).to_socket_addrs().map_err(|_| {
+    let address = (host.as_str(), port)
+        .to_socket_addrs()
+        .ok()
+        .and_then(|mut all| all.next());
+    let address = address.ok_or_else(|| {
         format!("ssh: Could not resolve hostname {host}: Name or service not known")
     })?;
     let refused = |error: io::Error| {
-        let text = error.to_string();
-        let text = text.split(" (os error").next().unwrap_or_default();
+        let text = posix::strerror(&error);
         format!("ssh: connect to host {host} port {port}: {text}")
     };
-    let address = addresses.next().ok_or_else(|| {
-        format!("ssh: Could not resolve hostname {host}: Name or service not known")
-    })?;
     let stream = TcpStream::connect(address).map_err(refused)?;
     let _ = stream.set_nodelay(true);
     let terminal = io::stdin().is_terminal();

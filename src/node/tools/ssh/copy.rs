@@ -1,14 +1,16 @@
 //! `scp` between nodes. Files travel over `ssh` as a stream of headers (one line of JSON each) and
 //! contents. The remote side runs this program with `--send` or `--receive`.
 
-use std::ffi::OsString;
 use std::fs;
 use std::io::{self, BufRead, BufReader, IsTerminal as _, Read, Write};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Component, Path, PathBuf};
-use std::process::{Command, ExitCode, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use posix::Outcome;
+use posix::getopt::Parser;
+use posix::strerror;
 use serde::{Deserialize, Serialize};
 
 const USAGE: &str = "usage: scp [-346ABCOpqRrsTv] [-c cipher] [-D sftp_server_path] [-F ssh_config]\n           \
@@ -51,85 +53,45 @@ struct Location {
 }
 
 /// The entry point.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let words: Vec<String> = args
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
+pub fn run(words: &[String]) -> Outcome {
+    // `Ok(false)` is a failure that has already been reported.
     let outcome = match words.first().map(String::as_str) {
         Some("--send") => {
             let mut out = io::stdout().lock();
             let recursive = words.get(1).is_some_and(|word| word == "r");
             let paths = words.get(2..).unwrap_or_default();
-            send_all(paths, recursive, false, &mut out).and_then(|()| out.flush())
+            let sent = send_all(paths, recursive, false, &mut out);
+            sent.and_then(|()| out.flush()).map(|()| true)
         }
         Some("--receive") => {
             let target = words.get(1).map_or(".", String::as_str);
-            let mut input = BufReader::new(io::stdin().lock());
-            return exit_code(receive(&mut input, target, false));
+            receive(&mut BufReader::new(io::stdin().lock()), target, false)
         }
-        _ => match parse(&words) {
-            Ok(options) => return exit_code(copy(&options)),
-            Err(text) => {
-                eprintln!("{text}");
-                return ExitCode::FAILURE;
-            }
-        },
+        _ => copy(&parse(words)?),
     };
-    exit_code(outcome.map(|()| true))
-}
-
-/// The exit status. `Ok(false)` means a failure that has already been reported.
-fn exit_code(outcome: io::Result<bool>) -> ExitCode {
-    match outcome {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => {
-            eprintln!("scp: {}", error_text(&error));
-            ExitCode::FAILURE
-        }
-    }
-}
-
-fn error_text(error: &io::Error) -> String {
-    let text = error.to_string();
-    text.split(" (os error")
-        .next()
-        .unwrap_or_default()
-        .to_owned()
+    let is_complete = outcome.map_err(|error| format!("scp: {}", strerror(&error)))?;
+    Ok(u8::from(!is_complete))
 }
 
 fn parse(words: &[String]) -> Result<Options, String> {
-    let mut options = Options::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        if word == "--" {
-            options.paths.extend(rest.cloned());
-            break;
-        }
-        if !word.starts_with('-') || word == "-" {
-            options.paths.push(word.clone());
-            continue;
-        }
-        for (at, letter) in word.char_indices().skip(1) {
-            match letter {
-                'r' => options.recursive = true,
-                'q' => options.quiet = true,
-                '3' | '4' | '6' | 'A' | 'B' | 'C' | 'O' | 'p' | 'R' | 's' | 'T' | 'v' => {}
-                'c' | 'D' | 'F' | 'i' | 'J' | 'l' | 'o' | 'P' | 'S' | 'X' => {
-                    // These options have no effect in a lab, so skip their value.
-                    if at + 1 == word.len() && rest.next().is_none() {
-                        return Err(format!(
-                            "scp: option requires an argument -- {letter}\n{USAGE}"
-                        ));
-                    }
-                    break;
-                }
-                other => return Err(format!("scp: unknown option -- {other}\n{USAGE}")),
+    let (mut options, mut parser) = (Options::default(), Parser::new(words));
+    while let Some(letter) = parser
+        .next_option()
+        .and_then(|option| option.chars().nth(1))
+    {
+        match letter {
+            'r' => options.recursive = true,
+            'q' => options.quiet = true,
+            '3' | '4' | '6' | 'A' | 'B' | 'C' | 'O' | 'p' | 'R' | 's' | 'T' | 'v' => {}
+            'c' | 'D' | 'F' | 'i' | 'J' | 'l' | 'o' | 'P' | 'S' | 'X' => {
+                // These options have no effect in a lab, so skip their value.
+                let missing = || format!("scp: option requires an argument -- {letter}\n{USAGE}");
+                parser.value().ok_or_else(missing)?;
             }
+            other => return Err(format!("scp: unknown option -- {other}\n{USAGE}")),
         }
     }
+    options.paths = parser.operands;
     if options.paths.len() < 2 {
         return Err(USAGE.to_owned());
     }
@@ -257,7 +219,7 @@ fn send(
     let send_error = |out: &mut _, text: String| write_header(out, &Header::Error(text));
     let found = match fs::metadata(path) {
         Ok(found) => found,
-        Err(error) => return send_error(out, format!("{shown}: {}", error_text(&error))),
+        Err(error) => return send_error(out, format!("{shown}: {}", strerror(&error))),
     };
     let name = fs::canonicalize(path)?.file_name().map_or_else(
         || "root".to_owned(),
@@ -289,7 +251,7 @@ fn send(
     }
     let file = match fs::File::open(path) {
         Ok(file) => file,
-        Err(error) => return send_error(out, format!("{shown}: {}", error_text(&error))),
+        Err(error) => return send_error(out, format!("{shown}: {}", strerror(&error))),
     };
     let size = found.len();
     let begun = Instant::now();
@@ -350,7 +312,7 @@ fn receive(stream: &mut impl BufRead, target: &str, meter: bool) -> io::Result<b
 }
 
 fn with_path(path: &Path, error: &io::Error) -> io::Error {
-    io::Error::other(format!("{}: {}", path.display(), error_text(error)))
+    io::Error::other(format!("{}: {}", path.display(), strerror(error)))
 }
 
 /// Rejects anything but a single path component, to prevent path traversal.

@@ -12,8 +12,8 @@ use std::net::TcpStream;
 use sandbox::guest::SSH_KEY as KEY;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use client::run;
-pub(crate) use copy::run as run_copy;
+pub use client::run;
+pub use copy::run as run_copy;
 pub(crate) use server::serve;
 
 /// Where every node listens.

@@ -121,8 +121,8 @@ fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
     let user = User::find(&hello.user).ok().filter(|_| has_key);
     let user = user.ok_or_else(|| {
         // An unknown user gets the same error as a wrong key.
-        let host = nix::unistd::gethostname().unwrap_or_default();
-        let (name, host) = (&hello.user, host.to_string_lossy());
+
+        let (name, host) = (&hello.user, posix::hostname());
         let hint = match hello.key {
             Some(_) => "",
             None => {

@@ -10,7 +10,7 @@ use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::os::unix::process::CommandExt as _;
-use std::process::{Command, ExitCode, Stdio};
+use std::process::{Command, Stdio};
 
 use nix::sys::signal::{SigSet, Signal, kill, killpg};
 use nix::sys::socket::{getsockopt, sockopt};
@@ -45,21 +45,15 @@ struct Request {
 }
 
 /// The client.
-pub(super) fn send_request(words: Vec<String>) -> ExitCode {
+pub(super) fn send_request(words: &[String]) -> posix::Outcome {
     let is_foreground = nix::unistd::tcgetpgrp(io::stdin()) == Ok(nix::unistd::getpgrp());
     let request = Request {
-        words,
+        words: words.to_vec(),
         env: Caller::this_process().env,
         umask: umask(Mode::empty()).bits(),
         tty: is_foreground && io::stdout().is_terminal() && io::stderr().is_terminal(),
     };
-    exchange(&request).map_or_else(
-        |error| {
-            eprintln!("sudo: no answer from this node's init: {error}");
-            ExitCode::FAILURE
-        },
-        ExitCode::from,
-    )
+    exchange(&request).map_err(|error| format!("sudo: no answer from this node's init: {error}"))
 }
 
 fn exchange(request: &Request) -> io::Result<u8> {

@@ -13,11 +13,8 @@ use super::{Caller, Options};
 /// the message for the caller.
 pub(super) fn decide(options: &Options, caller: &Caller) -> Result<Option<Plan>, String> {
     let name = options.user.as_deref().unwrap_or("root");
-    let target = listed_user(name).ok_or_else(|| {
-        format!("sudo: unknown user {name}\nsudo: error initializing audit plugin sudoers_audit")
-    })?;
-    let host = nix::unistd::gethostname().unwrap_or_default();
-    let (name, host) = (&caller.name, host.to_string_lossy());
+    let target = listed_user(name).ok_or_else(|| unknown_user(name))?;
+    let (name, host) = (&caller.name, posix::hostname());
     let rules = rules_for(caller, &host, options.only.is_some())?;
     if options.only.is_some() && (options.command.is_empty() || options.only != Some('l')) {
         if options.only == Some('l') {
@@ -127,6 +124,10 @@ fn is_user(entry: &str, user: &User) -> bool {
     })
 }
 
+pub(super) fn unknown_user(name: &str) -> String {
+    format!("sudo: unknown user {name}\nsudo: error initializing audit plugin sudoers_audit")
+}
+
 fn find_program(word: &str, cwd: &Path) -> Option<PathBuf> {
     let dirs = match word.contains('/') {
         true => vec![cwd],
@@ -156,10 +157,8 @@ fn matching_program(rule: &Rule, program: &Path, arguments: &[String]) -> Option
     let fits = if pattern == "\"\"" {
         arguments.is_empty()
     } else {
-        let pattern = regex_lite::escape(pattern).replace(r"\*", ".*");
-        let pattern = format!("(?s)^{}$", pattern.replace(r"\?", "."));
-        let pattern = regex_lite::Regex::new(&pattern).ok()?;
-        pattern.is_match(&arguments.join(" "))
+        // Only `*` and `?` are wildcards here.
+        posix::glob::matches(&pattern.replace('[', "[[]"), &arguments.join(" "))
     };
     (is_same && fits).then_some(path)
 }

@@ -1,8 +1,7 @@
 //! The `format` and `pattern` keywords of strings.
 
-use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use core::net::{Ipv4Addr, Ipv6Addr};
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use regex_lite::Regex;
 
 use crate::names::{dns_label, dns_subdomain};
@@ -16,11 +15,8 @@ pub(super) fn conforms(format: &str, text: &str) -> Option<bool> {
     };
     Some(match format.replace('-', "").as_str() {
         "bsonobjectid" => like("[0-9a-f]{24}"),
-        "byte" => STANDARD.decode(text).is_ok(),
-        "cidr" => text.split_once('/').is_some_and(|(address, bits)| {
-            let most = if address.contains(':') { 128 } else { 32 };
-            address.parse::<IpAddr>().is_ok() && bits.parse::<u8>().is_ok_and(|bits| bits <= most)
-        }),
+        "byte" => go::base64::decode(text).is_ok(),
+        "cidr" => text.parse::<ipnet::IpNet>().is_ok(),
         "date" => text.len() == 10 && time::parse(&format!("{text}T00:00:00Z")).is_some(),
         "datetime" => {
             like(r".{10}T\d\d:\d\d:\d\d(\.\d+)?(Z|.\d\d:\d\d)") && time::parse(text).is_some()

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{format, value};
-use crate::object::{flag, map, strings};
+use crate::object::{entries, flag, map, strings};
 use crate::schema::structural::{
     self, EMBEDDED, IMPLICIT_FIELDS, INT_OR_STRING, LIST_KEYS, LIST_TYPE, MAP_TYPE,
     PRESERVE_UNKNOWN, RULES,
@@ -76,9 +76,7 @@ fn child_schemas<'a>(schema: &Field<'a>) -> Vec<Field<'a>> {
         .into_iter()
         .filter(|name| schema.value[name].is_object());
     // Paths are copied for each schema below, so a huge name must not get into them.
-    let fields = map(schema.value, "properties")
-        .into_iter()
-        .flatten()
+    let fields = entries(schema.value, "properties")
         .map(|(name, field)| schema.child(field, &format!(".properties[{name:.256}]")));
     fields.chain(single.map(|name| schema.at(name))).collect()
 }

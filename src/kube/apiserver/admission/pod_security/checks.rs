@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kube_api::object::{at, flag, int, list, map, strings, text};
+use kube_api::object::{at, entries, flag, int, list, strings, text};
 use serde_json::Value;
 
 use super::{Level, Standard};
@@ -190,9 +190,7 @@ fn require(pod: &Value, reason: &'static str, field: &str, value: &str) -> Optio
 
 /// Annotations that name a profile other than a default or local one, as `key="value"`.
 fn profile_annotations(pod: &Value, prefix: &str, also_allowed: &str) -> Vec<String> {
-    map(pod, "metadata.annotations")
-        .into_iter()
-        .flatten()
+    entries(pod, "metadata.annotations")
         .filter(|(key, value)| {
             let value = value.as_str().unwrap_or("");
             key.starts_with(prefix)

@@ -82,11 +82,7 @@ async fn view(cx: &Cx) -> Outcome {
         return fail("setting 'all' parameter but found a non empty selector. ");
     }
     let mut found = Vec::new();
-    let wanted = ResolveOptions {
-        by_selector: true,
-        fetch: true,
-    };
-    let (items, errors) = source::resolve(cx, cx.args(), wanted).await?;
+    let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await?;
     Error::collect(errors)?;
     for item in items {
         match applied(&item.object) {

@@ -187,14 +187,13 @@ fn flatten(config: &mut Value) -> Outcome {
 }
 
 fn embed(body: &mut Map<String, Value>, field: &str) -> Outcome {
-    use base64::Engine as _;
     let Some(path) = body.get(field).and_then(Value::as_str).map(str::to_owned) else {
         return Ok(());
     };
     let bytes = std::fs::read(&path)
         .map_err(|e| Error::Message(format!("open {path}: {}", go::errno(&e))))?;
     body.remove(field);
-    let encoded = base64::engine::general_purpose::STANDARD.encode(bytes);
+    let encoded = go::base64::encode(bytes);
     body.insert(format!("{field}-data"), Value::from(encoded));
     Ok(())
 }

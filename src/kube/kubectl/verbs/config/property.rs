@@ -6,8 +6,6 @@ use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use go::pflag::{Flag, Kind};
 use go::quote;
 use kube_api::kubeconfig::{self, Section};
@@ -116,27 +114,14 @@ fn typed_value(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
             }
         }
         data if data.ends_with("-data") && cx.bool("set-raw-bytes") => {
-            Ok(Value::from(STANDARD.encode(text)))
+            Ok(Value::from(go::base64::encode(text)))
         }
-        data if data.ends_with("-data") => match STANDARD.decode(text) {
+        data if data.ends_with("-data") => match go::base64::decode(text) {
             Ok(_) => Ok(Value::from(text)),
-            Err(e) => fail(format!(
-                "error decoding input value: {}",
-                base64_error(&e, text)
-            )),
+            Err(e) => fail(format!("error decoding input value: {e}")),
         },
         _ => Ok(Value::from(text)),
     }
-}
-
-/// Go's message for invalid base64.
-fn base64_error(e: &base64::DecodeError, text: &str) -> String {
-    let at = match e {
-        base64::DecodeError::InvalidByte(at, _) => *at,
-        // Go reports the start of the incomplete four-character group.
-        _ => text.len() / 4 * 4,
-    };
-    format!("illegal base64 data at input byte {at}")
 }
 
 fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {

@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use serde_json::{Value, json};
 
 const CLUSTERROLE_FLAG: Flag =
@@ -72,9 +73,7 @@ async fn binding(cx: &Cx) -> Outcome {
         json!({"apiGroup": GROUP, "kind": "Role", "name": role})
     };
     let subjects = subjects(cx)?;
-    if !subjects.is_empty() {
-        object["subjects"] = Value::Array(subjects);
-    }
+    set_nonempty(&mut object, "subjects", subjects);
     let failure = if cluster {
         "failed to create clusterrolebinding:"
     } else {

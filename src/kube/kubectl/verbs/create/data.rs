@@ -5,9 +5,8 @@ use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use serde_json::{Map, Value, json};
 use std::path::Path;
 
@@ -248,16 +247,12 @@ async fn configmap(cx: &Cx) -> Outcome {
         }
         match String::from_utf8(content) {
             Ok(text) => data.insert(key, Value::from(text)),
-            Err(bytes) => binary.insert(key, Value::from(STANDARD.encode(bytes.as_bytes()))),
+            Err(bytes) => binary.insert(key, Value::from(go::base64::encode(bytes.as_bytes()))),
         };
     }
     let mut object = skeleton("v1", "ConfigMap", name);
-    if !data.is_empty() {
-        object["data"] = Value::Object(data);
-    }
-    if !binary.is_empty() {
-        object["binaryData"] = Value::Object(binary);
-    }
+    set_nonempty(&mut object, "data", data);
+    set_nonempty(&mut object, "binaryData", binary);
     finish(cx, object, "failed to create configmap:").await
 }
 
@@ -299,7 +294,7 @@ fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
             ));
         }
         if data
-            .insert(key.clone(), Value::from(STANDARD.encode(content)))
+            .insert(key.clone(), Value::from(go::base64::encode(content)))
             .is_some()
         {
             return fail(format!(
@@ -313,12 +308,8 @@ fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
 async fn generic(cx: &Cx) -> Outcome {
     let mut object = skeleton("v1", "Secret", single_name(cx)?);
     let data = encode(gather(cx)?)?;
-    if !data.is_empty() {
-        object["data"] = Value::Object(data);
-    }
-    if !cx.text("type").is_empty() {
-        object["type"] = Value::from(cx.text("type"));
-    }
+    set_nonempty(&mut object, "data", data);
+    set_nonempty(&mut object, "type", cx.text("type"));
     finish(cx, object, "failed to create secret").await
 }
 
@@ -393,7 +384,7 @@ async fn registry(cx: &Cx) -> Outcome {
         quote(server),
         quote(user),
         quote(password),
-        quote(&STANDARD.encode(format!("{user}:{password}")))
+        quote(&go::base64::encode(format!("{user}:{password}")))
     );
     object["data"] = Value::Object(encode(vec![(
         ".dockerconfigjson".to_owned(),

@@ -6,7 +6,7 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, text};
+use kube_api::object::{list, set_nonempty, text};
 use serde_json::{Map, Value, json};
 
 const TCP_FLAG: Flag = Flag::new(
@@ -146,12 +146,8 @@ async fn service(cx: &Cx) -> Outcome {
     let mut object = skeleton("v1", "Service", name);
     object["metadata"]["labels"] = json!({"app": name});
     object["spec"] = json!({"selector": {"app": name}, "type": kind});
-    if !ports.is_empty() {
-        object["spec"]["ports"] = Value::Array(ports);
-    }
-    if !cluster_ip.is_empty() {
-        object["spec"]["clusterIP"] = Value::from(cluster_ip);
-    }
+    set_nonempty(&mut object, "spec.ports", ports);
+    set_nonempty(&mut object, "spec.clusterIP", cluster_ip);
     if kind == "ExternalName" {
         let host = cx.text("external-name");
         if !kube_api::names::dns_subdomain(host).is_empty() {
@@ -201,9 +197,7 @@ async fn ingress(cx: &Cx) -> Outcome {
     }
     let mut object = skeleton("networking.k8s.io/v1", "Ingress", name);
     object["spec"] = json!({});
-    if !cx.text("class").is_empty() {
-        object["spec"]["ingressClassName"] = Value::from(cx.text("class"));
-    }
+    set_nonempty(&mut object, "spec.ingressClassName", cx.text("class"));
     let mut annotations = Map::new();
     for annotation in cx.flags.list("annotation") {
         let Some((key, value)) = annotation.split_once('=') else {
@@ -213,9 +207,7 @@ async fn ingress(cx: &Cx) -> Outcome {
         };
         annotations.insert(key.to_owned(), Value::from(value));
     }
-    if !annotations.is_empty() {
-        object["metadata"]["annotations"] = Value::Object(annotations);
-    }
+    set_nonempty(&mut object, "metadata.annotations", annotations);
     if !default.is_empty() {
         let Some((service, port)) = default.split_once(':') else {
             return fail("default-backend should be in format servicename:serviceport");
@@ -230,16 +222,12 @@ async fn ingress(cx: &Cx) -> Outcome {
     if !hosts.is_empty() {
         let rules = hosts.into_iter().map(|(host, paths)| {
             let mut rule = json!({"http": {"paths": paths}});
-            if !host.is_empty() {
-                rule["host"] = Value::from(host);
-            }
+            set_nonempty(&mut rule, "host", host);
             rule
         });
         object["spec"]["rules"] = rules.collect();
     }
-    if !tls.is_empty() {
-        object["spec"]["tls"] = Value::Array(tls);
-    }
+    set_nonempty(&mut object, "spec.tls", tls);
     object["status"] = json!({"loadBalancer": {}});
     create_and_print(cx, object, "failed to create ingress:").await
 }

@@ -8,6 +8,7 @@ use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::mapping;
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -326,9 +327,7 @@ async fn resource_rules(cx: &Cx, resources: &[&str], verbs: &[String]) -> Outcom
         .into_iter()
         .map(|(group, plurals)| {
             let mut rule = json!({"apiGroups": [group], "resources": plurals, "verbs": verbs});
-            if !names.is_empty() {
-                rule["resourceNames"] = json!(names);
-            }
+            set_nonempty(&mut rule, "resourceNames", json!(names));
             rule
         })
         .collect())
@@ -355,17 +354,13 @@ async fn quota(cx: &Cx) -> Outcome {
         hard.insert(resource.to_owned(), Value::from(amount));
     }
     object["spec"] = json!({});
-    if !hard.is_empty() {
-        object["spec"]["hard"] = Value::Object(hard);
-    }
+    set_nonempty(&mut object, "spec.hard", hard);
     let scopes: Vec<&str> = cx
         .text("scopes")
         .split(',')
         .filter(|s| !s.is_empty())
         .collect();
-    if !scopes.is_empty() {
-        object["spec"]["scopes"] = json!(scopes);
-    }
+    set_nonempty(&mut object, "spec.scopes", scopes);
     object["status"] = json!({});
     create_and_print(cx, object, "failed to create quota:").await
 }
@@ -378,9 +373,7 @@ async fn priority_class(cx: &Cx) -> Outcome {
     if cx.bool("global-default") {
         object["globalDefault"] = Value::from(true);
     }
-    if !cx.text("description").is_empty() {
-        object["description"] = Value::from(cx.text("description"));
-    }
+    set_nonempty(&mut object, "description", cx.text("description"));
     create_and_print(cx, object, "failed to create priorityclass:").await
 }
 
@@ -428,12 +421,8 @@ pub fn selector(text: &str) -> Outcome<Value> {
         }
     }
     let mut selector = json!({});
-    if !labels.is_empty() {
-        selector["matchLabels"] = Value::Object(labels);
-    }
-    if !expressions.is_empty() {
-        selector["matchExpressions"] = Value::Array(expressions);
-    }
+    set_nonempty(&mut selector, "matchLabels", labels);
+    set_nonempty(&mut selector, "matchExpressions", expressions);
     Ok(selector)
 }
 

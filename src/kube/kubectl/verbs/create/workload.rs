@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
@@ -94,9 +95,7 @@ async fn deployment(cx: &Cx) -> Outcome {
         .map(|image| json!({"image": image, "name": container_name(image), "resources": {}}))
         .collect();
     if let Some(first) = containers.first_mut() {
-        if !command.is_empty() {
-            first["command"] = json!(command);
-        }
+        set_nonempty(first, "command", command);
         if cx.flags.int("port") >= 0 {
             first["ports"] = json!([{"containerPort": cx.flags.int("port")}]);
         }
@@ -120,9 +119,7 @@ async fn deployment(cx: &Cx) -> Outcome {
 
 fn job_container(cx: &Cx, name: &str) -> Value {
     let mut container = json!({"image": cx.text("image"), "name": name, "resources": {}});
-    if !after_dash(cx).is_empty() {
-        container["command"] = json!(after_dash(cx));
-    }
+    set_nonempty(&mut container, "command", after_dash(cx));
     container
 }
 

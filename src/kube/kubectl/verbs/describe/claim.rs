@@ -2,6 +2,7 @@
 
 use super::page::{Page, amount, annotation_rows, pairs, value_or};
 use kube_api::object::{annotation, list, text};
+use kube_api::volumes::access_modes;
 use serde_json::Value;
 
 /// The claim template of an ephemeral volume.
@@ -83,16 +84,4 @@ pub(super) fn class_of(object: &Value) -> &str {
         "" => text(object, "spec.storageClassName"),
         class => class,
     }
-}
-
-pub(super) fn access_modes(modes: &[Value]) -> String {
-    let known = [
-        ("ReadWriteOnce", "RWO"),
-        ("ReadOnlyMany", "ROX"),
-        ("ReadWriteMany", "RWX"),
-        ("ReadWriteOncePod", "RWOP"),
-    ];
-    let has = |mode: &str| modes.iter().any(|m| m == mode);
-    let found = known.iter().filter(|(mode, _)| has(mode));
-    found.map(|(_, short)| *short).collect::<Vec<_>>().join(",")
 }

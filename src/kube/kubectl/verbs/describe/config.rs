@@ -2,8 +2,6 @@
 
 use super::page::{Page, all_pairs};
 use crate::error::{Outcome, fail};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use kube_api::object::{int, list, name, text};
 use pki::signing::Request;
 use serde_json::Value;
@@ -25,9 +23,7 @@ pub(super) fn config_map(page: &mut Page, object: &Value) {
 
 fn decoded(value: &Value) -> Vec<u8> {
     // The server takes nothing else.
-    STANDARD
-        .decode(value.as_str().unwrap_or_default())
-        .unwrap_or_default()
+    go::base64::decode(value.as_str().unwrap_or_default()).unwrap_or_default()
 }
 
 pub(super) fn secret(page: &mut Page, object: &Value) {

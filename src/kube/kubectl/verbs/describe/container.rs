@@ -1,7 +1,7 @@
 //! Containers of Pods and of Pod templates.
 
 use super::page::{Page, amount, capitalized_bool, count, date, value_or};
-use kube_api::object::{flag, list, text};
+use kube_api::object::{flag, list, strings, text};
 use kube_api::quantity::Quantity;
 use serde_json::Value;
 
@@ -68,7 +68,7 @@ fn describe_container(
     ports(page, container, "    Host Port", "hostPort");
     seccomp(page, "    ", "      ", container);
     for (title, field) in [("Command", "command"), ("Args", "args")] {
-        let words = list(container, field).iter().filter_map(Value::as_str);
+        let words = strings(container, field);
         if words.clone().next().is_some() {
             page.line(format_args!("    {title}:"));
         }
@@ -202,18 +202,9 @@ pub(super) fn host_port(host: &str, port: &str) -> String {
 
 /// A path as Go's URLs write it.
 fn path(path: &str) -> String {
-    let mut out = String::new();
-    if !path.is_empty() && !path.starts_with('/') {
-        out.push('/');
-    }
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    out
+    let is_relative = !path.is_empty() && !path.starts_with('/');
+    let slash = if is_relative { "/" } else { "" };
+    format!("{slash}{}", go::url::escape_path(path))
 }
 
 fn environment(page: &mut Page, container: &Value, pod: Option<&Value>) {

@@ -4,7 +4,7 @@ use super::page::{Page, date, joined, value_or};
 use super::service::{ready_addresses, slices};
 use crate::cx::Cx;
 use crate::error::Outcome;
-use kube_api::object::{list, name, namespace, text};
+use kube_api::object::{list, name, namespace, strings, text};
 use kube_api::resources;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -43,10 +43,7 @@ pub(super) async fn ingress(cx: &Cx, page: &mut Page, object: &Value) {
         page.line("TLS:");
     }
     for tls in list(spec, "tls") {
-        let hosts: Vec<&str> = list(tls, "hosts")
-            .iter()
-            .filter_map(Value::as_str)
-            .collect();
+        let hosts: Vec<&str> = strings(tls, "hosts").collect();
         let does = match text(tls, "secretName") {
             "" => "SNI routes".to_owned(),
             secret => format!("{secret} terminates"),

@@ -1,9 +1,10 @@
 //! A builder for `describe` output: lines of tab-separated columns.
 
-use crate::cx::now;
 use crate::print::tabwriter::DESCRIBE;
+use component::now;
 use kube_api::object::text;
 use kube_api::quantity;
+pub use kube_api::table::{format_labels as all_pairs, label_pairs as pairs};
 use serde_json::Value;
 use std::fmt::{Display, Write as _};
 
@@ -148,19 +149,6 @@ pub fn annotation_rows(annotations: &Value) -> Vec<String> {
         }
     }
     rows
-}
-
-/// `a=b,c=d`, or `<none>`.
-pub fn all_pairs(map: &Value) -> String {
-    or_none(pairs(map).join(","))
-}
-
-/// `key=value` for each entry of a map.
-pub fn pairs(map: &Value) -> Vec<String> {
-    let entries = map.as_object().into_iter().flatten();
-    entries
-        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()))
-        .collect()
 }
 
 /// The texts of a list, joined; `<none>` for an empty one.

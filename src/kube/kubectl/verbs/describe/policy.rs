@@ -1,7 +1,7 @@
 //! NetworkPolicies and PodDisruptionBudgets.
 
 use super::page::{Page, count, joined, local_time, or_none, value_or};
-use kube_api::object::{list, text};
+use kube_api::object::{list, strings, text};
 use kube_api::selector::selector_text;
 use serde_json::Value;
 
@@ -77,9 +77,7 @@ fn one_peer(page: &mut Page, peer: &Value) {
         .iter()
         .filter(|(_, selector)| selector.is_object());
     if given.clone().next().is_none() && peer["ipBlock"].is_object() {
-        let except = list(peer, "ipBlock.except")
-            .iter()
-            .filter_map(Value::as_str);
+        let except = strings(peer, "ipBlock.except");
         let except = except.collect::<Vec<_>>().join(", ");
         page.line("      IPBlock:");
         page.line(format_args!("        CIDR: {}", text(peer, "ipBlock.cidr")));

@@ -1,7 +1,7 @@
 //! Roles and their bindings.
 
 use super::Page;
-use kube_api::object::{list, text};
+use kube_api::object::{list, strings, text};
 use serde_json::Value;
 
 pub(super) fn role(page: &mut Page, object: &Value) {
@@ -39,9 +39,7 @@ struct Rule<'a> {
 fn rules(all: &[Value]) -> Vec<Rule<'_>> {
     let mut rules: Vec<Rule<'_>> = Vec::new();
     for rule in all {
-        let texts = |field: &str| -> Vec<&str> {
-            list(rule, field).iter().filter_map(Value::as_str).collect()
-        };
+        let texts = |field: &str| -> Vec<&str> { strings(rule, field).collect() };
         let (verbs, mut names) = (texts("verbs"), texts("resourceNames"));
         if names.is_empty() {
             names.push("");

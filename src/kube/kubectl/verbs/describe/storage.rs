@@ -1,12 +1,13 @@
 //! PersistentVolumes, their claims, and the classes of both.
 
-use super::claim::{access_modes, class_of, size};
+use super::claim::{class_of, size};
 use super::page::{Page, all_pairs, amount, capitalized_bool, count, date, joined, value_or};
 use super::{list_matching, pod, volume};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{annotation, is_deleting, list, text, uid};
 use kube_api::resources;
+use kube_api::volumes::access_modes;
 use serde_json::Value;
 
 pub(super) fn volume(page: &mut Page, object: &Value) {

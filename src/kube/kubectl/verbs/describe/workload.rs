@@ -4,6 +4,7 @@ use super::page::{Page, all_pairs, count, or_none, pairs, value_or};
 use super::{claim, list_controlled, pod};
 use crate::cx::Cx;
 use crate::error::Outcome;
+use crate::verbs::rollout::same_template;
 use kube_api::object::{list, name, namespace, text};
 use kube_api::resources;
 use kube_api::selector::selector_text;
@@ -52,21 +53,14 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
                 name(set).to_owned(),
             )
         });
-        let newest = sets.iter().position(|set| same_template(set, object));
+        let newest = sets
+            .iter()
+            .position(|set| same_template(&set["spec"]["template"], &object["spec"]["template"]));
         let newest = newest.map(|at| sets.remove(at));
         page.field("OldReplicaSets", replica_sets(&sets));
         page.field("NewReplicaSet", replica_sets(newest.as_slice()));
     }
     Ok(())
-}
-
-/// Whether a ReplicaSet is of the Deployment's present template.
-fn same_template(set: &Value, deployment: &Value) -> bool {
-    let mut template = set["spec"]["template"].clone();
-    if let Some(labels) = template["metadata"]["labels"].as_object_mut() {
-        labels.remove("pod-template-hash");
-    }
-    template == deployment["spec"]["template"]
 }
 
 fn replica_sets(sets: &[Value]) -> String {

@@ -118,12 +118,7 @@ fn check_usage(cx: &Cx) -> Outcome {
 }
 
 async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let wanted = ResolveOptions {
-        by_selector: true,
-        fetch: true,
-    };
-
-    source::resolve(cx, cx.args(), wanted).await
+    source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await
 }
 
 /// `pause`, `resume`, `restart`.
@@ -339,7 +334,8 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
     Ok("rolled back".to_owned())
 }
 
-fn same_template(a: &Value, b: &Value) -> bool {
+/// Whether two Pod templates differ only in the label with their hash.
+pub fn same_template(a: &Value, b: &Value) -> bool {
     let bare = |t: &Value| {
         let mut t = t.clone();
         if let Some(labels) = t["metadata"]["labels"].as_object_mut() {

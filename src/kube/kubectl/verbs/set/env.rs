@@ -7,7 +7,6 @@ use crate::cx::{Cx, write_line};
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::source::{self, Item, ResolveOptions};
-use base64::Engine as _;
 use go::pflag::{Flag, Kind};
 use go::quote;
 use kube_api::object::{list, map, text};
@@ -132,11 +131,8 @@ fn variable(name: &str, value: &str) -> Value {
 
 /// References to the keys of the ConfigMap or Secret of `--from`.
 async fn imported(cx: &Cx) -> Outcome<Vec<Value>> {
-    let wanted = ResolveOptions {
-        by_selector: true,
-        fetch: true,
-    };
-    let (items, errors) = source::resolve(cx, &[cx.text("from").to_owned()], wanted).await?;
+    let (items, errors) =
+        source::resolve(cx, &[cx.text("from").to_owned()], ResolveOptions::SELECTED).await?;
     Error::collect(errors)?;
     let keys = cx.flags.list("keys");
     let mut found = Vec::new();
@@ -285,7 +281,7 @@ async fn value_of(cx: &Cx, item: &Item, from: &Value) -> Outcome<String> {
         if resource.is(&resources::CONFIG_MAPS) {
             return Ok(value.to_owned());
         }
-        let bytes = base64::engine::general_purpose::STANDARD.decode(value);
+        let bytes = go::base64::decode(value);
         let bytes = bytes.map_err(|e| Error::Message(e.to_string()))?;
         return Ok(String::from_utf8_lossy(&bytes).into_owned());
     }

@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
+use kube_api::object::set_nonempty;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -64,9 +65,7 @@ async fn run(cx: &Cx) -> Outcome {
                 all.push(subject);
             }
         }
-        if !all.is_empty() {
-            object["subjects"] = Value::Array(all);
-        }
+        set_nonempty(object, "subjects", all);
         Ok(())
     })
     .await

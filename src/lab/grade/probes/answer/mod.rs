@@ -160,11 +160,7 @@ impl Probe for AnswerProbe {
         let location = context.node.location(&self.path);
         let text = context
             .node
-            .text(&self.path)
-            .map_err(|outcome| match outcome {
-                Ok(found) => Outcome::failed(&location, found, "a file with the answers"),
-                Err(cannot_check) => cannot_check,
-            })?;
+            .required_text(&self.path, "a file with the answers")?;
         let answer = if self.line.is_empty() {
             text
         } else {

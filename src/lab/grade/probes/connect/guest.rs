@@ -120,10 +120,9 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
 
 /// The first and the last host address of a node's Pod CIDR.
 fn pod_range(node: &Value) -> Option<(u32, u32)> {
-    let (address, prefix) = text(node, "spec.podCIDR").split_once('/')?;
-    let address = address.parse::<Ipv4Addr>().ok()?.to_bits();
-    let hosts = u32::MAX.checked_shr(prefix.parse().ok()?)?;
-    (hosts > ADDRESS_COUNT).then(|| ((address & !hosts) + 1, (address | hosts) - 1))
+    let cidr: ipnet::Ipv4Net = text(node, "spec.podCIDR").parse().ok()?;
+    let (first, last) = (cidr.network().to_bits(), cidr.broadcast().to_bits());
+    (last - first > ADDRESS_COUNT).then(|| (first + 1, last - 1))
 }
 
 /// What the kubelet would write for a Pod with the default DNS policy.
