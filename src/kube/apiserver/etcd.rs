@@ -456,7 +456,6 @@ impl Etcd {
             key: bytes(prefix),
             range_end: prefix_end(prefix),
             start_revision: revision,
-
             prev_kv: false,
             ..Default::default()
         };

@@ -102,34 +102,34 @@ impl Driver {
         self.advance()?;
         loop {
             tokio::select! {
-                            biased;
-                            Some(first) = done.recv() => {
-                                self.finished(first)?;
-                                while let Ok(next) = done.try_recv() {
-                                    self.finished(next)?;
-                                }
-                            }
-                            () = &mut ticker => {
-                                // Missed ticks are skipped.
-                                due = (due + heartbeat).max(rt::now() + heartbeat / 2);
-                                due = rt::align(due, heartbeat);
-            ticker.set(rt::sleep_until(due));
-                                self.tick();
-                            }
-                            Some(first) = events.recv() => {
-                                if matches!(first, Event::Propose { .. }) {
-                                    // Let the other requests that have arrived join this batch.
-                                    rt::yield_now().await;
-                                }
-                                let mut batch = Vec::new();
-                                self.handle(first, &mut batch);
-                                for _ in 0..MAX_EVENTS {
-                                    let Ok(next) = events.try_recv() else { break };
-                                    self.handle(next, &mut batch);
-                                }
-                                self.propose(batch);
-                            }
-                        }
+                biased;
+                Some(first) = done.recv() => {
+                    self.finished(first)?;
+                    while let Ok(next) = done.try_recv() {
+                        self.finished(next)?;
+                    }
+                }
+                () = &mut ticker => {
+                    // Missed ticks are skipped.
+                    due = (due + heartbeat).max(rt::now() + heartbeat / 2);
+                    due = rt::align(due, heartbeat);
+                    ticker.set(rt::sleep_until(due));
+                    self.tick();
+                }
+                Some(first) = events.recv() => {
+                    if matches!(first, Event::Propose { .. }) {
+                        // Let the other requests that have arrived join this batch.
+                        rt::yield_now().await;
+                    }
+                    let mut batch = Vec::new();
+                    self.handle(first, &mut batch);
+                    for _ in 0..MAX_EVENTS {
+                        let Ok(next) = events.try_recv() else { break };
+                        self.handle(next, &mut batch);
+                    }
+                    self.propose(batch);
+                }
+            }
             self.advance()?;
         }
     }
