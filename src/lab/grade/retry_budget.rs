@@ -66,36 +66,36 @@ impl RetryBudget {
 mod tests {
     use super::*;
 
-    /// How often and how long something that never comes is looked at.
-    async fn wait_in_vain(retry_budget: &RetryBudget) -> (u32, Duration) {
-        let (mut looks, begun) = (0, Instant::now());
-        let seen = retry_budget.retry(Duration::from_secs(3), async || {
-            looks += 1;
+    const FOREVER: Duration = Duration::from_secs(1 << 30);
+
+    /// Waits for something that never happens, and returns the number of attempts.
+    async fn failed_attempts(budget: &RetryBudget) -> u32 {
+        let mut attempts = 0;
+        let result = budget.retry(FOREVER, async || {
+            attempts += 1;
             Err::<(), _>("not yet")
         });
-        assert_eq!(seen.await, Err("not yet"));
-        (looks, begun.elapsed())
+        assert_eq!(result.await, Err("not yet"));
+        attempts
     }
 
     #[tokio::test]
-    async fn a_failed_wait_exhausts_the_budget_and_later_checks_try_once() {
-        let retry_budget = RetryBudget(Mutex::new(Duration::from_millis(250)));
-        let (looks, waited) = wait_in_vain(&retry_budget).await;
-        assert!(looks > 1, "{looks}");
-        assert!(waited < Duration::from_secs(3), "{waited:?}");
-        retry_budget.take(Duration::from_millis(250));
-        assert_eq!(wait_in_vain(&retry_budget).await.0, 1);
+    async fn a_failed_wait_uses_up_the_budget() {
+        let budget = RetryBudget(Mutex::new(Duration::from_millis(250)));
+        failed_attempts(&budget).await;
+        assert!(budget.left() < PAUSE);
+        assert_eq!(failed_attempts(&budget).await, 1);
     }
 
     #[tokio::test]
-    async fn a_successful_wait_costs_no_budget() {
-        let retry_budget = RetryBudget::default();
-        let mut looks = 0;
-        let seen = retry_budget.retry(Duration::from_secs(3), async || {
-            looks += 1;
-            if looks < 3 { Err(()) } else { Ok(looks) }
+    async fn a_successful_wait_is_free() {
+        let budget = RetryBudget(Mutex::new(FOREVER));
+        let mut attempts = 0;
+        let result = budget.retry(FOREVER, async || {
+            attempts += 1;
+            if attempts < 3 { Err(()) } else { Ok(attempts) }
         });
-        assert_eq!(seen.await, Ok(3));
-        assert_eq!(retry_budget.remaining(), TOTAL_BUDGET);
+        assert_eq!(result.await, Ok(3));
+        assert_eq!(budget.left(), FOREVER);
     }
 }

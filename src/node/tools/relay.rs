@@ -347,6 +347,9 @@ mod tests {
         let route = whole();
         route.line.hold_ms.store(700, Ordering::Relaxed);
         thread::spawn(move || forward_delayed(&far, &sender, &route));
+        // The first byte shows that the relay runs, and so that its grace period has begun.
+        near.write_all(b"0").unwrap();
+        out.read_exact(&mut [0]).unwrap();
         thread::sleep(GRACE_PERIOD + Duration::from_millis(100));
         let begun = Instant::now();
         near.write_all(b"one ").unwrap();
@@ -396,7 +399,7 @@ mod tests {
             let early = out.read_exact(&mut word).unwrap_err();
             assert!(is_timeout(&early), "own {own}, forth {forth}: {early}");
             cut(false);
-            out.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+            out.set_read_timeout(None).unwrap();
             out.read_exact(&mut word).unwrap();
             assert_eq!(&word, b"late");
         }

@@ -63,7 +63,7 @@ fn follow(store: &Arc<Store>, last: i64, max: usize, pause: std::time::Duration)
     let mut next = 2;
     while next <= last {
         notifier
-            .recv_timeout(std::time::Duration::from_secs(20))
+            .recv_timeout(testkit::TIMEOUT)
             .unwrap_or_else(|_| panic!("no bell rings for revision {next}"));
         loop {
             let taken = stream.take(max).unwrap();

@@ -86,7 +86,7 @@ fn upstream(flags: &[String]) -> Upstream {
 }
 
 async fn until_healthy(endpoints: &str) {
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + testkit::TIMEOUT;
     while !etcdctl(&["--endpoints", endpoints, "endpoint", "health"])
         .await
         .status

@@ -54,7 +54,7 @@ async fn cluster(home: &Path, members: usize) -> (MemoryNetwork, Vec<Server>) {
 }
 
 async fn ready(server: &Server) {
-    tokio::time::timeout(Duration::from_secs(20), server.ready())
+    tokio::time::timeout(testkit::TIMEOUT, server.ready())
         .await
         .expect("ready in time")
         .unwrap();
@@ -114,7 +114,7 @@ async fn caught_up(servers: &[Server]) {
         .map(Server::applied_index)
         .max()
         .unwrap_or_default();
-    tokio::time::timeout(Duration::from_secs(20), async {
+    tokio::time::timeout(testkit::TIMEOUT, async {
         while servers.iter().any(|server| server.applied_index() < wanted) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -173,7 +173,7 @@ async fn three_members_elect_and_replicate() {
         .filter(|server| server.id() != old.id())
         .cloned()
         .collect();
-    tokio::time::timeout(Duration::from_secs(10), async {
+    tokio::time::timeout(testkit::TIMEOUT, async {
         while !others.iter().any(Server::is_leader) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -236,7 +236,7 @@ async fn members_are_added_and_removed() {
     let (network, mut servers) = cluster(home.path(), 1).await;
     put(&servers[0], "a", "1").await;
     // Nobody may join before the cluster has a version.
-    tokio::time::timeout(Duration::from_secs(10), async {
+    tokio::time::timeout(testkit::TIMEOUT, async {
         while servers[0].cluster_version().is_none() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -281,7 +281,7 @@ async fn members_are_added_and_removed() {
         .await
         .unwrap();
     let removed = servers.pop().unwrap();
-    let why = tokio::time::timeout(Duration::from_secs(10), removed.stopped()).await;
+    let why = tokio::time::timeout(testkit::TIMEOUT, removed.stopped()).await;
     assert!(matches!(why, Ok(Some(EtcdError::Removed))), "{why:?}");
     put(&servers[1], "b", "2").await;
     let target = servers[1].id();
@@ -321,7 +321,7 @@ async fn leases_expire_and_are_renewed_through_a_follower() {
         .await
         .unwrap();
     assert_eq!(left.granted_ttl, 100);
-    tokio::time::timeout(Duration::from_secs(10), async {
+    tokio::time::timeout(testkit::TIMEOUT, async {
         while get(&servers[1], "leased").await.is_some() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }

@@ -100,9 +100,9 @@ async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -
     let network = PeerNetwork::new(Settings {
         tls: None,
         peer_urls: vec![url.clone()],
-        dial_timeout: Duration::from_secs(2),
+        dial_timeout: testkit::TIMEOUT,
         read_timeout,
-        write_timeout: Duration::from_secs(5),
+        write_timeout: testkit::TIMEOUT,
     });
     let inbox = Arc::new(Inbox::default());
     let transport = network
@@ -140,13 +140,12 @@ async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -
 }
 
 async fn until(what: &str, mut done: impl FnMut() -> bool) {
-    for _ in 0..500 {
-        if done() {
-            return;
+    let wait = async {
+        while !done() {
+            time::sleep(Duration::from_millis(10)).await;
         }
-        time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("in five seconds it did not happen that {what}");
+    };
+    time::timeout(testkit::TIMEOUT, wait).await.expect(what);
 }
 
 fn message(kind: MessageType, from: u64, to: u64) -> Message {

@@ -61,7 +61,7 @@ impl Reference {
     }
 
     pub async fn connect(&mut self) -> Clients {
-        let deadline = Instant::now() + Duration::from_secs(30);
+        let deadline = Instant::now() + testkit::TIMEOUT;
         loop {
             let dialer = net::Dialer::tcp(self.client.trim_start_matches("http://"), None);
             if let Ok(channel) = Connection::open(&dialer, Keepalive::default()).await {

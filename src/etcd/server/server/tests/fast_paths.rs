@@ -11,7 +11,7 @@ async fn await_version(server: &Server) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), has_version)
+    tokio::time::timeout(testkit::TIMEOUT, has_version)
         .await
         .unwrap();
 }
@@ -137,7 +137,7 @@ async fn reads_that_wait_for_a_slow_write_do_not_stop_raft() {
         tokio::spawn(async move { answered.send(asker.raft_status().await.is_ok()) });
         reader.store().revision()
     });
-    let answer = answer.recv_timeout(Duration::from_secs(20));
+    let answer = answer.recv_timeout(testkit::TIMEOUT);
     stall.0.wait();
     assert_eq!((answer, read.await.unwrap()), (Ok(true), 3));
     stop_all(servers).await;

@@ -97,7 +97,7 @@ async fn both_implementations_open_each_others_data_directory() {
 }
 
 async fn same_hashes(plan: &Plan, members: &[usize]) {
-    let until = Instant::now() + Duration::from_secs(10);
+    let until = Instant::now() + testkit::TIMEOUT;
     loop {
         let mut hashes = Vec::new();
         for &at in members {
@@ -171,7 +171,7 @@ async fn members_join_clusters_of_the_other_kind() {
                 is_learner: at == 2,
             };
             // The reference refuses until connections have lasted for five seconds.
-            let until = Instant::now() + Duration::from_secs(15);
+            let until = Instant::now() + testkit::TIMEOUT;
             while let Err(error) = client.cluster().member_add(add.clone()).await {
                 assert!(Instant::now() < until, "{error}");
                 tokio::time::sleep(Duration::from_millis(200)).await;
@@ -191,7 +191,7 @@ async fn members_join_clusters_of_the_other_kind() {
             .into_inner()
             .members;
         let learner = listed.iter().find(|member| member.is_learner).unwrap().id;
-        let until = Instant::now() + Duration::from_secs(15);
+        let until = Instant::now() + testkit::TIMEOUT;
         // Through the second member: it may have to ask the leader.
         while let Err(error) = plan
             .client(1)

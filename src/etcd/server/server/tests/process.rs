@@ -143,7 +143,7 @@ impl Member {
     /// SIGTERM, and waits.
     pub(crate) fn stop(mut self) {
         testkit::signal(self.0.id(), "TERM");
-        let until = Instant::now() + Duration::from_secs(20);
+        let until = Instant::now() + testkit::TIMEOUT;
         while self.0.try_wait().unwrap().is_none() {
             assert!(Instant::now() < until, "the member does not stop");
             std::thread::sleep(Duration::from_millis(10));
@@ -223,7 +223,7 @@ impl Client {
     /// Waits until the member answers a linearizable read.
     pub(crate) async fn ready(&self) {
         // The reference takes 7 s to join a cluster of one, and again to publish itself.
-        let until = Instant::now() + Duration::from_secs(40);
+        let until = Instant::now() + testkit::TIMEOUT;
         loop {
             let error = match self.get("ready?").await {
                 Ok(_) => return,
