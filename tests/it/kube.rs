@@ -1,10 +1,10 @@
 //! The API server, the controllers and kubectl.
 
-pub mod apiserver;
-pub mod control_plane;
-pub mod controllers;
-pub mod flags;
-pub mod kubectl;
-pub mod panics;
-pub mod streams;
-pub mod workloads;
+mod apiserver;
+mod control_plane;
+mod controllers;
+mod flags;
+mod kubectl;
+mod panics;
+mod streams;
+mod workloads;

@@ -1,7 +1,7 @@
 //! Pod networks, Services, DNS, Ingress and Gateway.
 
-pub mod dns;
-pub mod ingress_gateway;
-pub mod iproute;
-pub mod pods;
-pub mod services;
+mod dns;
+mod ingress_gateway;
+mod iproute;
+mod pods;
+mod services;

@@ -1,9 +1,21 @@
-//! Shared helpers for lab tests: temporary home directories, commands with timeouts, and checks for
-//! leftovers on the host.
+//! What the tests share: fixtures for etcd, the API server, nodes and labs, and commands with timeouts.
+//! Waits are in `testkit`.
 
+pub mod apiserver;
+pub mod certificates;
+pub mod control_plane;
+pub mod endpoint;
 pub mod etcd;
+pub mod etcdctl;
+pub mod http2;
+pub mod lab;
+pub mod load;
+pub mod member;
 pub mod name_server;
+pub mod nodes;
 pub mod process;
+pub mod side;
+pub mod versions;
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -14,24 +26,31 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
-/// Longer than any command of a test takes on a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(120);
-/// The one lab there is.
+use testkit::{TIMEOUT, ensure, eventually};
+
+/// The lab that most tests start.
 pub const LAB: &str = "etcd-backup-restore";
 
-const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
+/// Where the program is when the tests run as another user.
+pub const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
 const LABS: &str = "KUBEDRILL_TEST_LABS";
-/// Set where the tests run a second time as an ordinary user.
+/// Set when the tests run a second time as an ordinary user.
 const AGAIN: &str = "KUBEDRILL_TEST_AGAIN";
-/// A user that nobody is.
+/// A user ID without an account.
 const NOBODY: u32 = 65_533;
 
 /// The program under test.
 pub fn program() -> PathBuf {
     env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
+}
+
+/// One of the programs in it, such as `kubectl`.
+pub fn our_command(name: &str) -> Command {
+    let mut command = Command::new(program());
+    command.arg(name);
+    command
 }
 
 /// The labs of this repository.
@@ -77,43 +96,45 @@ fn nix_uid() -> u32 {
 /// How a command ended.
 #[derive(Debug)]
 pub struct Ended {
-    /// The exit status; 128 and the signal's number if a signal ended it.
+    /// The exit status; 128 plus the signal's number if a signal ended it.
     pub status: i32,
     pub stdout: String,
     pub stderr: String,
-    pub took: Duration,
 }
 
 impl Ended {
-    /// Fails with all that was printed if the status is another one.
+    /// Asserts the exit status, and shows the output if it differs.
     #[track_caller]
     pub fn expect(self, status: i32) -> Self {
         assert_eq!(
             self.status, status,
-            "after {:?}\n--- stdout\n{}\n--- stderr\n{}",
-            self.took, self.stdout, self.stderr
+            "\n--- stdout\n{}\n--- stderr\n{}",
+            self.stdout, self.stderr
         );
         self
     }
 }
 
 /// What a command has printed: standard output, standard error.
-type Said = Arc<(Mutex<Vec<u8>>, Mutex<Vec<u8>>)>;
+type Captured = Arc<(Mutex<Vec<u8>>, Mutex<Vec<u8>>)>;
 
-/// A command that runs; killed when dropped.
+/// A running command; killed when dropped.
 pub struct Running {
     child: Child,
-    begun: Instant,
     stdout: Option<JoinHandle<()>>,
     stderr: Option<JoinHandle<()>>,
-    said: Said,
+    captured: Captured,
 }
 
-fn collect(mut from: impl Read + Send + 'static, said: Said, is_error: bool) -> JoinHandle<()> {
+fn collect(
+    mut from: impl Read + Send + 'static,
+    captured: Captured,
+    is_error: bool,
+) -> JoinHandle<()> {
     thread::spawn(move || {
         let mut buffer = [0; 4096];
         while let Ok(count @ 1..) = from.read(&mut buffer) {
-            let text = if is_error { &said.1 } else { &said.0 };
+            let text = if is_error { &captured.1 } else { &captured.0 };
             text.lock()
                 .expect("no panic while held")
                 .extend(&buffer[..count]);
@@ -139,21 +160,20 @@ impl Running {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        let said = Said::default();
+        let captured = Captured::default();
         let stdout = child
             .stdout
             .take()
-            .map(|from| collect(from, Arc::clone(&said), false));
+            .map(|from| collect(from, Arc::clone(&captured), false));
         let stderr = child
             .stderr
             .take()
-            .map(|from| collect(from, Arc::clone(&said), true));
+            .map(|from| collect(from, Arc::clone(&captured), true));
         Self {
             child,
-            begun: Instant::now(),
             stdout,
             stderr,
-            said,
+            captured,
         }
     }
 
@@ -162,7 +182,7 @@ impl Running {
         Self::typed(home, &command_line(args))
     }
 
-    /// The same on a terminal that says how large it is: 80 columns, 24 rows.
+    /// The same on a terminal of 80 columns and 24 rows.
     pub fn on_a_small_terminal(home: &Home, args: &[&str]) -> Self {
         Self::typed(
             home,
@@ -189,39 +209,52 @@ impl Running {
         self.child.id()
     }
 
-    /// Writes to its standard input; the end of the input is not told.
-    pub fn say(&mut self, text: &str) {
+    /// Writes to its standard input, and leaves it open.
+    pub fn send(&mut self, text: &str) {
         let stdin = self.child.stdin.as_mut().expect("not closed yet");
         stdin.write_all(text.as_bytes()).expect("it reads");
         stdin.flush().expect("it reads");
     }
 
     /// Everything that it has printed so far, standard output first.
-    pub fn so_far(&self) -> String {
-        let (stdout, stderr) = &*self.said;
+    pub fn output(&self) -> String {
+        let (stdout, stderr) = &*self.captured;
         let text = |bytes: &Mutex<Vec<u8>>| {
             String::from_utf8_lossy(&bytes.lock().expect("no panic while held")).into_owned()
         };
         text(stdout) + &text(stderr)
     }
 
+    /// Its standard output so far.
+    pub fn stdout(&self) -> String {
+        String::from_utf8_lossy(&self.captured.0.lock().expect("no panic while held")).into_owned()
+    }
+
     /// Waits until it has printed `text`.
     #[track_caller]
     pub fn await_text(&mut self, text: &str) {
-        while !self.so_far().contains(text) {
-            let ended = self.child.try_wait().expect("a child");
+        eventually(&format!("{text:?}"), || {
+            let (closed, output) = (self.has_closed_output(), self.output());
             assert!(
-                ended.is_none() || self.so_far().contains(text),
-                "ended without {text:?}: {}",
-                self.so_far()
+                output.contains(text) || !closed,
+                "ended without {text:?}: {output}"
             );
-            assert!(
-                self.begun.elapsed() < PATIENCE,
-                "no {text:?} in {}",
-                self.so_far()
-            );
-            thread::sleep(Duration::from_millis(10));
-        }
+            ensure(output.contains(text), output)
+        });
+    }
+
+    fn has_closed_output(&self) -> bool {
+        [&self.stdout, &self.stderr]
+            .into_iter()
+            .flatten()
+            .all(JoinHandle::is_finished)
+    }
+
+    /// Sends SIGKILL, and waits for the exit.
+    pub fn kill(&mut self) {
+        // It may have exited already.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
     }
 
     /// Sends a signal by name.
@@ -229,43 +262,27 @@ impl Running {
         testkit::signal(self.pid(), name);
     }
 
-    /// Waits for its end, whoever else still holds its output.
+    /// Waits for its exit, even if other processes still hold its output open.
     #[track_caller]
-    pub fn wait_alone(mut self) {
+    pub fn wait_for_exit_only(mut self) {
         (self.stdout, self.stderr) = (None, None);
         self.wait();
     }
 
-    /// Waits for its end.
+    /// Waits for its exit.
     #[track_caller]
     pub fn wait(mut self) -> Ended {
-        let status = loop {
-            if let Some(status) = self.child.try_wait().expect("a child") {
-                break status;
-            }
-            assert!(
-                self.begun.elapsed() < PATIENCE,
-                "does not end: {}",
-                self.so_far()
-            );
-            thread::sleep(Duration::from_millis(5));
-        };
-        for reader in [self.stdout.take(), self.stderr.take()]
-            .into_iter()
-            .flatten()
-        {
-            // Something that outlives the command would keep the pipe open for ever.
-            let until = Instant::now() + Duration::from_secs(10);
-            while !reader.is_finished() {
-                assert!(
-                    Instant::now() < until,
-                    "a process outlives its command and holds its output: {}",
-                    self.so_far()
-                );
-                thread::sleep(Duration::from_millis(5));
-            }
-        }
-        let (stdout, stderr) = &*self.said;
+        let status = eventually("the command to exit", || {
+            self.child
+                .try_wait()
+                .expect("a child")
+                .ok_or_else(|| self.output())
+        });
+        eventually(
+            "processes that outlive the command to close its output",
+            || ensure(self.has_closed_output(), self.output()),
+        );
+        let (stdout, stderr) = &*self.captured;
         let text = |bytes: &Mutex<Vec<u8>>| {
             String::from_utf8_lossy(&bytes.lock().expect("no panic while held")).into_owned()
         };
@@ -276,15 +293,13 @@ impl Running {
                 .unwrap_or_else(|| 128 + status.signal().unwrap_or(0)),
             stdout: text(stdout),
             stderr: text(stderr),
-            took: self.begun.elapsed(),
         }
     }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.kill();
     }
 }
 
@@ -301,16 +316,10 @@ pub fn run(command: &mut Command, input: &str) -> Ended {
     running.wait()
 }
 
-/// A function for scripts: waits for a command to succeed, and says so if it never does.
-pub const UNTIL_OK: &str = r#"
-until_ok() {
-  local deadline=$((SECONDS + 60))
-  while [ $SECONDS -lt $deadline ]; do eval "$1" >/dev/null 2>&1 && return 0; sleep 0.05; done
-  echo "NEVER: $1"
-}
-"#;
+/// `until_ok` and `always_ok`, the counterparts of `eventually` and `consistently` for scripts.
+pub const SHELL_WAITS: &str = include_str!("support/waits.sh");
 
-/// A home for sessions that is gone, with all that runs in it, when it is dropped.
+/// A temporary `KUBEDRILL_HOME`. Dropping it stops its labs.
 pub struct Home {
     dir: tempfile::TempDir,
 }
@@ -334,7 +343,7 @@ impl Home {
         self.dir.path().join("sessions")
     }
 
-    /// A lab of a cluster in which nothing is asked for: `shape` is what stands in `[cluster]`.
+    /// A lab without real tasks; `shape` is the contents of its `[cluster]`.
     /// It has kube-proxy and CoreDNS only if `shape` mentions a network or add-ons, so that no Pods
     /// start in the background of a test that counts them.
     pub fn bare_lab(&self, shape: &str) -> PathBuf {
@@ -369,7 +378,7 @@ impl Home {
         // socket reads of other tests.
         let mut command = Command::new("timeout");
         command
-            .arg(PATIENCE.as_secs().to_string())
+            .arg(TIMEOUT.as_secs().to_string())
             .arg(program())
             .args(args);
         self.set_up(&mut command);
@@ -400,38 +409,12 @@ impl Home {
 
     /// The processes that belong to this home.
     pub fn processes(&self) -> Vec<String> {
-        let needle = self.dir.path().to_string_lossy().into_owned();
-        let text = |path: PathBuf| {
-            String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
-        };
-        let own = std::process::id().to_string();
-        fs::read_dir("/proc")
-            .expect("/proc")
-            .flatten()
-            .filter(|entry| entry.file_name().to_string_lossy() != own)
-            .map(|entry| {
-                let line = text(entry.path().join("cmdline")).replace('\0', " ");
-                let place = text(entry.path().join("mountinfo"));
-                (entry.file_name(), line, place)
-            })
-            .filter(|(_, line, place)| line.contains(&needle) || place.contains(&needle))
-            .map(|(pid, line, _)| format!("{} {line}", pid.to_string_lossy()))
-            .collect()
+        processes_in(self.path())
     }
 
-    /// Waits until no process belongs to this home, and none has for a moment.
     #[track_caller]
-    pub fn await_quiet(&self) {
-        let deadline = Instant::now() + Duration::from_secs(15);
-        let mut since = Instant::now();
-        while since.elapsed() < Duration::from_millis(100) {
-            let left = self.processes();
-            assert!(Instant::now() < deadline, "still there: {left:#?}");
-            if !left.is_empty() {
-                since = Instant::now();
-            }
-            thread::sleep(Duration::from_millis(10));
-        }
+    pub fn await_no_processes(&self) {
+        await_no_processes(self.path());
     }
 }
 
@@ -448,7 +431,38 @@ impl Drop for Home {
     }
 }
 
-/// What of a host a lab could change: mounts, links and addresses.
+/// The processes whose command line or mounts mention `dir`.
+fn processes_in(dir: &Path) -> Vec<String> {
+    let needle = dir.to_string_lossy().into_owned();
+    let text =
+        |path: PathBuf| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
+    let own = std::process::id().to_string();
+    fs::read_dir("/proc")
+        .expect("/proc")
+        .flatten()
+        .filter(|entry| entry.file_name().to_string_lossy() != own)
+        .map(|entry| {
+            let line = text(entry.path().join("cmdline")).replace('\0', " ");
+            let mounts = text(entry.path().join("mountinfo"));
+            (entry.file_name(), line, mounts)
+        })
+        .filter(|(_, line, mounts)| line.contains(&needle) || mounts.contains(&needle))
+        .map(|(pid, line, _)| format!("{} {line}", pid.to_string_lossy()))
+        .collect()
+}
+
+/// Waits until no process mentions `dir`.
+#[track_caller]
+pub fn await_no_processes(dir: &Path) {
+    // One scan can miss a process that forks or executes meanwhile.
+    eventually("all processes to exit", || {
+        (0..3)
+            .map(|_| processes_in(dir))
+            .try_for_each(|left| ensure(left.is_empty(), left.join("\n")))
+    });
+}
+
+/// The host state that a lab could change: mounts, links and addresses.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Host {
     mounts: BTreeSet<String>,
@@ -475,7 +489,7 @@ impl Host {
 
 /// As root, runs the other tests of a module again as an ordinary user. `module` is the
 /// caller's `module_path!()`, `skip` is what needs root.
-pub fn again_as_an_ordinary_user(module: &str, skip: &[&str]) {
+pub fn rerun_as_an_ordinary_user(module: &str, skip: &[&str]) {
     if !is_root() || env::var_os(AGAIN).is_some() {
         // They run as one already.
         return;

@@ -11,19 +11,16 @@ mod tokens;
 use std::collections::BTreeMap;
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use serde_json::{Value, json};
-use testkit::Transcript;
+use testkit::{Transcript, eventually};
 
-use crate::etcd::etcdctl::side::{Context, SIDES, Side};
-use crate::etcd::etcdctl::{
-    Member, UNHURRIED, authority, beside, certificate, run_table, versions, wait_for,
-};
-use rows::{CERTIFIED, COMMANDS, POSTS};
-
-/// Hashing takes long where nobody waits for it.
-pub const CHEAP: &str = "--bcrypt-cost=4";
+use crate::support::certificates::{authority, certificate};
+use crate::support::etcdctl::{Context, context_for, run_table};
+use crate::support::member::{FAST_BCRYPT, Member, NO_PERIODIC_COMMITS};
+use crate::support::side::{SIDES, Side};
+use crate::support::versions;
+use rows::{CERTIFICATE_COMMANDS, COMMANDS, POSTS};
 
 pub fn name(side: Side) -> &'static str {
     if side == Side::Ours { "ours" } else { "theirs" }
@@ -32,10 +29,10 @@ pub fn name(side: Side) -> &'static str {
 #[test]
 fn etcdctl_responses_match_the_reference() {
     testkit::compare("etcd/auth-commands", SIDES, |side| {
-        let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
+        let member = Member::start_as(side, &[FAST_BCRYPT, NO_PERIODIC_COMMITS]);
         let context = Context {
             engines_differ: true,
-            ..beside(&member)
+            ..context_for(&member)
         };
         let endpoint = format!("127.0.0.1:{}", member.client);
         let before = ["--endpoints", &endpoint, "--command-timeout=3s"];
@@ -61,10 +58,10 @@ fn client_certificates_identify_users() {
         "--client-cert-auth",
         "--trusted-ca-file",
         &file("ca.crt"),
-        CHEAP,
-        UNHURRIED,
+        FAST_BCRYPT,
+        NO_PERIODIC_COMMITS,
     ];
-    let table: String = CERTIFIED
+    let table: String = CERTIFICATE_COMMANDS
         .lines()
         .map(|line| {
             let mut words: Vec<String> = line.split(' ').map(str::to_owned).collect();
@@ -85,10 +82,9 @@ fn client_certificates_identify_users() {
     });
 }
 
-/// Posts to the gateway; the status and the first of what is answered.
+/// Posts to the gateway, and returns the status and the first message.
 pub fn post(port: u16, path: &str, token: &str, body: &str) -> io::Result<(u16, String)> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-    stream.set_read_timeout(Some(Duration::from_secs(10)))?;
     let authorization = match token {
         "" => String::new(),
         token => format!("Authorization: {token}\r\n"),
@@ -133,14 +129,12 @@ pub fn token(port: u16, user: &str, password: &str) -> String {
         let answer: Value = serde_json::from_str(&answer).ok()?;
         answer["token"].as_str().map(str::to_owned)
     };
-    let token = std::cell::OnceCell::new();
-    wait_for("a token", || {
-        ask().is_some_and(|found| token.set(found).is_ok())
-    });
-    token.into_inner().unwrap_or_default()
+    eventually("a token", || {
+        ask().ok_or_else(|| format!("none for {user}"))
+    })
 }
 
-/// JSON without what must differ.
+/// JSON without the parts that vary between runs.
 pub fn masked(context: &Context, body: &str) -> String {
     let Ok(mut value) = serde_json::from_str::<Value>(body) else {
         return body.to_owned();
@@ -186,12 +180,12 @@ fn request_permissions_match_3_6_and_3_7() {
 
 #[test]
 fn command_permissions_match_3_6_and_3_7() {
-    versions::compare_talk("auth-commands", COMMANDS);
+    versions::compare_with_server("auth-commands", COMMANDS);
 }
 
 fn gateway_answers(side: Side) -> Transcript {
-    let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
-    let context = beside(&member);
+    let member = Member::start_as(side, &[FAST_BCRYPT, NO_PERIODIC_COMMITS]);
+    let context = context_for(&member);
     // A token is requested when it is first needed, and then kept.
     let mut tokens = BTreeMap::new();
     let mut seen = Transcript::default();

@@ -22,15 +22,16 @@
 
 use std::collections::BTreeMap;
 use std::thread::JoinHandle;
-use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use etcd_version::Minor;
 use serde_json::Value;
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript, eventually};
 
-use crate::support::etcd::{Answer, Cluster, Endpoint, Plan, Whose, base64, eventually};
+use crate::support::endpoint::{Answer, Endpoint, base64};
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::Side;
 
 /// The tables, in the order in which they are run on one and the same cluster.
 const TABLES: &[(&str, &str)] = &[
@@ -44,9 +45,6 @@ const TABLES: &[(&str, &str)] = &[
     ("http", include_str!("conformance/http.rows")),
     ("json", include_str!("conformance/json.rows")),
 ];
-
-/// How long an answer may take; a few rows wait for locks and leases.
-const LIMIT: Duration = Duration::from_secs(30);
 
 struct Row<'a> {
     /// Table and number of the line.
@@ -119,29 +117,29 @@ impl<'a> Row<'a> {
 }
 
 /// One of the two clusters.
-struct Side {
-    whose: Whose,
+struct Session {
+    side: Side,
     cluster: Cluster,
     endpoints: Vec<Endpoint>,
     names: BTreeMap<String, String>,
-    /// What is masked, longest first.
+    /// The texts to mask, longest first.
     masks: Vec<(String, String)>,
     spawned: BTreeMap<String, JoinHandle<Result<Answer, String>>>,
 }
 
-impl Side {
-    fn start(whose: Whose, members: usize, secure: bool) -> Self {
+impl Session {
+    fn start(side: Side, members: usize, secure: bool) -> Self {
         let plan = Plan {
             secure,
-            flags: match whose.minor() {
+            flags: match side.minor() {
                 Minor::V3_5 => &["--experimental-watch-progress-notify-interval=1s"],
                 _ => &["--watch-progress-notify-interval=1s"],
             },
         };
-        let cluster = Cluster::start(&vec![whose; members], &plan);
+        let cluster = Cluster::start(&vec![side; members], &plan);
         let endpoints = (0..members).map(|at| cluster.endpoint(at)).collect();
-        let mut side = Self {
-            whose,
+        let mut session = Self {
+            side,
             cluster,
             endpoints,
             names: BTreeMap::new(),
@@ -149,34 +147,36 @@ impl Side {
             spawned: BTreeMap::new(),
         };
         for at in 0..members {
-            let id = side.cluster.id(at);
-            side.mask_id(&format!("M{at}"), &id);
-            let member = &side.cluster.members[at];
+            let id = session.cluster.id(at);
+            session.mask_id(&format!("M{at}"), &id);
+            let member = &session.cluster.members[at];
             let (client, peer) = (member.client, member.peer);
-            side.masks
+            session
+                .masks
                 .push((format!("127.0.0.1:{client}"), format!("$CLIENT{at}")));
-            side.masks
+            session
+                .masks
                 .push((format!("127.0.0.1:{peer}"), format!("$PEER{at}")));
         }
-        let status = side.endpoints[0].post("/v3/maintenance/status", &serde_json::json!({}));
+        let status = session.endpoints[0].post("/v3/maintenance/status", &serde_json::json!({}));
         let status = status.expect("a status");
         let cluster_id = status["header"]["cluster_id"].as_str().expect("an ID");
-        side.mask_id("CLUSTER", cluster_id);
-        // What is written next needs the version that the cluster agrees upon.
+        session.mask_id("CLUSTER", cluster_id);
+        // The following writes need the cluster version to be set.
         eventually("the version of the cluster", || {
-            let version = side.ask(0, "GET", "/version", "")?;
+            let version = session.ask(0, "GET", "/version", "")?;
             // The storage version follows it.
-            let field = if whose.minor() == Minor::V3_5 {
+            let field = if side.minor() == Minor::V3_5 {
                 "etcdcluster"
             } else {
                 "storage"
             };
             let text = version.json()[field].to_string();
-            (text == format!("\"{}.0\"", whose.minor().name()))
+            (text == format!("\"{}.0\"", side.minor().name()))
                 .then_some(())
                 .ok_or(text)
         });
-        side
+        session
     }
 
     fn mask_id(&mut self, name: &str, id: &str) {
@@ -221,7 +221,7 @@ impl Side {
         });
     }
 
-    /// Does what a row says; what comes of it, masked.
+    /// Runs a row, and returns its masked result.
     fn run(&mut self, row: &Row<'_>) -> String {
         if let Some(name) = row.verb.strip_prefix("JOIN:") {
             let spawned = self.spawned.remove(name).expect("a row spawned it");
@@ -248,11 +248,10 @@ impl Side {
             return String::new();
         }
         let mut answer = self.ask(row.member, row.verb, &path, &body);
-        if answer.is_err() && self.whose == Whose::Theirs && path.starts_with("/v3/cluster/member/")
-        {
-            // 3.5.16 drops a change of members that comes before its raft has heard that the
-            // last one is applied, and whoever asked for it waits in vain (raft/raft.go,
-            // "possible unapplied conf change").
+        if answer.is_err() && self.side == Side::Theirs && path.starts_with("/v3/cluster/member/") {
+            // 3.5.16 drops a membership change that arrives before raft knows that the previous one
+            // is applied, and the request times out (raft/raft.go, "possible unapplied conf
+            // change").
             answer = self.ask(row.member, row.verb, &path, &body);
         }
         for (name, pointer) in &row.take {
@@ -310,7 +309,7 @@ impl Side {
         if let Ok(mut json) = serde_json::from_str::<Value>(&body)
             && let Some(members) = json["members"].as_array_mut()
         {
-            // They come by their IDs.
+            // They are sorted by ID.
             members.sort_by_key(Value::to_string);
             body = json.to_string();
         }
@@ -328,10 +327,10 @@ fn ask(endpoint: &Endpoint, verb: &str, path: &str, body: &str) -> Result<Answer
         lines.is_some_and(|lines| body.split_inclusive('\n').filter(whole).count() >= lines)
     };
     let mut answer = endpoint
-        .ask_until(LIMIT, verb, path, body, &enough)
+        .ask_until(TIMEOUT, verb, path, body, &enough)
         .map_err(|error| error.to_string())?;
     if let Some(lines) = lines {
-        // More may have come at once.
+        // One read may have returned more.
         let kept = answer.body.split_inclusive('\n').take(lines);
         answer.body = kept.collect();
     }
@@ -393,8 +392,8 @@ fn encode(text: &str) -> String {
 }
 
 /// Runs all rows on a new cluster.
-fn answers(whose: Whose, members: usize, secure: bool) -> Transcript {
-    let mut side = Side::start(whose, members, secure);
+fn answers(side: Side, members: usize, secure: bool) -> Transcript {
+    let mut session = Session::start(side, members, secure);
     if members > 1 {
         // etcd refuses new members until its peers have been connected for five seconds.
         std::thread::sleep(std::time::Duration::from_secs(6));
@@ -404,16 +403,16 @@ fn answers(whose: Whose, members: usize, secure: bool) -> Transcript {
     let asked = rows
         .iter()
         .filter(|row| members == 1 || row.alone.is_none());
-    asked.map(|row| (row.line, side.run(row))).collect()
+    asked.map(|row| (row.line, session.run(row))).collect()
 }
 
 #[track_caller]
 fn compare(members: usize, secure: bool) {
     let scheme = if secure { "https" } else { "http" };
     std::thread::scope(|scope| {
-        let theirs = || answers(Whose::Theirs, members, secure);
+        let theirs = || answers(Side::Theirs, members, secure);
         let theirs = testkit::is_live().then(|| scope.spawn(theirs));
-        let ours = answers(Whose::Ours, members, secure);
+        let ours = answers(Side::Ours, members, secure);
         let theirs = theirs.map(|thread| thread.join().expect("the reference's answers"));
         testkit::check(&format!("etcd/api-{members}-{scheme}"), theirs, &ours);
     });
@@ -442,20 +441,20 @@ fn three_members_over_https() {
 #[test]
 fn responses_match_3_6_and_3_7() {
     for minor in [Minor::V3_6, Minor::V3_7] {
-        let sides = [Whose::TheirsAt(minor), Whose::OursAt(minor)];
-        testkit::built::compare(&format!("etcd-{}/api", minor.name()), sides, |whose| {
-            let mut side = Side::start(whose, 1, false);
+        let sides = [Side::TheirsAt(minor), Side::OursAt(minor)];
+        testkit::built::compare(&format!("etcd-{}/api", minor.name()), sides, |side| {
+            let mut session = Session::start(side, 1, false);
             // Go's protobuf adds spaces or not, depending on the build.
-            let mut run = |row: &Row<'_>| side.run(row).replace(", ", ",").replace("  ", " ");
+            let mut run = |row: &Row<'_>| session.run(row).replace(", ", ",").replace("  ", " ");
             rows().iter().map(|row| (row.line, run(row))).collect()
         });
     }
 }
 
-/// The row that is left out above: whoever was asked, all members refuse all of it.
+/// The row that is left out above: every member refuses the whole transaction.
 #[test]
 fn a_refused_transaction_writes_on_no_member() {
-    let cluster = Cluster::start(&[Whose::Ours; 3], &Plan::default());
+    let cluster = Cluster::start(&[Side::Ours; 3], &Plan::default());
     let written = cluster.endpoint(0).put("before", "v").expect("a put");
     for at in 0..3 {
         let txn = serde_json::json!({"success": [

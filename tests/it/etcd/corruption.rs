@@ -8,14 +8,16 @@ use std::time::Duration;
 
 use prost::Message as _;
 use serde_json::{Value, json};
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript, consistently, ensure, eventually};
 
-use crate::support::etcd::{Cluster, Plan, SIDES, Whose, base64, eventually};
+use crate::support::endpoint::base64;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::{SIDES, Side};
 
-/// What is done to a member's directory while it does not run.
+/// A change to a stopped member's database.
 type Alter = fn(&Path);
 
-/// A value that is nowhere else in the file, and what becomes of it.
+/// A value that is unique in the file, and its replacement.
 const TRUE: &str = "a value that nobody must touch";
 const FALSE: &str = "a value that nobody must doubt";
 
@@ -23,13 +25,13 @@ const FALSE: &str = "a value that nobody must doubt";
 const ALTERED: usize = 2;
 
 /// A cluster, the last member of which is stopped and has other data than the others.
-fn altered(whose: Whose, flag: &str, alter: fn(&Path)) -> Cluster {
+fn altered(side: Side, flag: &str, alter: fn(&Path)) -> Cluster {
     let plan = Plan {
         // Before it has read its log, a member knows its peers from a snapshot alone.
         flags: &[flag, "--snapshot-count=5"],
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[whose; 3], &plan);
+    let mut cluster = Cluster::start(&[side; 3], &plan);
     cluster.lead(0);
     for (key, value) in [("a", "1"), ("altered", TRUE), ("b", "2")] {
         cluster.endpoint(0).put(key, value).expect("a put");
@@ -39,7 +41,7 @@ fn altered(whose: Whose, flag: &str, alter: fn(&Path)) -> Cluster {
         cluster.endpoint(0).put(&key, "v").expect("a put");
     }
     cluster.expect_equal();
-    // At its end a member writes all it has to its database.
+    // A member flushes everything to its database when it stops.
     cluster.stop(ALTERED);
     alter(&cluster.dir(ALTERED).join("member/snap/db"));
     cluster
@@ -73,7 +75,7 @@ fn revision(main: i64) -> Vec<u8> {
     [&main.to_be_bytes()[..], b"_", &0_i64.to_be_bytes()].concat()
 }
 
-/// One more key, at a revision that nobody has.
+/// Adds a key at a revision that no other member has.
 fn run_ahead(path: &Path) {
     const FAR: i64 = 1000;
     let kv = wire::mvccpb::KeyValue {
@@ -90,7 +92,7 @@ fn run_ahead(path: &Path) {
     });
 }
 
-/// A compaction that nobody else knows of.
+/// Records a compaction that the other members haven't seen.
 fn compact(path: &Path) {
     edit(path, |tx| {
         for name in ["scheduledCompactRev", "finishedCompactRev"] {
@@ -111,8 +113,7 @@ fn messages(cluster: &Cluster, at: usize, words: &[&str]) -> Vec<String> {
     lines.collect()
 }
 
-/// What the checks say in a member's log, each line once, without what differs between
-/// clusters.
+/// The checks' log messages, without duplicates and the parts that vary between clusters.
 fn notes(cluster: &Cluster, at: usize) -> BTreeSet<String> {
     let listed = cluster
         .endpoint(0)
@@ -135,7 +136,7 @@ fn notes(cluster: &Cluster, at: usize) -> BTreeSet<String> {
         let about = line["caller"]
             .as_str()?
             .starts_with("etcdserver/corrupt.go");
-        // Who was away for a while is told in words of the system, or counted.
+        // Messages about an unreachable peer contain system errors or counts.
         let away = line["msg"] == "failed hash kv request"
             && !line["error"].to_string().contains("mvcc")
             || line["number-of-peers-checked"]
@@ -153,11 +154,11 @@ fn notes(cluster: &Cluster, at: usize) -> BTreeSet<String> {
 
 #[test]
 fn an_altered_member_does_not_start_with_the_initial_check() {
-    let seen = testkit::compare("etcd/corrupt-initial-check", SIDES, |whose| {
-        let mut cluster = altered(whose, "--experimental-initial-corrupt-check", falsify);
+    let seen = testkit::compare("etcd/corrupt-initial-check", SIDES, |side| {
+        let mut cluster = altered(side, "--experimental-initial-corrupt-check", falsify);
         let before = cluster.log(ALTERED).len();
         cluster.run(ALTERED);
-        let status = cluster.await_end(ALTERED);
+        let status = cluster.await_exit(ALTERED);
         let log = cluster.log(ALTERED)[before..].to_owned();
         assert!(log.contains("found data inconsistency with peers"), "{log}");
         let words = ["corruption check", "hash values from remote"];
@@ -172,7 +173,7 @@ fn an_altered_member_does_not_start_with_the_initial_check() {
     assert_eq!(seen.answer("start"), "exit status 1");
 }
 
-/// What clients are told, without what differs between clusters.
+/// The responses to clients, without the parts that vary between clusters.
 fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
     let key = base64("altered");
     let put = json!({"key": key, "value": ""});
@@ -194,19 +195,16 @@ fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
     ];
     let mut found = Vec::new();
     for (path, body) in posts {
-        let limit = Duration::from_secs(10);
         let answer = cluster
             .endpoint(at)
-            .ask(limit, "POST", path, &body.to_string());
+            .ask(TIMEOUT, "POST", path, &body.to_string());
         let answer = answer.unwrap_or_else(|error| panic!("{path}: {error}; {}", cluster.logs()));
         let mut json = answer.json();
         json.as_object_mut().map(|object| object.remove("header"));
         found.push(format!("{path} {body}: {} {json}", answer.status));
     }
     for path in ["/health", "/livez", "/readyz"] {
-        let answer = cluster
-            .endpoint(at)
-            .ask(Duration::from_secs(10), "GET", path, "");
+        let answer = cluster.endpoint(at).ask(TIMEOUT, "GET", path, "");
         let answer = answer.expect("an answer");
         // The reference runs its checks in a random order.
         let mut lines: Vec<_> = answer.body.lines().collect();
@@ -218,18 +216,22 @@ fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
 
 #[test]
 fn the_periodic_check_raises_an_alarm_that_blocks_writes() {
-    let seen = testkit::compare("etcd/corrupt-periodic-check", SIDES, |whose| {
-        let mut cluster = altered(whose, "--experimental-corrupt-check-time=1s", falsify);
+    let seen = testkit::compare("etcd/corrupt-periodic-check", SIDES, |side| {
+        let mut cluster = altered(side, "--experimental-corrupt-check-time=1s", falsify);
         let alarms = |cluster: &Cluster| {
             let asked = cluster
                 .endpoint(0)
                 .post("/v3/maintenance/alarm", &json!({}));
             asked.map(|answer| answer["alarms"].clone())
         };
-        // As long as all that run agree there is none.
-        std::thread::sleep(Duration::from_millis(2500));
-        let none = alarms(&cluster).expect("an answer");
-        assert!(none.is_null(), "{none}; {}", cluster.logs());
+        consistently(
+            "that agreeing members raise no alarm",
+            Duration::from_millis(2500),
+            || {
+                let found = alarms(&cluster).map_err(|error| error.to_string())?;
+                ensure(found.is_null(), found)
+            },
+        );
         cluster.run(ALTERED);
         cluster.settle_one(ALTERED);
         cluster.lead(0);
@@ -270,8 +272,8 @@ fn a_follower_that_is_ahead_is_handled_like_the_reference() {
         ),
     ];
     for (name, alter, warning) in rows {
-        testkit::compare(name, SIDES, |whose| {
-            let mut cluster = altered(whose, "--experimental-corrupt-check-time=1s", alter);
+        testkit::compare(name, SIDES, |side| {
+            let mut cluster = altered(side, "--experimental-corrupt-check-time=1s", alter);
             cluster.run(ALTERED);
             cluster.settle_one(ALTERED);
             cluster.lead(0);
@@ -288,11 +290,11 @@ fn a_follower_that_is_ahead_is_handled_like_the_reference() {
     }
 }
 
-/// Peers that are behind can't tell: a warning for each, and the member starts.
+/// Peers that are behind have no hash to compare: the member warns about each, and starts.
 #[test]
 fn the_initial_check_skips_peers_without_a_hash() {
-    let seen = testkit::compare("etcd/corrupt-peers-behind", SIDES, |whose| {
-        let mut cluster = altered(whose, "--experimental-initial-corrupt-check", run_ahead);
+    let seen = testkit::compare("etcd/corrupt-peers-behind", SIDES, |side| {
+        let mut cluster = altered(side, "--experimental-initial-corrupt-check", run_ahead);
         cluster.run(ALTERED);
         cluster.settle_one(ALTERED);
         let mut seen = Transcript::default();
@@ -307,20 +309,20 @@ fn the_initial_check_skips_peers_without_a_hash() {
 /// In live mode, the follower is the other implementation.
 #[test]
 fn compaction_hashes_are_compared() {
-    let seen = testkit::compare("etcd/corrupt-compaction-hashes", SIDES, |whose| {
+    let seen = testkit::compare("etcd/corrupt-compaction-hashes", SIDES, |side| {
         let flags = &[
             "--experimental-compact-hash-check-enabled",
             "--experimental-compact-hash-check-time=200ms",
             "--heartbeat-interval=50",
             "--election-timeout=500",
         ];
-        let other = if whose == Whose::Ours {
-            Whose::peer()
+        let other = if side == Side::Ours {
+            Side::peer()
         } else {
-            Whose::Ours
+            Side::Ours
         };
         let mut cluster = Cluster::start(
-            &[whose, other],
+            &[side, other],
             &Plan {
                 flags,
                 ..Plan::default()

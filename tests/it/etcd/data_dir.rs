@@ -5,13 +5,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use Side::Ours;
 use serde_json::{Value, json};
-use testkit::Transcript;
+use testkit::{Transcript, eventually};
 
-use crate::support::etcd::{Cluster, Plan, SIDES, Whose, base64, eventually};
+use crate::support::endpoint::base64;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::{SIDES, Side};
 use crate::support::{free_port, program};
-
-use Whose::Ours;
 
 /// Few entries between raft snapshots, and quick elections.
 const FLAGS: &[&str] = &[
@@ -25,7 +26,7 @@ const FLAGS: &[&str] = &[
 enum Start {
     /// It serves so many keys.
     Serves(u64),
-    /// Exit status, level, message and error of the last word.
+    /// The exit status, and the level, message and error of the last log record.
     Refuses(Option<i32>, Value, Value, Value),
 }
 
@@ -53,8 +54,8 @@ fn keys(cluster: &Cluster, at: usize) -> Result<u64, String> {
 }
 
 /// Runs the first member until it serves or has ended.
-fn start(cluster: &mut Cluster, whose: Whose) -> Start {
-    cluster.members[0].whose = whose;
+fn start(cluster: &mut Cluster, side: Side) -> Start {
+    cluster.members[0].side = side;
     fs::write(cluster.log_path(0), "").expect("a log");
     cluster.run(0);
     let ended = |log: &str| {
@@ -72,7 +73,7 @@ fn start(cluster: &mut Cluster, whose: Whose) -> Start {
             Start::Serves(count)
         }
         Err(line) => Start::Refuses(
-            cluster.await_end(0),
+            cluster.await_exit(0),
             line["level"].clone(),
             line["msg"].clone(),
             line["error"].clone(),
@@ -80,7 +81,7 @@ fn start(cluster: &mut Cluster, whose: Whose) -> Start {
     }
 }
 
-/// What happens to a member's folder while it is down.
+/// Damages to a stopped member's data directory.
 type Damage<'a> = &'a dyn Fn(&Path);
 
 #[test]
@@ -131,17 +132,17 @@ fn a_missing_database_is_not_treated_as_empty() {
             fs::remove_dir_all(member.join("wal")).expect("a log");
         }),
     ];
-    let starts = testkit::compare("etcd/damaged-directories", SIDES, |whose| {
+    let starts = testkit::compare("etcd/damaged-directories", SIDES, |side| {
         let mut starts = Transcript::default();
         for (what, damage) in rows {
             copy(&saved, &cluster.dir(0));
             damage(&cluster.dir(0).join("member"));
             let before = fs::read(&db).ok();
-            match start(&mut cluster, whose) {
+            match start(&mut cluster, side) {
                 Start::Serves(count) => starts.add(what, format!("serves {count} keys")),
                 Start::Refuses(status, level, message, error) => {
                     assert!(
-                        whose != Ours || fs::read(&db).ok() == before,
+                        side != Ours || fs::read(&db).ok() == before,
                         "{what}: the database changed"
                     );
                     let line = format!("{level} {message} {error}\n")
@@ -226,21 +227,21 @@ fn a_missing_wal_is_reported() {
         flags: &["--election-timeout=4000"],
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[Ours, Whose::peer(), Ours], &plan);
+    let mut cluster = Cluster::start(&[Ours, Side::peer(), Ours], &plan);
     cluster.lead(0);
     put_keys(&cluster, 5);
     cluster.settle();
     let id: u64 = cluster.id(2).parse().expect("an ID");
     cluster.stop(2);
-    testkit::compare("etcd/lost-log", SIDES, |whose| {
-        cluster.members[2].whose = whose;
+    testkit::compare("etcd/lost-log", SIDES, |side| {
+        cluster.members[2].side = side;
         Transcript::from_iter(["new", "existing"].map(|state| {
             // A start that was refused has made none.
             let _ = fs::remove_dir_all(cluster.dir(2).join("member/wal"));
             fs::write(cluster.log_path(2), "").expect("a log");
             cluster.members[2].flags = vec![format!("--initial-cluster-state={state}")];
             cluster.run(2);
-            let status = cluster.await_end(2);
+            let status = cluster.await_exit(2);
             let log = cluster.log(2);
             let mut last = log.lines().filter_map(|line| {
                 let line = serde_json::from_str::<Value>(line).ok()?;

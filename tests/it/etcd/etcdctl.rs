@@ -14,219 +14,29 @@ mod membership;
 mod offline;
 mod rows;
 mod shells;
-pub mod side;
 mod users;
 mod v2;
 mod v2_backup;
-pub mod versions;
+mod versions;
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
-use std::process::{Child, ExitStatus, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{ExitStatus, Output};
+use std::time::Duration;
 
-use testkit::Transcript;
+use testkit::{Transcript, ensure, eventually, wait_until};
 
-use crate::support::{copy_tree, free_port};
-use rows::{DOWN, FILES, MISTAKES, RESTORED, TALK, TLS};
-
-use side::{Context, Row, SIDES, Seen, Side, portable, varint};
-use users::{USERS, USERS_DOWN};
-
-/// Nothing is committed but where the server must. Between commits that come by the
-/// clock, 3.5.16 now and then reads a user as he was before his last change, and refuses
-/// what he may: its read buffer keeps what it held before a commit behind its end, and a
-/// search that ends there takes it (`server/mvcc/backend/tx_buffer.go`, `Range`).
-pub const UNHURRIED: &str = "--backend-batch-interval=1h";
-
-/// A member alone in its cluster.
-pub struct Member {
-    process: Child,
-    pub dir: tempfile::TempDir,
-    pub client: u16,
-    pub peer: u16,
-}
-
-impl Member {
-    fn start(more: &[&str]) -> Self {
-        Self::start_as(Side::peer(), more)
-    }
-
-    /// A member that one side's `etcd` serves, and whose ids have all 16 digits. They follow from its port, and Go prints
-    /// no leading zeros, so that columns of tables would be narrower now and then.
-    pub fn start_as(side: Side, more: &[&str]) -> Self {
-        loop {
-            let member = Self::start_once(side, more);
-            let digits = |id: &str| id.chars().take_while(char::is_ascii_hexdigit).count();
-            if member.ids().iter().all(|id| digits(id) == 16) {
-                return member;
-            }
-        }
-    }
-
-    /// A member whose ids all take ten bytes in protobuf, and whose leases have ids of 16
-    /// digits: these begin with the last 15 bits of the member's.
-    fn start_wide() -> Self {
-        loop {
-            let member = Self::start(&[]);
-            let wide = |id: &String| id.as_str() >= "8" && !id[12..].starts_with(['0', '8']);
-            // New members must be able to draw a larger ID than this one.
-            let ids = member.ids();
-            if ids.iter().all(wide) && ids[0].as_str() < "e" {
-                return member;
-            }
-        }
-    }
-
-    /// What the log says after `local-member-id` and `cluster-id`; each begins with the id.
-    fn ids(&self) -> Vec<String> {
-        let log = fs::read_to_string(self.dir.path().join("log")).expect("a log");
-        let after = |name: &str| -> Vec<String> {
-            let before = format!("\"{name}\":\"");
-            let texts = log.split(&before).skip(1);
-            texts.map(|rest| rest.chars().take(17).collect()).collect()
-        };
-        [after("local-member-id"), after("cluster-id")].concat()
-    }
-
-    fn start_once(side: Side, more: &[&str]) -> Self {
-        let name = "m1";
-        let dir = tempfile::tempdir().expect("a directory");
-        let (client, peer) = (free_port(), free_port());
-        let scheme = if more.contains(&"--cert-file") {
-            "https"
-        } else {
-            "http"
-        };
-        let process = side
-            .program("etcd")
-            .args(["--name", name, "--data-dir"])
-            .arg(dir.path().join("data"))
-            .args([
-                format!("--listen-client-urls={scheme}://127.0.0.1:{client}"),
-                format!("--advertise-client-urls={scheme}://127.0.0.1:{client}"),
-                format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-cluster={name}=http://127.0.0.1:{peer}"),
-            ])
-            .args(more)
-            .stdout(Stdio::null())
-            .stderr(fs::File::create(dir.path().join("log")).expect("a log"))
-            .spawn()
-            .expect("etcd starts");
-        let member = Self {
-            process,
-            dir,
-            client,
-            peer,
-        };
-        member.await_note(&["published local member"]);
-        // The version of the cluster is an entry of the log of its own. The reference tells of
-        // the entry when it is applied, and again if whoever asked for it still waits.
-        member.await_note(&["cluster version is updated", "set initial cluster version"]);
-        member
-    }
-
-    /// Waits until it has logged one of `notes`.
-    fn await_note(&self, notes: &[&str]) {
-        let log = self.dir.path().join("log");
-        let begun = Instant::now();
-        let told = |log: String| notes.iter().any(|note| log.contains(*note));
-        while !fs::read_to_string(&log).is_ok_and(told) {
-            assert!(
-                begun.elapsed() < Duration::from_secs(30),
-                "none of {notes:?} for 30 s:\n{}",
-                fs::read_to_string(&log).unwrap_or_default()
-            );
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    }
-
-    /// What differs between two members, with what is put in its place.
-    fn masks(&self) -> Vec<(String, &'static str)> {
-        let output = Side::peer()
-            .program("etcdctl")
-            .args([
-                "--endpoints",
-                &format!("127.0.0.1:{}", self.client),
-                "member",
-                "list",
-                "-w",
-                "json",
-            ])
-            .output()
-            .expect("etcdctl runs");
-        let text = String::from_utf8_lossy(&output.stdout);
-        let number = |name: &str| -> u64 {
-            let at = text
-                .find(name)
-                .unwrap_or_else(|| panic!("no {name} in {text}"))
-                + name.len();
-            let digits: String = text[at..]
-                .chars()
-                .take_while(char::is_ascii_digit)
-                .collect();
-            digits.parse().expect("an ID")
-        };
-        let (cluster, member) = (number("\"cluster_id\":"), number("\"member_id\":"));
-        vec![
-            (cluster.to_string(), "CLUSTER"),
-            (format!("{cluster:x}"), "CLUSTERX"),
-            (member.to_string(), "MEMBER"),
-            (format!("{member:x}"), "MEMBERX"),
-            (varint(cluster), "CLUSTERV"),
-            (varint(member), "MEMBERV"),
-            (format!(":{}", self.client), ":CLIENT"),
-            (format!(":{}", self.peer), ":PEER"),
-        ]
-    }
-}
-
-impl Drop for Member {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-pub fn wait_for(what: &str, done: impl Fn() -> bool) {
-    let started = Instant::now();
-    while !done() {
-        assert!(
-            started.elapsed() < Duration::from_secs(30),
-            "waited 30 s for {what}"
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
-/// Runs a row again while the connection broke before the server's reason was read: who is
-/// turned away while it still writes notices now and then only that it can't.
-fn run_until_heard(context: &Context, side: Side, row: &Row, before: &[&str]) -> Seen {
-    let mut seen = context.run(side, row, before);
-    for _ in 0..20 {
-        if !seen.stderr.contains(": broken pipe") && !seen.stderr.contains("reset by peer") {
-            break;
-        }
-        seen = context.run(side, row, before);
-    }
-    seen
-}
-
-/// Runs all rows of a table with one side's programs; `before` are flags for `etcdctl`.
-pub fn run_table(table: &str, context: &Context, side: Side, before: &[&str]) -> Transcript {
-    let lines = table.lines().filter(|line| !line.trim().is_empty());
-    lines
-        .map(|line| {
-            (
-                line,
-                run_until_heard(context, side, &Row::parse(line), before),
-            )
-        })
-        .collect()
-}
+use crate::support::certificates::{authority, certificate};
+use crate::support::copy_tree;
+use crate::support::endpoint::{get, plain};
+use crate::support::etcdctl::{
+    Context, Outcome, Row, context_for, portable, run_retrying_resets, run_table, varint,
+};
+use crate::support::member::{FAST_BCRYPT, Member, NO_PERIODIC_COMMITS};
+use crate::support::side::{SIDES, Side};
+use rows::{BASIC_COMMANDS, FILES, MISTAKES, RESTORED, TLS, UNREACHABLE};
+use users::{UNREACHABLE_LOGINS, USERS};
 
 /// Like [`run_table`], for rows that are meant to time out. On a busy machine, a short timeout can
 /// expire before the first response, so longer ones are tried if the answer isn't the recorded one.
@@ -235,9 +45,9 @@ fn run_with_timeouts(name: &str, table: &str, context: &Context, side: Side) -> 
     let run = |line| {
         let expected = recorded.as_ref().map(|recorded| recorded.answer(line));
         let mut answer = String::new();
-        for timeout in &["300ms", "2s", "8s"][usize::from(expected.is_none())..] {
+        for timeout in &["300ms", "2s", "8s", "30s"][usize::from(expected.is_none())..] {
             let flag = format!("--command-timeout={timeout}");
-            answer = run_until_heard(context, side, &Row::parse(line), &[&flag]).to_string();
+            answer = run_retrying_resets(context, side, &Row::parse(line), &[&flag]).to_string();
             if expected.is_none_or(|expected| expected == portable(&answer)) {
                 break;
             }
@@ -272,31 +82,22 @@ fn usage_errors_match_the_reference() {
     compare_offline("mistakes", MISTAKES);
 }
 
-/// A context for rows that talk to `member`.
-pub fn beside(member: &Member) -> Context {
-    let mut context = Context::new(member.dir.path());
-    context.words.push(("CLIENT", member.client.to_string()));
-    context.name_port(":CLOSED", free_port());
-    context.masks.extend(member.masks());
-    context
-}
-
 #[test]
 fn basic_commands_match_the_reference() {
-    compare_talk("conversation", TALK, &[]);
+    compare_with_server("conversation", BASIC_COMMANDS, &[]);
 }
 
 /// Compares a table, for which each side gets a new member with these extra flags.
-fn compare_talk(name: &str, table: &str, more: &[&str]) -> Transcript {
+fn compare_with_server(name: &str, table: &str, more: &[&str]) -> Transcript {
     compare(name, |side| {
-        let member = Member::start(&[&[UNHURRIED], more].concat());
-        run_table_at(&member, table, &beside(&member), side)
+        let member = Member::start(&[&[NO_PERIODIC_COMMITS], more].concat());
+        run_table_at(&member, table, &context_for(&member), side)
     })
 }
 
 #[test]
 fn user_and_role_commands_match_the_reference() {
-    compare_talk("users", USERS, &[crate::etcd::auth::CHEAP]);
+    compare_with_server("users", USERS, &[FAST_BCRYPT]);
 }
 
 /// Every command in every format, also those that a command does not have.
@@ -320,7 +121,7 @@ fn output_formats_match_the_reference() {
         })
     });
     let table: String = std::iter::once(before.to_owned()).chain(rows).collect();
-    compare_talk("formats", &table, &[]);
+    compare_with_server("formats", &table, &[]);
 }
 
 /// The help of every command, asked for in both ways, has the same names and defaults.
@@ -347,9 +148,9 @@ fn completions_match_the_reference() {
 #[test]
 fn login_errors_without_a_server_match_the_reference() {
     let member = Member::start(&[]);
-    let context = beside(&member);
+    let context = context_for(&member);
     compare("unreachable-login", |side| {
-        run_with_timeouts("unreachable-login", USERS_DOWN, &context, side)
+        run_with_timeouts("unreachable-login", UNREACHABLE_LOGINS, &context, side)
     });
 }
 
@@ -357,7 +158,7 @@ fn login_errors_without_a_server_match_the_reference() {
 #[test]
 fn lease_commands_match_the_reference() {
     let with_lease = |member: &Member| {
-        let mut context = beside(member);
+        let mut context = context_for(member);
         let output = Side::peer()
             .program("etcdctl")
             .args(["--endpoints", &format!("127.0.0.1:{}", member.client)])
@@ -373,7 +174,7 @@ fn lease_commands_match_the_reference() {
             .expect("a number");
         context.words.push(("LEASE", format!("{id:x}")));
         context.masks.push((id.to_string(), "LEASE"));
-        // Some of what is printed has leading zeros.
+        // Some formats print leading zeros.
         context.masks.push((format!("{id:016x}"), "LEASEX"));
         context.masks.push((format!("{id:x}"), "LEASEX"));
         context.masks.push((varint(id), "LEASEV"));
@@ -409,9 +210,9 @@ fn basic_commands_match_against_our_server() {
         let member = Member::start_as(side, &[]);
         let context = Context {
             engines_differ: true,
-            ..beside(&member)
+            ..context_for(&member)
         };
-        run_table_at(&member, TALK, &context, side)
+        run_table_at(&member, BASIC_COMMANDS, &context, side)
     });
     ours.assert_matches(&theirs);
 }
@@ -421,50 +222,12 @@ fn connection_errors_match_the_reference() {
     // The size of each side's database depends on when its first commits fell.
     testkit::compare("etcdctl/unreachable", SIDES, |side| {
         let member = Member::start(&[]);
-        let mut context = beside(&member);
+        let mut context = context_for(&member);
         context
             .masks
             .push((format!("tcp/{}", member.client), "tcp/CLIENT"));
-        run_with_timeouts("unreachable", DOWN, &context, side).masked(portable)
+        run_with_timeouts("unreachable", UNREACHABLE, &context, side).masked(portable)
     });
-}
-
-/// An authority with a way to sign.
-pub fn authority(dir: &Path, name: &str) -> rcgen::CertifiedIssuer<'static, rcgen::KeyPair> {
-    let mut params = rcgen::CertificateParams::new(Vec::new()).unwrap();
-    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-    params
-        .distinguished_name
-        .push(rcgen::DnType::CommonName, "etcd-ca");
-    let issuer =
-        rcgen::CertifiedIssuer::self_signed(params, rcgen::KeyPair::generate().unwrap()).unwrap();
-    fs::write(dir.join(format!("{name}.crt")), issuer.pem()).unwrap();
-    issuer
-}
-
-/// A certificate for `names`, with its key.
-pub fn certificate(
-    dir: &Path,
-    issuer: &rcgen::CertifiedIssuer<'_, rcgen::KeyPair>,
-    file: &str,
-    names: &[&str],
-    until: i32,
-) {
-    let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-    let mut params = rcgen::CertificateParams::new(names).unwrap();
-    params
-        .distinguished_name
-        .push(rcgen::DnType::CommonName, file);
-    params.extended_key_usages = vec![
-        rcgen::ExtendedKeyUsagePurpose::ServerAuth,
-        rcgen::ExtendedKeyUsagePurpose::ClientAuth,
-    ];
-    params.not_before = rcgen::date_time_ymd(2020, 1, 1);
-    params.not_after = rcgen::date_time_ymd(until, 1, 1);
-    let key = rcgen::KeyPair::generate().unwrap();
-    let certificate = params.signed_by(&key, issuer).unwrap();
-    fs::write(dir.join(format!("{file}.crt")), certificate.pem()).unwrap();
-    fs::write(dir.join(format!("{file}.key")), key.serialize_pem()).unwrap();
 }
 
 #[test]
@@ -502,12 +265,12 @@ fn certificate_errors_match_the_reference() {
 }
 
 /// What a watch prints while keys change. `expected` is `None` while recording.
-fn watched(side: Side, member: &Member, more: &[&str], expected: Option<&str>) -> Seen {
+fn watched(side: Side, member: &Member, more: &[&str], expected: Option<&str>) -> Outcome {
     let has_watchers = |count: u8| {
-        let metrics = v2::ask(member.client, "GET /metrics").body;
+        let metrics = get(&plain(member.client), "/metrics").body;
         metrics.contains(&format!("\netcd_debugging_mvcc_watcher_total {count}\n"))
     };
-    wait_for("the previous watch to end", || has_watchers(0));
+    wait_until("the previous watch to end", || has_watchers(0));
     let [out, err] = [(); 2].map(|()| tempfile::NamedTempFile::new().expect("a file"));
     let mut watch = side
         .program("etcdctl")
@@ -518,23 +281,28 @@ fn watched(side: Side, member: &Member, more: &[&str], expected: Option<&str>) -
         .stderr(err.reopen().expect("the file"))
         .spawn()
         .expect("the program starts");
-    wait_for("the watch", || has_watchers(1));
+    wait_until("the watch", || has_watchers(1));
     for change in ["put k1 v", "put other v", "put k2 w", "del k1", "del k2"] {
-        offline::ctl(member, &Vec::from_iter(change.split(' ')));
+        member.etcdctl(&Vec::from_iter(change.split(' ')));
     }
-    let (context, start) = (beside(member), Instant::now());
-    let seen = loop {
-        std::thread::sleep(Duration::from_millis(100));
+    let context = context_for(member);
+    let mut read = || {
         let status = watch.try_wait().expect("its status");
-        let seen = context.seen(&Output {
+        context.seen(&Output {
             status: status.unwrap_or(ExitStatus::from_raw(nix::libc::SIGKILL)),
             stdout: fs::read(&out).expect("the file"),
             stderr: fs::read(&err).expect("the file"),
-        });
-        if expected == Some(&seen.to_string()) || start.elapsed() > Duration::from_secs(10) {
-            break seen;
-        }
+        })
     };
+    match expected {
+        Some(expected) => eventually(expected, || {
+            let seen = read().to_string();
+            ensure(seen == expected, seen)
+        }),
+        // Only while recording. A truncated recording would fail the next comparison.
+        None => std::thread::sleep(Duration::from_secs(10)),
+    }
+    let seen = read();
     watch.kill().expect("a process of ours");
     watch.wait().expect("the watch ends");
     match more {
@@ -683,10 +451,10 @@ const FIRST_SEGMENT: &str = "0000000000000000-0000000000000000.wal";
 
 /// Starts etcd on a restored directory, then reads and writes.
 fn assert_served(data: &Path) {
-    let server = offline::Server::start(Side::peer(), data, &[]);
-    let members = server.ask(&["member", "list"]);
+    let server = Member::open(Side::peer(), data, &[]);
+    let members = server.etcdctl(&["member", "list"]);
     assert!(members.starts_with("8e9e05c52164694d, "), "{members}");
-    let value = server.ask(&["get", "/registry/pods/default/p39", "--print-value-only"]);
+    let value = server.etcdctl(&["get", "/registry/pods/default/p39", "--print-value-only"]);
     assert_eq!(value.trim(), "v".repeat(100));
-    assert_eq!(server.ask(&["put", "after", "restore"]), "OK\n");
+    assert_eq!(server.etcdctl(&["put", "after", "restore"]), "OK\n");
 }

@@ -8,14 +8,17 @@ use std::time::Duration;
 
 use prost::Message as _;
 use serde_json::json;
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript, eventually};
 
-use crate::support::etcd::{Certificates, Endpoint, PATIENCE, SIDES, Whose, base64, eventually};
-use crate::support::process::{Process, QUICK, Site, after, get, metric, url};
+use crate::support::certificates::Certificates;
+use crate::support::endpoint::{Endpoint, base64, get, metric, url};
+use crate::support::member::{FAST_ELECTIONS, Site};
+use crate::support::process::{Process, after};
+use crate::support::side::{SIDES, Side};
 
 #[test]
 fn conflicting_flags_are_refused() {
-    testkit::compare("etcd/conflicting-flags", SIDES, |whose| {
+    testkit::compare("etcd/conflicting-flags", SIDES, |side| {
         [
             "--discovery=http://a.invalid/x --initial-cluster=m=http://localhost:1",
             "--discovery=http://a.invalid/x --discovery-srv=a.invalid",
@@ -25,21 +28,20 @@ fn conflicting_flags_are_refused() {
             "--experimental-compact-hash-check-time=0s",
         ]
         .into_iter()
-        .map(|flags| (flags, Site::new().spawn(whose.etcd(), flags).failure()))
+        .map(|flags| (flags, Site::new().spawn(side.etcd(), flags).failure()))
         .collect()
     });
 }
 
 #[test]
 fn a_configuration_file_with_a_stray_tab_is_refused() {
-    testkit::compare("etcd/config-tabs", SIDES, |whose| {
+    testkit::compare("etcd/config-tabs", SIDES, |side| {
         // The last key would stop a server that reads the whole file.
         let refusal = |text: &str| {
             let site = Site::new();
             let text = format!("{text}\ninitial-cluster-state: invalid\n");
             fs::write(site.dir.path().join("etcd.yaml"), text).unwrap();
-            site.spawn(whose.etcd(), "--config-file=etcd.yaml")
-                .failure()
+            site.spawn(side.etcd(), "--config-file=etcd.yaml").failure()
         };
         [
             "\tname: a",
@@ -55,9 +57,9 @@ fn a_configuration_file_with_a_stray_tab_is_refused() {
 
 #[test]
 fn debug_variables_show_the_raft_status() {
-    testkit::compare("etcd/debug-vars", SIDES, |whose| {
+    testkit::compare("etcd/debug-vars", SIDES, |side| {
         let (site, mut seen) = (Site::new(), Transcript::default());
-        let _member = site.start(whose, "--enable-v2=false");
+        let _member = site.start(side, "--enable-v2=false");
         let answer = get(&site.client, "/debug/vars");
         let mut headers = answer.headers.iter();
         let content_type = headers.find(|line| line.starts_with("content-type"));
@@ -79,7 +81,7 @@ fn debug_variables_show_the_raft_status() {
             };
             seen.add(name, shown);
         }
-        let post = site.client.ask(PATIENCE, "POST", "/debug/vars", "");
+        let post = site.client.ask(TIMEOUT, "POST", "/debug/vars", "");
         seen.add("POST", post.unwrap().status);
         seen
     });
@@ -87,11 +89,11 @@ fn debug_variables_show_the_raft_status() {
 
 #[test]
 fn signals_v2_deprecation_and_bootstrap_defrag() {
-    testkit::compare("etcd/restarts", SIDES, |whose| {
+    testkit::compare("etcd/restarts", SIDES, |side| {
         let (site, mut seen) = (Site::new(), Transcript::default());
-        let mut member = site.start(whose, "--enable-v2 --snapshot-count=1");
+        let mut member = site.start(side, "--enable-v2 --snapshot-count=1");
         site.client
-            .ask(PATIENCE, "PUT", "/v2/keys/a?value=1", "")
+            .ask(TIMEOUT, "PUT", "/v2/keys/a?value=1", "")
             .unwrap();
         let keys = || metric(&site.client, "/metrics", "etcd_debugging_mvcc_keys_total");
         for key in ["a", "b", "a"] {
@@ -111,9 +113,9 @@ fn signals_v2_deprecation_and_bootstrap_defrag() {
         seen.add("hash", &member.await_log("storing new hash")["hash"]);
         seen.add("SIGINT", member.signal("INT"));
         let flag = "--v2-deprecation=write-only";
-        seen.add(flag, site.spawn(whose.etcd(), flag).failure());
+        seen.add(flag, site.spawn(side.etcd(), flag).failure());
         let mut member = site.start(
-            whose,
+            side,
             "--experimental-bootstrap-defrag-threshold-megabytes=1",
         );
         let size = &member.await_log("finished defragmenting")["current-db-size-bytes"];
@@ -126,14 +128,14 @@ fn signals_v2_deprecation_and_bootstrap_defrag() {
 
 #[test]
 fn one_port_serves_tls_and_plain_text() {
-    testkit::compare("etcd/shared-port", SIDES, |whose| {
+    testkit::compare("etcd/shared-port", SIDES, |side| {
         let site = Site::new();
         let certificates = Certificates::new(site.dir.path());
         certificates.issue("a");
         certificates.issue("b");
         let (port, peer) = (site.client.port, site.peer);
         let member = site.start(
-            whose,
+            side,
             &format!(
                 "--listen-client-urls=http://127.0.0.1:{port},https://127.0.0.1:{port} \
                  --cert-file=a.crt --key-file=a.key --listen-peer-urls=https://127.0.0.1:{peer} \
@@ -153,7 +155,7 @@ fn one_port_serves_tls_and_plain_text() {
                 tls: user.map(|user| certificates.client(user)),
             };
             let answer = eventually("an answer or an alert", || {
-                match endpoint.ask(PATIENCE, "GET", "/version", "") {
+                match endpoint.ask(TIMEOUT, "GET", "/version", "") {
                     Ok(answer) => Ok(answer.status.to_string()),
                     Err(error) if error.to_string().contains("alert") => Ok(error.to_string()),
                     // A reset can overtake the alert.
@@ -173,13 +175,13 @@ fn one_port_serves_tls_and_plain_text() {
 #[test]
 fn peers_connect_over_unix_sockets() {
     let dir = tempfile::tempdir().unwrap();
-    let members = [(1, Whose::Ours), (2, Whose::peer())].map(|(n, whose)| {
+    let members = [(1, Side::Ours), (2, Side::peer())].map(|(n, side)| {
         let line = format!(
             "--name=m{n} --initial-cluster=m1=unix://localhost:1,m2=unix://localhost:2 \
              --listen-peer-urls=unix://localhost:{n} --initial-advertise-peer-urls=unix://localhost:{n} \
-             --listen-client-urls=unix://localhost:1{n} --advertise-client-urls=unix://localhost:1{n} {QUICK}"
+             --listen-client-urls=unix://localhost:1{n} --advertise-client-urls=unix://localhost:1{n} {FAST_ELECTIONS}"
         );
-        Process::spawn(whose.etcd(), dir.path(), &line)
+        Process::spawn(side.etcd(), dir.path(), &line)
     });
     for member in &members {
         member.await_log("published local member");
@@ -188,9 +190,9 @@ fn peers_connect_over_unix_sockets() {
 
 #[test]
 fn gateway_calls_count_against_the_stream_limit() {
-    testkit::compare("etcd/gateway-streams", SIDES, |whose| {
+    testkit::compare("etcd/gateway-streams", SIDES, |side| {
         let site = Site::new();
-        let _member = site.start(whose, "--max-concurrent-streams=1");
+        let _member = site.start(side, "--max-concurrent-streams=1");
         let mut watch = TcpStream::connect(("127.0.0.1", site.client.port)).unwrap();
         let body = r#"{"create_request":{"key":"YQ=="}}"#;
         write!(
@@ -209,14 +211,14 @@ fn gateway_calls_count_against_the_stream_limit() {
         drop(watch);
         Transcript::from_iter([
             ("served during a watch", during),
-            ("served after it", served(PATIENCE)),
+            ("served after it", served(TIMEOUT)),
         ])
     });
 }
 
 #[test]
 fn logs_are_rotated_compressed_and_pruned() {
-    testkit::compare("etcd/log-rotation", SIDES, |whose| {
+    testkit::compare("etcd/log-rotation", SIDES, |side| {
         let site = Site::new();
         let logs = site.dir.path().join("logs");
         fs::create_dir(&logs).unwrap();
@@ -229,7 +231,7 @@ fn logs_are_rotated_compressed_and_pruned() {
             fs::write(logs.join(name), "old").unwrap();
         }
         let config = r#"{"maxsize":1,"MaxBackups":2,"compress":true}"#;
-        let _member = site.start(whose, &format!("--log-outputs=stderr,logs/e.log --enable-log-rotation --log-rotation-config-json={config}"));
+        let _member = site.start(side, &format!("--log-outputs=stderr,logs/e.log --enable-log-rotation --log-rotation-config-json={config}"));
         let mut names = eventually("two compressed backups", || {
             let entries = fs::read_dir(&logs).unwrap();
             let mut names = Vec::from_iter(
@@ -259,16 +261,15 @@ fn gunzip(bytes: &[u8]) -> Vec<u8> {
 
 #[test]
 fn logs_go_to_the_journal() {
-    testkit::compare("etcd/journal", SIDES, |whose| {
+    testkit::compare("etcd/journal", SIDES, |side| {
         let site = Site::new();
         let dir = site.dir.path().join("systemd/journal");
         fs::create_dir_all(&dir).unwrap();
         let journal = UnixDatagram::bind(dir.join("socket")).unwrap();
-        journal.set_read_timeout(Some(PATIENCE)).unwrap();
         let command = after(
             &["unshare", "-rm", "sh"],
             "mount --bind . /run",
-            &whose.etcd(),
+            &side.etcd(),
         );
         let _member = site.spawn(command, "--log-outputs=systemd/journal");
         let mut datagram = [0; 4096];
@@ -295,9 +296,9 @@ struct Profile {
 
 #[test]
 fn profiles_are_served_or_refused_by_name() {
-    testkit::compare("etcd/pprof", SIDES, |whose| {
+    testkit::compare("etcd/pprof", SIDES, |side| {
         let (site, mut seen) = (Site::new(), Transcript::default());
-        let _member = site.start(whose, "--enable-pprof");
+        let _member = site.start(side, "--enable-pprof");
         let page = |name: &str| get(&site.client, &format!("/debug/pprof{name}"));
         for name in ["", "/", "/cmdline", "/nonsense"] {
             seen.add(format!("/debug/pprof{name}"), page(name).status);
@@ -316,10 +317,10 @@ fn profiles_are_served_or_refused_by_name() {
             let start = bytes.windows(4).position(|end| end == b"\r\n\r\n").unwrap() + 4;
             let profile = Profile::decode(&gunzip(&bytes[start..])[..]).unwrap();
             assert!(profile.strings.contains(&unit.into()), "{profile:?}");
-            assert!(whose != Whose::Ours || profile.samples.len() > 1);
+            assert!(side != Side::Ours || profile.samples.len() > 1);
         }
         assert!(
-            whose != Whose::Ours
+            side != Side::Ours
                 || page("/heap")
                     .body
                     .starts_with("/debug/pprof/heap is not supported")
@@ -331,10 +332,10 @@ fn profiles_are_served_or_refused_by_name() {
 /// As when a cluster is rebuilt member by member on the same addresses.
 #[test]
 fn a_member_of_another_cluster_is_not_reported_as_corrupt() {
-    testkit::compare("etcd/corrupt-other-cluster", SIDES, |whose| {
+    testkit::compare("etcd/corrupt-other-cluster", SIDES, |side| {
         let [own, other] = [Site::new(), Site::new()];
-        let member = own.start(whose, "--experimental-corrupt-check-time=100ms");
-        let _stranger = other.start(Whose::Ours, "");
+        let member = own.start(side, "--experimental-corrupt-check-time=100ms");
+        let _stranger = other.start(Side::Ours, "");
         other.client.put("a", "1").unwrap();
         let add = json!({"peerURLs": [url(other.peer)], "isLearner": true});
         own.client.post("/v3/cluster/member/add", &add).unwrap();
@@ -354,7 +355,7 @@ fn a_member_of_another_cluster_is_not_reported_as_corrupt() {
 fn the_data_directory_of_a_v2_proxy_is_refused() {
     let site = Site::new();
     fs::create_dir_all(site.dir.path().join("m.etcd/proxy")).unwrap();
-    let mut process = site.spawn(Whose::Ours.etcd(), "");
+    let mut process = site.spawn(Side::Ours.etcd(), "");
     process.await_log("belongs to a v2 proxy");
     assert_eq!(process.wait().code(), Some(1));
 }
@@ -363,7 +364,7 @@ fn the_data_directory_of_a_v2_proxy_is_refused() {
 #[test]
 fn force_new_cluster_after_a_crash_removes_members_from_the_database() {
     let site = Site::new();
-    let member = site.start(Whose::Ours, "");
+    let member = site.start(Side::Ours, "");
     member.await_log("cluster version is updated");
     site.client.put("a", "1").unwrap();
     // Unlike a put, this is not yet marked as committed when it is logged.
@@ -374,8 +375,7 @@ fn force_new_cluster_after_a_crash_removes_members_from_the_database() {
         .post("/v3/maintenance/hash", &json!({}))
         .unwrap();
     drop(member);
-    site.start(Whose::Ours, "--force-new-cluster")
-        .signal("TERM");
+    site.start(Side::Ours, "--force-new-cluster").signal("TERM");
     let path = site.dir.path().join("m.etcd/member/snap/db");
     let db = bolt::Db::open(&path, bolt::Options::default()).unwrap();
     let tx = db.begin_read().unwrap();

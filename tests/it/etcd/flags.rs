@@ -8,11 +8,11 @@ use std::process::Output;
 use serde_json::Value;
 use testkit::Transcript;
 
-use crate::etcd::etcdctl::side::Side;
-use crate::etcd::etcdctl::versions;
+use crate::support::side::Side;
+use crate::support::versions;
 
-/// Flags that the reference knows and does not tell in its help.
-const UNTOLD: &[&str] = &["experimental-snapshot-catchup-entries"];
+/// The reference's hidden flags.
+const HIDDEN_FLAGS: &[&str] = &["experimental-snapshot-catchup-entries"];
 
 /// Keys of the file that are called otherwise than their flags.
 const KEYS: &[&str] = &[
@@ -46,7 +46,7 @@ const SECURITY: &[&str] = &[
     "nonsense",
 ];
 
-/// A name that nobody knows: what is compared must be able to differ.
+/// An unknown name, which shows that the comparison can fail.
 const NONSENSE: &str = "nonsense";
 
 /// No number, no duration, no URL; a text like any other.
@@ -80,14 +80,14 @@ fn names() -> BTreeSet<String> {
         Some(rest.split(end).next().unwrap_or_default().to_owned())
     });
     let names: BTreeSet<String> = told
-        .chain(UNTOLD.iter().map(|name| (*name).to_owned()))
+        .chain(HIDDEN_FLAGS.iter().map(|name| (*name).to_owned()))
         .filter(|name| !matches!(name.as_str(), "" | "help" | "version"))
         .collect();
     assert!(names.len() > 100, "only {} flags in the help", names.len());
     names
 }
 
-/// What a line of the log is about, as far as both sides say the same.
+/// The parts of a log record that both sides share.
 type Note = (String, Option<String>, Option<String>);
 
 fn notes(output: &Output) -> Vec<Note> {
@@ -145,7 +145,7 @@ fn status(output: &Output) -> String {
     testkit::outcome(output.status.code(), "", "")
 }
 
-/// The flags are read before the version is told.
+/// Flags are parsed before the version is printed.
 #[test]
 fn every_flag_is_parsed_like_the_reference() {
     let theirs = compare(

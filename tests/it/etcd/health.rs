@@ -5,21 +5,20 @@ use std::time::Duration;
 
 use net::http::{Connection, Keepalive};
 use serde_json::json;
+use testkit::{TIMEOUT, Transcript, eventually};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Status, Streaming};
-use wire::healthpb::{
-    HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
-    health_client::HealthClient,
-};
+use wire::healthpb::health_check_response::ServingStatus;
+use wire::healthpb::health_client::HealthClient;
+use wire::healthpb::{HealthCheckRequest, HealthCheckResponse};
 
-use testkit::Transcript;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::SIDES;
 
-use crate::support::etcd::{Cluster, Plan, SIDES, eventually};
-
-/// The server as a whole, services that a server of gRPC has, and one that nobody has.
+/// The whole server, two gRPC services that exist, and one that doesn't.
 const SERVICES: [&str; 4] = ["", "etcdserverpb.KV", "grpc.health.v1.Health", "nonsense"];
 
-/// How long a stream is listened to that may have nothing more to say.
+/// How long to listen to a stream that must stay silent.
 const QUIET: Duration = Duration::from_secs(2);
 
 fn block<T>(future: impl Future<Output = T>) -> T {
@@ -48,7 +47,7 @@ fn question(service: &str, needs_leader: bool) -> Request<HealthCheckRequest> {
     request
 }
 
-fn told(answer: Result<HealthCheckResponse, Status>) -> String {
+fn describe(answer: Result<HealthCheckResponse, Status>) -> String {
     match answer {
         Ok(answer) => ServingStatus::try_from(answer.status)
             .map_or(answer.status.to_string(), |status| {
@@ -60,12 +59,16 @@ fn told(answer: Result<HealthCheckResponse, Status>) -> String {
 
 type Statuses = Streaming<HealthCheckResponse>;
 
-/// The next that a stream says, if it says something soon.
+/// The next message of a stream.
 async fn next(stream: &mut Statuses) -> String {
-    match tokio::time::timeout(QUIET, stream.message()).await {
-        Ok(Ok(Some(answer))) => told(Ok(answer)),
+    next_within(TIMEOUT, stream).await
+}
+
+async fn next_within(timeout: Duration, stream: &mut Statuses) -> String {
+    match tokio::time::timeout(timeout, stream.message()).await {
+        Ok(Ok(Some(answer))) => describe(Ok(answer)),
         Ok(Ok(None)) => "the end".to_owned(),
-        Ok(Err(status)) => told(Err(status)),
+        Ok(Err(status)) => describe(Err(status)),
         Err(_) => "nothing".to_owned(),
     }
 }
@@ -78,10 +81,10 @@ async fn watch(
     let opened = client.watch(question(service, needs_leader)).await;
     opened
         .map(tonic::Response::into_inner)
-        .map_err(|status| told(Err(status)))
+        .map_err(|status| describe(Err(status)))
 }
 
-/// What a member says of each service, to both methods.
+/// A member's responses to `Check` and `Watch` for each service.
 fn answers(cluster: &Cluster, at: usize) -> String {
     block(async {
         let mut client = client(cluster, at).await;
@@ -89,7 +92,7 @@ fn answers(cluster: &Cluster, at: usize) -> String {
         for service in SERVICES {
             for needs_leader in [false, true] {
                 let checked = client.check(question(service, needs_leader)).await;
-                let checked = told(checked.map(tonic::Response::into_inner));
+                let checked = describe(checked.map(tonic::Response::into_inner));
                 let watched = match watch(&mut client, service, needs_leader).await {
                     Ok(mut stream) => next(&mut stream).await,
                     Err(error) => error,
@@ -103,15 +106,14 @@ fn answers(cluster: &Cluster, at: usize) -> String {
     })
 }
 
-/// What is counted of the service's calls.
+/// The metrics of the health service.
 fn counted(cluster: &Cluster, at: usize) -> Vec<String> {
-    let limit = Duration::from_secs(10);
-    let metrics = cluster.endpoint(at).ask(limit, "GET", "/metrics", "");
+    let metrics = cluster.endpoint(at).ask(TIMEOUT, "GET", "/metrics", "");
     let metrics = metrics.expect("metrics").body;
     let mut found: Vec<String> = metrics
         .lines()
         .filter(|line| line.contains("grpc_service=\"grpc.health.v1.Health\""))
-        // The reference has a series for every end that a call could come to.
+        // The reference has a series for every possible status.
         .filter(|line| !line.ends_with(" 0"))
         .map(|line| {
             let (name, rest) = line.split_once('{').unwrap_or((line, ""));
@@ -127,8 +129,8 @@ fn counted(cluster: &Cluster, at: usize) -> Vec<String> {
 
 #[test]
 fn health_with_and_without_an_alarm() {
-    let seen = testkit::compare("etcd/health-alarms", SIDES, |whose| {
-        let cluster = Cluster::start(&[whose], &Plan::default());
+    let seen = testkit::compare("etcd/health-alarms", SIDES, |side| {
+        let cluster = Cluster::start(&[side], &Plan::default());
         let mut seen = Transcript::of("healthy", answers(&cluster, 0));
         // A stream that its client ends is counted when the server sees it.
         let all = format!(" {}", 2 * SERVICES.len());
@@ -159,8 +161,8 @@ fn health_with_and_without_an_alarm() {
 
 #[test]
 fn health_without_a_leader() {
-    let seen = testkit::compare("etcd/health-no-leader", SIDES, |whose| {
-        let mut cluster = Cluster::start(&[whose; 3], &Plan::default());
+    let seen = testkit::compare("etcd/health-no-leader", SIDES, |side| {
+        let mut cluster = Cluster::start(&[side; 3], &Plan::default());
         let (ended, goes_on) = block(async {
             let mut client = client(&cluster, 0).await;
             let mut with = watch(&mut client, "", true).await.expect("a stream");
@@ -169,14 +171,10 @@ fn health_without_a_leader() {
             assert_eq!(next(&mut without).await, "SERVING");
             cluster.kill(1);
             cluster.kill(2);
-            let mut ended = "nothing".to_owned();
-            // Three election timeouts after the leader's loss was noticed.
-            for _ in 0..10 {
-                if ended == "nothing" {
-                    ended = next(&mut with).await;
-                }
-            }
-            (ended, next(&mut without).await)
+            (
+                next(&mut with).await,
+                next_within(QUIET, &mut without).await,
+            )
         });
         eventually("the loss of the leader", || {
             let status = cluster
@@ -197,9 +195,9 @@ fn health_without_a_leader() {
 
 #[test]
 fn health_of_a_learner() {
-    let seen = testkit::compare("etcd/health-learner", SIDES, |whose| {
-        let mut cluster = Cluster::start(&[whose], &Plan::default());
-        let learner = cluster.add(0, whose, true);
+    let seen = testkit::compare("etcd/health-learner", SIDES, |side| {
+        let mut cluster = Cluster::start(&[side], &Plan::default());
+        let learner = cluster.add(0, side, true);
         eventually("a learner that has caught up", || {
             let status = cluster
                 .endpoint(learner)
@@ -213,8 +211,8 @@ fn health_of_a_learner() {
     seen.assert_contains("not supported for learner");
 }
 
-/// The lines of the log about the service. The reference has one such service for each
-/// port and says the same once more for it.
+/// The log records about the health service. The reference has one service for each port, and logs
+/// duplicates.
 fn notes(cluster: &Cluster) -> Vec<String> {
     let log = cluster.log(0);
     let lines = log.lines().filter_map(|line| {
@@ -231,11 +229,12 @@ fn notes(cluster: &Cluster) -> Vec<String> {
 #[test]
 fn health_during_defragmentation() {
     for flag in ["true", "false"] {
-        let seen = testkit::compare(&format!("etcd/health-defrag-{flag}"), SIDES, |whose| {
+        let seen = testkit::compare(&format!("etcd/health-defrag-{flag}"), SIDES, |side| {
+            let timeout = if flag == "true" { TIMEOUT } else { QUIET };
             let flag = format!("--experimental-stop-grpc-service-on-defrag={flag}");
             let flags: &[&str] = &[&flag];
             let cluster = Cluster::start(
-                &[whose],
+                &[side],
                 &Plan {
                     flags,
                     secure: false,
@@ -252,11 +251,14 @@ fn health_during_defragmentation() {
                 let first = next(&mut stream).await;
                 let endpoint = cluster.endpoint(0);
                 let defragmented = std::thread::spawn(move || {
-                    let limit = Duration::from_secs(30);
                     let path = "/v3/maintenance/defragment";
-                    endpoint.post_within(limit, path, &json!({})).map(drop)
+                    endpoint.post_within(TIMEOUT, path, &json!({})).map(drop)
                 });
-                let statuses = [first, next(&mut stream).await, next(&mut stream).await];
+                let statuses = [
+                    first,
+                    next_within(timeout, &mut stream).await,
+                    next_within(timeout, &mut stream).await,
+                ];
                 let defragmented = defragmented.join().expect("a thread");
                 defragmented.expect("a defragmentation");
                 statuses

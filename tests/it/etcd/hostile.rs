@@ -7,11 +7,14 @@ use std::net::{Shutdown, TcpStream};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use prost::Message as _;
 use serde_json::json;
+use testkit::{TIMEOUT, eventually};
 use wire::{etcdserverpb as pb, raftpb};
 
-use crate::etcd::http2::*;
-use crate::support::etcd::{PATIENCE, Whose, eventually};
-use crate::support::process::{Process, Site, after, get, metric, plain};
+use crate::support::endpoint::{get, metric, plain};
+use crate::support::http2::*;
+use crate::support::member::Site;
+use crate::support::process::{Process, after};
+use crate::support::side::Side;
 
 struct Victim {
     process: Process,
@@ -24,7 +27,7 @@ impl Victim {
     /// `limit` is the argument of `ulimit`.
     fn start(limit: &str, flags: &str) -> Self {
         let site = Site::new();
-        let command = after(&["sh"], &format!("ulimit {limit}"), &Whose::Ours.etcd());
+        let command = after(&["sh"], &format!("ulimit {limit}"), &Side::Ours.etcd());
         let process = site.spawn(command, flags).ready();
         let mut victim = Self {
             process,
@@ -63,7 +66,7 @@ impl Victim {
         let post = |path| {
             self.site
                 .client
-                .post_within(PATIENCE, path, &json!({"key": "eg=="}))
+                .post_within(TIMEOUT, path, &json!({"key": "eg=="}))
         };
         let served = post("/v3/kv/put").and_then(|_| post("/v3/kv/range"));
         let log = self.process.log();
@@ -354,7 +357,7 @@ fn extreme_numbers_in_requests() {
                 "maintenance/hashkv",
                 "maintenance/alarm",
             ] {
-                let answer = client.ask(PATIENCE, "POST", &format!("/v3/{path}"), &request);
+                let answer = client.ask(TIMEOUT, "POST", &format!("/v3/{path}"), &request);
                 assert!(answer.is_ok(), "{path} {request}\n{}", victim.process.log());
             }
         }
@@ -365,7 +368,7 @@ fn extreme_numbers_in_requests() {
         );
         watch.read_exact(&mut [0]).unwrap();
         let path = format!("/v2/keys/a?value=1&ttl={}", n as u64);
-        client.ask(PATIENCE, "PUT", &path, "").unwrap();
+        client.ask(TIMEOUT, "PUT", &path, "").unwrap();
         victim.assert_survives("extreme numbers", 50);
     }
 }

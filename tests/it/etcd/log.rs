@@ -4,10 +4,12 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use testkit::Transcript;
+use testkit::{Transcript, eventually};
 
-use crate::support::etcd::{Whose, eventually};
-use crate::support::process::{Process, Site, url};
+use crate::support::endpoint::url;
+use crate::support::member::Site;
+use crate::support::process::Process;
+use crate::support::side::Side;
 
 /// Parts of messages that aren't compared.
 const EXCEPTIONS: &[&str] = &[
@@ -47,10 +49,10 @@ fn vocabulary(mut process: Process) -> BTreeSet<String> {
     found
 }
 
-fn life(whose: Whose) -> [(&'static str, BTreeSet<String>); 3] {
+fn life(side: Side) -> [(&'static str, BTreeSet<String>); 3] {
     let [a, b] = [Site::new(), Site::new()];
     let first = a.start(
-        whose,
+        side,
         "--snapshot-count=3 --experimental-snapshot-catchup-entries=1",
     );
     first.await_log("cluster version is updated");
@@ -65,7 +67,7 @@ fn life(whose: Whose) -> [(&'static str, BTreeSet<String>); 3] {
         .post("/v3/maintenance/defragment", &json!({}))
         .unwrap();
     let first = vocabulary(first);
-    let leader = a.start(whose, "");
+    let leader = a.start(side, "");
     let add = json!({"peerURLs": [url(b.peer)], "isLearner": true});
     eventually("a new member", || {
         a.client
@@ -73,7 +75,7 @@ fn life(whose: Whose) -> [(&'static str, BTreeSet<String>); 3] {
             .map_err(|error| error.to_string())
     });
     let joiner = b.start(
-        whose,
+        side,
         &format!(
             "--name=b --initial-cluster-state=existing --initial-cluster=m={},b={}",
             url(a.peer),
@@ -99,11 +101,11 @@ fn life(whose: Whose) -> [(&'static str, BTreeSet<String>); 3] {
 fn log_messages_match_the_reference() {
     let theirs = testkit::recorded("etcd/log-messages", || {
         Transcript::from_iter(
-            life(Whose::Theirs).map(|(phase, lines)| (phase, Vec::from_iter(lines).join("\n"))),
+            life(Side::Theirs).map(|(phase, lines)| (phase, Vec::from_iter(lines).join("\n"))),
         )
     });
     let mut missing = Vec::new();
-    for (phase, ours) in life(Whose::Ours) {
+    for (phase, ours) in life(Side::Ours) {
         let lines = theirs.answer(phase).lines();
         assert!(lines.clone().count() > 100);
         missing.extend(

@@ -3,16 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use serde_json::json;
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript};
 
-use crate::etcd::etcdctl::Member;
-use crate::etcd::etcdctl::side::Side;
-use crate::support::etcd::{Endpoint, base64};
+use crate::support::endpoint::{Endpoint, base64};
+use crate::support::member::Member;
+use crate::support::side::Side;
 
-/// What the reference counts and ours does not, and why.
+/// Metrics that only the reference has, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[
     ("go_", "the runtime of Go"),
     ("promhttp_", "the handler of Prometheus' library for Go"),
@@ -155,7 +154,7 @@ const POSTS: &[(&str, u16, &str)] = &[
     ),
 ];
 
-/// What stands for what in [`POSTS`].
+/// Abbreviations in [`POSTS`].
 const PARTS: &[(&str, &str)] = &[
     (
         "TXN2",
@@ -180,7 +179,7 @@ const PARTS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Asks the JSON gateway as a row of [`POSTS`] says; a string with `@` is written as base64.
+/// Posts a row of [`POSTS`] to the JSON gateway; strings that start with `@` are sent as base64.
 fn post(port: u16, call: &str, expected: u16, body: &str) {
     let body = PARTS.iter().fold(body.to_owned(), |body, (name, text)| {
         body.replace(name, text)
@@ -192,20 +191,20 @@ fn post(port: u16, call: &str, expected: u16, body: &str) {
         encoded += &format!("\"{}\"{rest}", base64(text));
     }
     let endpoint = Endpoint { port, tls: None };
-    let limit = Duration::from_secs(10);
-    let answer = endpoint.ask(limit, "POST", &format!("/v3/kv/{call}"), &encoded);
+
+    let answer = endpoint.ask(TIMEOUT, "POST", &format!("/v3/kv/{call}"), &encoded);
     let answer = answer.expect("an answer");
     assert_eq!(answer.status, expected, "{call} {body}: {}", answer.body);
 }
 
-/// A watch for a key from a revision on, until it has told of some changes.
+/// Watches a key from an old revision until that many changes have arrived.
 fn watch(port: u16, key: &str, changes: usize) {
     let create = json!({"key": base64(key), "start_revision": "2", "prev_kv": true});
     let body = json!({ "create_request": create }).to_string();
     let endpoint = Endpoint { port, tls: None };
     let enough = |text: &str| text.matches("\"mod_revision\"").count() >= changes;
-    let limit = Duration::from_secs(10);
-    let told = endpoint.ask_until(limit, "POST", "/v3/watch", &body, &enough);
+
+    let told = endpoint.ask_until(TIMEOUT, "POST", "/v3/watch", &body, &enough);
     assert!(enough(&told.expect("an answer").body), "the watch ended");
 }
 

@@ -4,12 +4,14 @@
 use std::fs;
 use std::path::Path;
 
+use Side::{Old, Ours, Theirs};
 use serde_json::{Value, json};
+use testkit::eventually;
 
 use crate::support::copy_tree;
-use crate::support::etcd::{Cluster, Plan, Whose, base64, eventually};
-
-use Whose::{Old, Ours, Theirs};
+use crate::support::endpoint::base64;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::Side;
 
 /// Often, so that a start reads a snapshot and the log after it.
 const SNAPSHOTS: &[&str] = &["--snapshot-count=15"];
@@ -72,8 +74,8 @@ fn write(cluster: &Cluster, round: &str) {
     ask(cluster, "/v3/kv/deleterange", json!({"key": base64("k3")}));
 }
 
-/// What is in a directory, as its member tells: without what a start changes, and without
-/// what a lease has left, which is looked at by itself.
+/// The contents of a directory as its member serves them, except what a restart changes. The
+/// remaining time of leases is checked separately.
 fn look(cluster: &Cluster) -> Vec<(String, Value)> {
     let all = json!({"key": base64("\0"), "range_end": base64("\0")});
     let mut found = vec![("keys".to_owned(), ask(cluster, "/v3/kv/range", all))];
@@ -81,7 +83,7 @@ fn look(cluster: &Cluster) -> Vec<(String, Value)> {
     for back in [5, 1000] {
         let old = json!({"key": base64("k0"), "revision": (now - back).max(1).to_string()});
         let answer = cluster.endpoint(0).post("/v3/kv/range", &old);
-        // The gateway of 3.4 says the same in more fields.
+        // The gateway of 3.4 returns additional fields.
         let answer = answer.unwrap_or_else(|error| {
             let text = error.to_string();
             let json = text.split_once(": ").map_or("", |(_, json)| json);
@@ -104,7 +106,7 @@ fn look(cluster: &Cluster) -> Vec<(String, Value)> {
             text.unwrap_or_else(|| panic!("no {name} in {lease}"))
         };
         let (left, granted) = (number("TTL"), number("grantedTTL"));
-        // Whoever starts gives all of it again; a test does not last for minutes.
+        // A restart renews the lease, and no test runs for that long.
         assert!(left > granted - 300 && left <= granted, "{lease}");
         lease["TTL"] = Value::Null;
         found.push((format!("lease {id}"), lease));
@@ -124,13 +126,13 @@ fn hash(cluster: &Cluster) -> Value {
 }
 
 /// Ends the member and starts another kind on its directory.
-fn hand_over(cluster: &mut Cluster, to: Whose, gently: bool) {
+fn hand_over(cluster: &mut Cluster, to: Side, gently: bool) {
     if gently {
         cluster.stop(0);
     } else {
         cluster.kill(0);
     }
-    cluster.members[0].whose = to;
+    cluster.members[0].side = to;
     cluster.run(0);
     cluster.settle_one(0);
 }
@@ -151,7 +153,7 @@ fn a_data_directory_moves_between_implementations() {
             hand_over(&mut cluster, second, gently);
             let after = (look(&cluster), hash(&cluster));
             assert_eq!(before, after, "{first:?} to {second:?}, gently: {gently}");
-            // What the second one does, the first one finds.
+            // The first implementation sees the changes of the second.
             let leases = ask(&cluster, "/v3/lease/leases", json!({}));
             let revoke = json!({"ID": leases["leases"][0]["ID"]});
             ask(&cluster, "/v3/lease/revoke", revoke);
@@ -195,7 +197,7 @@ fn a_cluster_switches_implementation_member_by_member() {
                         .map_err(|error| format!("{error}; {}", cluster.logs()))
                 });
             }
-            cluster.members[at].whose = to;
+            cluster.members[at].side = to;
             cluster.run(at);
             cluster.settle_one(at);
         }
@@ -203,7 +205,7 @@ fn a_cluster_switches_implementation_member_by_member() {
     }
 }
 
-/// What 3.4 leaves, ours and the reference's 3.5 take over alike.
+/// Our etcd and upstream's 3.5 read the files of 3.4 in the same way.
 #[test]
 #[ignore = "needs upstream etcd 3.4 and 3.5"]
 fn a_3_4_data_directory_is_upgraded() {
@@ -223,10 +225,10 @@ fn a_3_4_data_directory_is_upgraded() {
         }
         let (data, copy) = (cluster.dir(0), cluster.home.path().join("copy"));
         copy_tree(&data, &copy);
-        let taken_over = [Ours, Theirs].map(|whose| {
+        let taken_over = [Ours, Theirs].map(|side| {
             fs::remove_dir_all(&data).expect("the member has ended");
             copy_tree(&copy, &data);
-            cluster.members[0].whose = whose;
+            cluster.members[0].side = side;
             cluster.run(0);
             cluster.settle_one(0);
             let found = (look(&cluster), hash(&cluster));
@@ -240,7 +242,7 @@ fn a_3_4_data_directory_is_upgraded() {
     }
 }
 
-/// The cluster goes on.
+/// The cluster still works.
 fn fill_less(cluster: &Cluster) {
     write(cluster, "new");
     let now = revision(&ask(cluster, "/v3/kv/range", json!({"key": base64("k0")})));
@@ -260,12 +262,12 @@ fn contents(cluster: &Cluster) -> String {
 }
 
 /// Puts a filled data directory into `to`, along with what its member served.
-fn leave_directory(whose: Whose, gently: bool, to: &Path) {
+fn leave_directory(side: Side, gently: bool, to: &Path) {
     let plan = Plan {
         flags: SNAPSHOTS,
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[whose], &plan);
+    let mut cluster = Cluster::start(&[side], &plan);
     fill(&cluster, "recorded");
     fs::write(to.join("contents.txt"), contents(&cluster)).expect("a file");
     if gently {
@@ -278,13 +280,13 @@ fn leave_directory(whose: Whose, gently: bool, to: &Path) {
 
 #[test]
 fn recorded_data_directories_are_served() {
-    for (name, whose, gently) in [
+    for (name, side, gently) in [
         ("etcd-3.4-stopped", Old, true),
         ("etcd-3.4-killed", Old, false),
         ("etcd-3.5-stopped", Theirs, true),
         ("etcd-3.5-killed", Theirs, false),
     ] {
-        let dir = testkit::archived_directory(name, &|to| leave_directory(whose, gently, to));
+        let dir = testkit::archived_directory(name, &|to| leave_directory(side, gently, to));
         let data = format!("--data-dir={}", dir.path().join("data").display());
         let plan = Plan {
             flags: &[&data],

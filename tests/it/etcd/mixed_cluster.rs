@@ -4,16 +4,18 @@
 
 use std::time::Duration;
 
+use Side::{Ours, Theirs};
 use serde_json::{Value, json};
+use testkit::eventually;
 
-use crate::support::etcd::{Cluster, Plan, Whose, base64, eventually};
-
-use Whose::{Ours, Theirs};
+use crate::support::endpoint::base64;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::side::Side;
 
 /// Both mixtures: a majority of theirs, a majority of ours.
-const CASTS: [[Whose; 3]; 2] = [[Ours, Theirs, Theirs], [Theirs, Ours, Ours]];
+const MIXES: [[Side; 3]; 2] = [[Ours, Theirs, Theirs], [Theirs, Ours, Ours]];
 
-/// The log is cut so often that whoever was away a moment needs a snapshot.
+/// The log is compacted so often that a member needs a snapshot after a short outage.
 const SNAPSHOTS: &[&str] = &[
     "--snapshot-count=20",
     "--experimental-snapshot-catchup-entries=5",
@@ -71,7 +73,7 @@ fn compact(cluster: &Cluster, through: usize) {
         .expect("a revision");
     let body = json!({"revision": (revision - 5).to_string(), "physical": true});
     let path = "/v3/kv/compaction";
-    // A leader that goes may leave the request unanswered, though it was heard.
+    // A leader that steps down may apply the request without answering it.
     eventually("a compaction", || {
         match cluster.endpoint(through).post(path, &body) {
             Err(error) if !error.to_string().contains("has been compacted") => {
@@ -82,7 +84,7 @@ fn compact(cluster: &Cluster, through: usize) {
     });
 }
 
-/// A lease is renewed and looked at through everyone, whoever leads; another one ends.
+/// A lease can be renewed and read through every member under every leader; another one expires.
 #[track_caller]
 fn leases(cluster: &Cluster) {
     let leader = cluster.leader();
@@ -134,7 +136,7 @@ fn leases(cluster: &Cluster) {
 #[test]
 #[ignore = "needs upstream etcd as a cluster member"]
 fn members_agree_under_every_leader() {
-    for cast in CASTS {
+    for cast in MIXES {
         let cluster = Cluster::start(&cast, &Plan::default());
         for leader in 0..cast.len() {
             cluster.lead(leader);
@@ -151,7 +153,7 @@ fn members_agree_under_every_leader() {
 #[test]
 #[ignore = "needs upstream etcd as a cluster member"]
 fn any_member_can_fail_and_catch_up_from_a_snapshot() {
-    for cast in CASTS {
+    for cast in MIXES {
         let plan = Plan {
             flags: SNAPSHOTS,
             ..Plan::default()
@@ -174,7 +176,7 @@ fn any_member_can_fail_and_catch_up_from_a_snapshot() {
     }
 }
 
-/// The snapshot says what was to be compacted; nobody tells its receiver again.
+/// The snapshot records the pending compaction; its receiver gets no other request for it.
 #[test]
 #[ignore = "needs upstream etcd as a cluster member"]
 fn a_compaction_pending_in_a_snapshot_is_finished_by_the_receiver() {
@@ -221,7 +223,7 @@ fn new_members_join_by_snapshot_and_are_promoted_updated_and_removed() {
         let voter = cluster.add(0, newcomers[0], false);
         cluster.settle_one(voter);
         cluster.expect_equal();
-        // As a learner, who answers no reads that need the leader.
+        // A learner serves no linearizable reads.
         for round in 4..8 {
             write(&cluster, &round.to_string());
         }
@@ -241,7 +243,7 @@ fn new_members_join_by_snapshot_and_are_promoted_updated_and_removed() {
             assert!(moved.is_err(), "a learner can't lead: {moved:?}");
         }
         eventually("a promotion", || {
-            // Through whoever does not lead, too.
+            // Through a follower, too.
             let through = if cluster.leader() == 0 { voter } else { 0 };
             cluster
                 .endpoint(through)
@@ -265,7 +267,7 @@ fn new_members_join_by_snapshot_and_are_promoted_updated_and_removed() {
         }
         write(&cluster, "after-the-update");
         cluster.expect_equal();
-        // The first one has to go, while it leads.
+        // Remove the first member while it is the leader.
         cluster.lead(0);
         let id = cluster.id(0);
         eventually("a removal", || {
@@ -274,13 +276,13 @@ fn new_members_join_by_snapshot_and_are_promoted_updated_and_removed() {
                 .post("/v3/cluster/member/remove", &json!({"ID": id}))
                 .map_err(|error| format!("{error}; {}", cluster.logs()))
         });
-        let status = cluster.await_end(0);
+        let status = cluster.await_exit(0);
         assert_eq!(status, Some(0), "{}", cluster.logs());
         write(&cluster, "without-the-first");
         cluster.expect_equal();
-        // Removed is removed: it does not come back with its old directory.
+        // A removed member can't rejoin with its old directory.
         cluster.run(0);
-        let status = cluster.await_end(0);
+        let status = cluster.await_exit(0);
         assert_eq!(status, Some(0), "{}", cluster.logs());
     }
 }
@@ -288,7 +290,7 @@ fn new_members_join_by_snapshot_and_are_promoted_updated_and_removed() {
 #[test]
 #[ignore = "needs upstream etcd as a cluster member"]
 fn peers_require_each_others_certificates() {
-    for cast in CASTS {
+    for cast in MIXES {
         let plan = Plan {
             flags: &["--peer-cert-allowed-cn=member"],
             secure: true,
@@ -300,7 +302,7 @@ fn peers_require_each_others_certificates() {
             leases(&cluster);
         }
         cluster.expect_equal();
-        // Another name, of the same CA, is nobody's peer.
+        // A certificate from the same CA with another name is refused.
         let stranger = cluster.certificates.as_ref().expect("a secure cluster");
         stranger.issue("stranger");
         let file = |name: &str| stranger.path(name).display().to_string();

@@ -3,10 +3,13 @@
 use std::process::Command;
 
 use serde_json::json;
-use testkit::Transcript;
+use testkit::{Transcript, eventually};
 
-use crate::support::etcd::{Certificates, Endpoint, SIDES, Whose, eventually};
-use crate::support::process::{Process, Site, get, metric, plain, url};
+use crate::support::certificates::Certificates;
+use crate::support::endpoint::{Endpoint, get, metric, plain, url};
+use crate::support::member::Site;
+use crate::support::process::Process;
+use crate::support::side::{SIDES, Side};
 use crate::support::{free_port, program};
 
 fn etcdctl(port: u16) -> Command {
@@ -38,7 +41,7 @@ fn ctl(site: &Site, port: u16, line: &str) -> String {
         .replace(&format!("\\\"{host}\\\"}}"), "HOST}")
 }
 
-fn grpc_proxy(whose: Whose, site: &Site, flags: &str) -> (Process, u16) {
+fn grpc_proxy(side: Side, site: &Site, flags: &str) -> (Process, u16) {
     let port = free_port();
     let scheme = if flags.contains("--cert=") {
         "https://"
@@ -51,7 +54,7 @@ fn grpc_proxy(whose: Whose, site: &Site, flags: &str) -> (Process, u16) {
         site.client.port
     );
     (
-        Process::spawn(whose.etcd(), site.dir.path(), &line).ready(),
+        Process::spawn(side.etcd(), site.dir.path(), &line).ready(),
         port,
     )
 }
@@ -60,7 +63,7 @@ fn grpc_proxy(whose: Whose, site: &Site, flags: &str) -> (Process, u16) {
 fn invalid_command_lines_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     Certificates::new(dir.path()).issue("root");
-    testkit::compare("etcd/proxy-flags", SIDES, |whose| {
+    testkit::compare("etcd/proxy-flags", SIDES, |side| {
         [
             "gateway start --nonsense",
             "gateway start --retry-delay=1",
@@ -80,7 +83,7 @@ fn invalid_command_lines_are_refused() {
         ]
         .into_iter()
         .map(|line| {
-            let mut process = Process::spawn(whose.etcd(), dir.path(), line);
+            let mut process = Process::spawn(side.etcd(), dir.path(), line);
             (
                 line,
                 format!(
@@ -96,16 +99,16 @@ fn invalid_command_lines_are_refused() {
 
 #[test]
 fn the_gateway_balances_connections_and_skips_dead_members() {
-    testkit::compare("etcd/tcp-gateway", SIDES, |whose| {
+    testkit::compare("etcd/tcp-gateway", SIDES, |side| {
         let (a, b, port) = (Site::new(), Site::new(), free_port());
-        let _a = a.start(Whose::Ours, "");
+        let _a = a.start(Side::Ours, "");
         a.client.put("name", "a").unwrap();
         let line = format!(
             "gateway start --listen-addr=127.0.0.1:{port} --retry-delay=50ms --endpoints={},{}",
             url(a.client.port),
             url(b.client.port)
         );
-        let gateway = Process::spawn(whose.etcd(), a.dir.path(), &line).ready();
+        let gateway = Process::spawn(side.etcd(), a.dir.path(), &line).ready();
         let names = || {
             let mut names = [(); 4].map(|()| plain(port).get("name").unwrap().unwrap());
             names.sort();
@@ -113,7 +116,7 @@ fn the_gateway_balances_connections_and_skips_dead_members() {
         };
         let mut seen = Transcript::of("b is down", names());
         gateway.await_log("failed to activate");
-        let _b = b.start(Whose::Ours, "");
+        let _b = b.start(Side::Ours, "");
         b.client.put("name", "b").unwrap();
         gateway.await_log("\"activated\"");
         seen.add("b is up", names());
@@ -174,9 +177,9 @@ get a --user=root:pw"#;
 
 #[test]
 fn the_grpc_proxy_has_a_namespace_and_a_cache() {
-    testkit::compare("etcd/grpc-proxy", SIDES, |whose| {
+    testkit::compare("etcd/grpc-proxy", SIDES, |side| {
         let (site, mut seen, metrics) = (Site::new(), Transcript::default(), plain(free_port()));
-        let _member = site.start(Whose::Ours, "--bcrypt-cost=4");
+        let _member = site.start(Side::Ours, "--bcrypt-cost=4");
         site.client
             .post("/v3/lease/grant", &json!({"ID": 7, "TTL": 600}))
             .unwrap();
@@ -184,7 +187,7 @@ fn the_grpc_proxy_has_a_namespace_and_a_cache() {
             "--namespace=ns/ --resolver-prefix=_p --resolver-ttl=60 --experimental-serializable-ordering --metrics-addr={}",
             url(metrics.port)
         );
-        let (proxy, port) = grpc_proxy(whose, &site, &flags);
+        let (proxy, port) = grpc_proxy(side, &site, &flags);
         proxy.await_log("registered session");
         for path in ["/health", "/proxy/health"] {
             seen.add(
@@ -227,17 +230,17 @@ fn the_grpc_proxy_has_a_namespace_and_a_cache() {
         }
         // Upstream's proxy serves what root has read to anybody.
         let cached = ctl(&site, port, "get a --consistency=s --user=ann:pw");
-        assert_eq!(cached.contains("permission denied"), whose == Whose::Ours);
+        assert_eq!(cached.contains("permission denied"), side == Side::Ours);
         seen
     });
 }
 
 #[test]
 fn watches_are_coalesced_and_survive_a_restart() {
-    testkit::compare("etcd/grpc-proxy-watches", SIDES, |whose| {
+    testkit::compare("etcd/grpc-proxy-watches", SIDES, |side| {
         let site = Site::new();
-        let mut member = site.start(Whose::Ours, "");
-        let (_proxy, port) = grpc_proxy(whose, &site, "--namespace=ns/");
+        let mut member = site.start(Side::Ours, "");
+        let (_proxy, port) = grpc_proxy(side, &site, "--namespace=ns/");
         let await_output = |watcher: &Process, text: &str| {
             eventually(text, || {
                 watcher
@@ -255,7 +258,7 @@ fn watches_are_coalesced_and_survive_a_restart() {
                     "/metrics",
                     "etcd_debugging_mvcc_watcher_total",
                 );
-                (found == count || whose != Whose::Ours)
+                (found == count || side != Side::Ours)
                     .then_some(())
                     .ok_or(found)
             })
@@ -277,7 +280,7 @@ fn watches_are_coalesced_and_survive_a_restart() {
             .for_each(|watcher| await_output(watcher, "four"));
         await_watches("1");
         member.signal("TERM");
-        let _member = site.start(Whose::Ours, "");
+        let _member = site.start(Side::Ours, "");
         site.client.put("k", "outside").unwrap();
         site.client.put("ns/k", "five").unwrap();
         watchers
@@ -294,20 +297,20 @@ fn watches_are_coalesced_and_survive_a_restart() {
 
 #[test]
 fn the_grpc_proxy_uses_tls_on_both_sides() {
-    testkit::compare("etcd/grpc-proxy-tls", SIDES, |whose| {
+    testkit::compare("etcd/grpc-proxy-tls", SIDES, |side| {
         let site = Site::new();
         let certificates = Certificates::new(site.dir.path());
         certificates.issue_as("a", "");
         let serve = "--cert-file=a.crt --key-file=a.key --trusted-ca-file=ca.crt";
         let dial = "--cert=a.crt --key=a.key --cacert=ca.crt";
         let _member = site.start(
-            Whose::Ours,
+            Side::Ours,
             &format!(
                 "{serve} --listen-client-urls=https://127.0.0.1:{}",
                 site.client.port
             ),
         );
-        let (_proxy, port) = grpc_proxy(whose, &site, &format!("{serve} {dial}"));
+        let (_proxy, port) = grpc_proxy(side, &site, &format!("{serve} {dial}"));
         let mut seen = Transcript::of("put", ctl(&site, port, &format!("put a 1 {dial}")));
         let endpoint = Endpoint {
             port,
@@ -318,7 +321,7 @@ fn the_grpc_proxy_uses_tls_on_both_sides() {
             metric(&endpoint, "/metrics", "etcd_debugging_mvcc_keys_total"),
         );
         let (_proxy, port) = grpc_proxy(
-            whose,
+            side,
             &site,
             "--auto-tls --cert=a.crt --key=a.key --insecure-skip-tls-verify",
         );

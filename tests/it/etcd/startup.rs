@@ -5,61 +5,36 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::{UnixDatagram, UnixStream};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::sync::Arc;
-use std::time::Duration;
 
+use Side::{Ours, Theirs};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::{Value, json};
+use testkit::{TIMEOUT, eventually};
 
-use crate::support::etcd::{Certificates, Cluster, PATIENCE, Plan, Whose, eventually};
-use crate::support::{free_port, program, reference};
-
-use Whose::{Ours, Theirs};
-
-/// A process that ends with the test.
-struct Ending(Child);
-
-impl Drop for Ending {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
+use crate::support::certificates::Certificates;
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::member::Member;
+use crate::support::process::Process;
+use crate::support::side::Side;
 
 #[test]
 fn systemd_is_notified_when_a_member_is_ready() {
-    for whose in [Ours, Whose::peer()] {
+    for side in [Ours, Side::peer()] {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
-        socket
-            .set_read_timeout(Some(PATIENCE))
-            .expect("a timeout above zero");
-        let (client, peer) = (free_port(), free_port());
-        let process = whose
-            .etcd()
-            .arg("--data-dir")
-            .arg(dir.path().join("data"))
-            .args([
-                format!("--listen-client-urls=http://127.0.0.1:{client}"),
-                format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-                format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-cluster=default=http://127.0.0.1:{peer}"),
-            ])
-            .env("NOTIFY_SOCKET", &path)
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        let _process = Ending(process.expect("etcd starts"));
+
+        let mut member = Member::new(side, &[]);
+        let mut command = member.command(&[]);
+        command.env("NOTIFY_SOCKET", &path);
+        member.spawn_command(command);
         let mut buffer = [0; 100];
         let count = socket.recv(&mut buffer).expect("a datagram");
-        assert_eq!(&buffer[..count], b"READY=1", "{whose:?}");
-        // Ready is ready.
-        TcpStream::connect(("127.0.0.1", client)).expect("a member that listens");
+        assert_eq!(&buffer[..count], b"READY=1", "{side:?}");
+        TcpStream::connect(("127.0.0.1", member.client)).expect("a member that listens");
     }
 }
 
@@ -68,44 +43,20 @@ fn systemd_is_notified_when_a_member_is_ready() {
 #[test]
 fn auto_tls_generates_certificates() {
     let dir = tempfile::tempdir().expect("a directory");
-    for (first, second) in [(Ours, Whose::peer()), (Whose::peer(), Ours)] {
+    for (first, second) in [(Ours, Side::peer()), (Side::peer(), Ours)] {
         let data = dir.path().join(format!("{first:?}"));
-        for whose in [first, second] {
-            let (client, peer) = (free_port(), free_port());
-            let (url, peer) = (
-                format!("https://127.0.0.1:{client}"),
-                format!("https://127.0.0.1:{peer}"),
-            );
-            let process = whose
-                .etcd()
-                .args(["--auto-tls", "--peer-auto-tls"])
-                .arg(format!("--data-dir={}", data.display()))
-                .args([
-                    format!("--listen-client-urls={url}"),
-                    format!("--advertise-client-urls={url}"),
-                    format!("--listen-peer-urls={peer}"),
-                    format!("--initial-advertise-peer-urls={peer}"),
-                    format!("--initial-cluster=default={peer}"),
-                ])
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn();
-            let _process = Ending(process.expect("etcd starts"));
-            for reads in [Ours, Whose::peer()] {
-                let mut etcdctl = match reads {
-                    Ours => Command::new(program()),
-                    _ => Command::new(reference("3.5/etcdctl")),
-                };
-                if reads == Ours {
-                    etcdctl.arg("etcdctl");
-                }
+        for side in [first, second] {
+            let member = Member::open(side, &data, &["--auto-tls", "--peer-auto-tls"]);
+            let url = format!("https://127.0.0.1:{}", member.client);
+            for reads in [Ours, Side::peer()] {
+                let mut etcdctl = reads.program("etcdctl");
                 etcdctl.args(["--endpoints", &url, "--cacert"]);
                 etcdctl.arg(data.join("fixtures/client/cert.pem"));
                 etcdctl.args(["put", "a", "b"]);
                 eventually("a put", || {
                     let done = etcdctl.output().expect("etcdctl runs");
                     let said = String::from_utf8_lossy(&done.stderr).into_owned();
-                    let what = format!("{reads:?} at {whose:?} in {first:?}'s: {said}");
+                    let what = format!("{reads:?} at {side:?} in {first:?}'s: {said}");
                     done.status.success().then_some(()).ok_or(what)
                 });
             }
@@ -113,14 +64,17 @@ fn auto_tls_generates_certificates() {
     }
 }
 
-/// The certificate that is shown to whoever connects.
-fn shown(port: u16, certificates: &Certificates) -> Result<CertificateDer<'static>, String> {
+/// The certificate that the server presents.
+fn served_certificate(
+    port: u16,
+    certificates: &Certificates,
+) -> Result<CertificateDer<'static>, String> {
     let name = ServerName::try_from("localhost").expect("a name");
     let config = Arc::clone(&certificates.client("root"));
     let session = rustls::ClientConnection::new(config, name).map_err(|error| error.to_string())?;
     let stream = TcpStream::connect(("127.0.0.1", port)).map_err(|error| error.to_string())?;
     stream
-        .set_read_timeout(Some(Duration::from_secs(5)))
+        .set_read_timeout(Some(TIMEOUT))
         .map_err(|error| error.to_string())?;
     let mut stream = rustls::StreamOwned::new(session, stream);
     let asked = stream
@@ -132,15 +86,15 @@ fn shown(port: u16, certificates: &Certificates) -> Result<CertificateDer<'stati
     Ok(leaf.clone().into_owned())
 }
 
-/// Renewed on the disk, a certificate is shown to those who connect from then on, on both
-/// ports, and the members go on talking to each other with it.
+/// New connections on both ports get a certificate that was renewed on disk, and the members can
+/// still reach each other.
 #[test]
 fn renewed_certificates_are_served_without_a_restart() {
     let plan = Plan {
         secure: true,
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[Ours, Whose::peer(), Ours], &plan);
+    let mut cluster = Cluster::start(&[Ours, Side::peer(), Ours], &plan);
     let certificates = cluster.certificates.as_ref().expect("a secure cluster");
     let on_disk =
         || CertificateDer::from_pem_file(certificates.path("member.crt")).expect("a certificate");
@@ -151,21 +105,21 @@ fn renewed_certificates_are_served_without_a_restart() {
     for member in &cluster.members {
         for port in [member.client, member.peer] {
             eventually("the renewed certificate", || {
-                let found = shown(port, certificates)?;
+                let found = served_certificate(port, certificates)?;
                 (found == renewed)
                     .then_some(())
                     .ok_or_else(|| format!("{}: another one", member.name))
             });
         }
     }
-    // With half of a pair that is none, nobody is let in until it is whole again.
+    // While the certificate and the key don't match, all connections are refused.
     fs::write(certificates.path("member.key"), "no key\n").expect("a writable directory");
     for member in &cluster.members {
-        let found = shown(member.client, certificates);
+        let found = served_certificate(member.client, certificates);
         assert!(found.is_err(), "{}: {found:?}", member.name);
     }
     certificates.issue("member");
-    // New connections between members: one of them starts anew.
+    // Restart a member to force new peer connections.
     cluster.lead(0);
     cluster.kill(2);
     cluster.endpoint(0).put("a", "1").expect("a put");
@@ -174,12 +128,10 @@ fn renewed_certificates_are_served_without_a_restart() {
     cluster.expect_equal();
 }
 
-/// What a member in a network of its own says of its addresses: `route` is what is done
-/// there before it starts.
-fn said(whose: Whose, route: &str, flags: &[&str]) -> Vec<Value> {
+/// The addresses that a member logs in a network namespace, which the script `route` sets up.
+fn logged_addresses(side: Side, route: &str, flags: &[&str]) -> Vec<Value> {
     let dir = tempfile::tempdir().expect("a directory");
-    let log = dir.path().join("log");
-    let etcd = whose.etcd();
+    let etcd = side.etcd();
     let mut command = Command::new("unshare");
     command
         .args(["--net", "--map-root-user", "sh", "-ec"])
@@ -189,16 +141,13 @@ fn said(whose: Whose, route: &str, flags: &[&str]) -> Vec<Value> {
         .args(etcd.get_args())
         .arg("--data-dir")
         .arg(dir.path().join("data"))
-        .args(flags)
-        .stdout(Stdio::null())
-        .stderr(fs::File::create(&log).expect("a log"));
-    let mut process = Ending(command.spawn().expect("unshare runs"));
+        .args(flags);
+    let mut process = Process::start(&mut command);
     let lines = eventually("a start or an end", || {
-        let text = fs::read_to_string(&log).unwrap_or_default();
-        let ended = process.0.try_wait().expect("a child").is_some();
+        let ended = process.has_exited();
+        let text = process.log();
         let done = ended || text.contains("serving client traffic insecurely");
-        done.then_some(text)
-            .ok_or_else(|| fs::read_to_string(&log).unwrap_or_default())
+        done.then_some(text).ok_or_else(|| process.log())
     });
     let wanted = [
         "detected default host for advertise",
@@ -267,7 +216,7 @@ fn the_default_host_is_advertised_like_the_reference() {
         ("true", &more, "missing from"),
     ];
     for (at, (route, flags, expected)) in cases.into_iter().enumerate() {
-        let [ours, theirs] = [Ours, Theirs].map(|whose| said(whose, route, flags));
+        let [ours, theirs] = [Ours, Theirs].map(|side| logged_addresses(side, route, flags));
         assert_eq!(ours, theirs, "case {at}: {route} {flags:?}");
         let text = format!("{ours:?}");
         assert!(text.contains(expected), "case {at}: {text}");
@@ -280,26 +229,24 @@ fn allowed_names_are_checked_on_unix_sockets() {
         let dir = tempfile::tempdir().expect("a directory");
         let certificates = Certificates::new(dir.path());
         certificates.issue("a");
-        let process = Ours
-            .etcd()
-            .current_dir(dir.path())
-            .args([
-                "--listen-client-urls=unixs://localhost:1",
-                "--advertise-client-urls=unixs://localhost:1",
-                "--listen-peer-urls=unix://localhost:2",
-                "--cert-file=a.crt",
-                "--key-file=a.key",
-                "--trusted-ca-file=ca.crt",
-                "--client-cert-auth",
-            ])
-            .arg(format!("--client-cert-allowed-hostname={allowed}"))
-            .stderr(Stdio::null())
-            .spawn();
-        let _process = Ending(process.expect("etcd starts"));
+        let _process = Process::start(
+            Ours.etcd()
+                .current_dir(dir.path())
+                .args([
+                    "--listen-client-urls=unixs://localhost:1",
+                    "--advertise-client-urls=unixs://localhost:1",
+                    "--listen-peer-urls=unix://localhost:2",
+                    "--cert-file=a.crt",
+                    "--key-file=a.key",
+                    "--trusted-ca-file=ca.crt",
+                    "--client-cert-auth",
+                ])
+                .arg(format!("--client-cert-allowed-hostname={allowed}")),
+        );
         let socket = eventually("a socket", || {
             UnixStream::connect(dir.path().join("localhost:1")).map_err(|error| error.to_string())
         });
-        socket.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        socket.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
         let name = ServerName::try_from("localhost").expect("a name");
         let session = rustls::ClientConnection::new(certificates.client("a"), name);
         let mut stream = rustls::StreamOwned::new(session.expect("a session"), socket);

@@ -9,33 +9,33 @@ use std::{fs, panic, thread};
 
 use etcd_version::Minor::{self, V3_5, V3_6, V3_7};
 use serde_json::json;
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript, eventually};
 
-use crate::etcd::crash::{expect_all, write};
-use crate::etcd::etcdctl::side::Side;
-use crate::support::etcd::{Cluster, PATIENCE, Plan, Whose, eventually};
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::load::{expect_all, write};
+use crate::support::side::Side;
 use crate::support::{Home, LAB, copy_tree, labs, run};
 
-/// Whose program of each minor release to run.
-type Maker = fn(Minor) -> Whose;
+/// Side program of each minor release to run.
+type Maker = fn(Minor) -> Side;
 
-const OURS: Maker = Whose::OursAt;
+const OURS: Maker = Side::OursAt;
 const THEIRS: Maker = |minor| match minor {
-    V3_5 => Whose::Theirs,
-    minor => Whose::TheirsAt(minor),
+    V3_5 => Side::Theirs,
+    minor => Side::TheirsAt(minor),
 };
 
-const QUICK: Plan<'_> = Plan {
+const FAST_ELECTIONS: Plan<'_> = Plan {
     flags: &["--heartbeat-interval=20", "--election-timeout=200"],
     secure: false,
 };
 
 /// Runs `etcdctl` or `etcdutl`, which must succeed.
 #[track_caller]
-fn tool(whose: Whose, dir: &Path, command: &str) {
-    let side = match whose {
-        Whose::OursAt(minor) => Side::OursAt(minor),
-        _ => Side::TheirsAt(whose.minor()),
+fn tool(side: Side, dir: &Path, command: &str) {
+    let side = match side {
+        Side::OursAt(_) => side,
+        _ => Side::TheirsAt(side.minor()),
     };
     let (name, args) = command.split_once(' ').expect("arguments");
     run(
@@ -50,7 +50,7 @@ fn tool(whose: Whose, dir: &Path, command: &str) {
 fn await_version(cluster: &Cluster, minor: Minor) {
     for at in cluster.running() {
         let (own, version) = (
-            cluster.members[at].whose.minor(),
+            cluster.members[at].side.minor(),
             format!("{}.0", minor.name()),
         );
         let mut wanted = json!({"etcdserver": own.version(), "etcdcluster": version});
@@ -58,7 +58,7 @@ fn await_version(cluster: &Cluster, minor: Minor) {
             wanted["storage"] = version.into();
         }
         eventually(&format!("m{at} to report {wanted}"), || {
-            match cluster.endpoint(at).ask(PATIENCE, "GET", "/version", "") {
+            match cluster.endpoint(at).ask(TIMEOUT, "GET", "/version", "") {
                 Ok(answer) if answer.json() == wanted => Ok(()),
                 other => Err(format!("{other:?}; {}", cluster.logs())),
             }
@@ -72,7 +72,7 @@ fn await_downgrade(cluster: &Cluster, enabled: bool, change: &dyn Fn()) {
     peer.port = cluster.members[0].peer;
     eventually("the downgrade state", || {
         change();
-        match peer.ask(PATIENCE, "GET", "/downgrade/enabled", "") {
+        match peer.ask(TIMEOUT, "GET", "/downgrade/enabled", "") {
             Ok(answer) if answer.body == enabled.to_string() => Ok(()),
             other => Err(format!("{other:?}; {}", cluster.logs())),
         }
@@ -81,7 +81,7 @@ fn await_downgrade(cluster: &Cluster, enabled: bool, change: &dyn Fn()) {
 
 /// Replaces the members one by one with those of `minor`. `written` counts acknowledged writes.
 fn roll(cluster: &mut Cluster, minor: Minor, makers: [Maker; 3], written: &AtomicUsize) {
-    let from = cluster.members[0].whose.minor();
+    let from = cluster.members[0].side.minor();
     // A new leader decides the version at once, instead of after four seconds.
     let elect = |cluster: &Cluster| cluster.lead((cluster.leader() + 1) % makers.len());
     if minor < from {
@@ -109,7 +109,7 @@ fn roll(cluster: &mut Cluster, minor: Minor, makers: [Maker; 3], written: &Atomi
             format!("--{prefix}downgrade-check-time=200ms"),
             format!("--{prefix}snapshot-catchup-entries=5"),
         ];
-        cluster.members[at].whose = maker(minor);
+        cluster.members[at].side = maker(minor);
         cluster.run(at);
         cluster.settle_one(at);
     }
@@ -165,16 +165,16 @@ fn upgrade_and_downgrade(mut makers: [Maker; 3], plan: &Plan<'_>) -> Cluster {
 
 #[test]
 fn rolling_upgrades_and_downgrades_lose_no_write() {
-    upgrade_and_downgrade([OURS; 3], &QUICK);
+    upgrade_and_downgrade([OURS; 3], &FAST_ELECTIONS);
 }
 
 /// Starts a sole member on its directory, and checks that it serves the key at its own version.
 #[track_caller]
-fn assert_serves(cluster: &mut Cluster, whose: Whose) {
-    cluster.members[0].whose = whose;
+fn assert_serves(cluster: &mut Cluster, side: Side) {
+    cluster.members[0].side = side;
     cluster.run(0);
     cluster.settle();
-    await_version(cluster, whose.minor());
+    await_version(cluster, side.minor());
     assert_eq!(
         cluster.endpoint(0).get("kept").expect("a read").as_deref(),
         Some("value")
@@ -184,29 +184,31 @@ fn assert_serves(cluster: &mut Cluster, whose: Whose) {
 }
 
 /// Starts a sole member that must refuse its directory; returns the exit status and the reason.
-fn refusal(cluster: &mut Cluster, whose: Whose) -> String {
+fn refusal(cluster: &mut Cluster, side: Side) -> String {
     fs::remove_file(cluster.log_path(0)).expect("a log");
-    cluster.members[0].whose = whose;
+    cluster.members[0].side = side;
     cluster.run(0);
-    let status = cluster.await_end(0);
+    let status = cluster.await_exit(0);
     let log = cluster.log(0);
     let mut lines = log
         .lines()
-        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    let line = lines
-        .find(|line| line["level"] == "fatal" || line["level"] == "panic")
+        .filter_map(|minor| serde_json::from_str::<serde_json::Value>(minor).ok());
+    let minor = lines
+        .find(|minor| minor["level"] == "fatal" || minor["level"] == "panic")
         .expect(&log);
-    let error = line["error"].as_str().filter(|_| line["level"] == "fatal");
-    format!("{status:?} {} {} {error:?}", line["level"], line["msg"])
+    let error = minor["error"]
+        .as_str()
+        .filter(|_| minor["level"] == "fatal");
+    format!("{status:?} {} {} {error:?}", minor["level"], minor["msg"])
 }
 
 /// Puts a member's data directory (`data`) and a snapshot of it (`s.db`) into `dir`.
-fn make_files(whose: Whose, dir: &Path) {
-    let mut cluster = Cluster::start(&[whose], &QUICK);
-    await_version(&cluster, whose.minor());
+fn make_files(side: Side, dir: &Path) {
+    let mut cluster = Cluster::start(&[side], &FAST_ELECTIONS);
+    await_version(&cluster, side.minor());
     cluster.endpoint(0).put("kept", "value").expect("a write");
     tool(
-        whose,
+        side,
         dir,
         &format!(
             "etcdctl --endpoints={} snapshot save s.db",
@@ -220,7 +222,7 @@ fn make_files(whose: Whose, dir: &Path) {
 /// Runs `server` on the files of [`make_files`]: on the snapshot as restored by `restorer`, and on
 /// the directory, which it then takes to 3.7. Returns how older servers refuse the directory.
 fn take_over(files: &Path, minor: Minor, server: Maker, restorer: Maker) -> Transcript {
-    let mut cluster = Cluster::begin(&[OURS(minor)], &QUICK);
+    let mut cluster = Cluster::begin(&[OURS(minor)], &FAST_ELECTIONS);
     cluster.kill(0);
     let data = cluster.dir(0);
     // The member may not have created it yet.
@@ -305,7 +307,7 @@ fn etcdutl_solves_the_first_lab_with_3_7() {
 #[test]
 fn feature_gates_and_the_console_log_take_effect() {
     let flags = [
-        QUICK.flags,
+        FAST_ELECTIONS.flags,
         &[
             "--feature-gates=InitialCorruptCheck=true",
             "--log-format=console",
@@ -316,7 +318,7 @@ fn feature_gates_and_the_console_log_take_effect() {
         &[OURS(V3_7)],
         &Plan {
             flags: &flags,
-            ..QUICK
+            ..FAST_ELECTIONS
         },
     );
     // A new member has nothing to check.

@@ -1,17 +1,19 @@
-//! Our API server must answer as kube-apiserver 1.37 does. [`server`] starts either one, and
-//! [`rows`] describes the tables of requests in `apiserver/*.rows`.
+//! Our API server must answer as kube-apiserver 1.37 does. [`rows`] describes the
+//! tables of requests in `apiserver/*.rows`.
 
 mod access;
 mod custom;
 mod hostile;
-pub mod rows;
+mod requests;
+mod rows;
 mod running;
-pub mod server;
 mod validation;
 mod watchers;
 
-use server::{Server, Setup, Side};
 use testkit::Transcript;
+
+use crate::support::apiserver::{Server, Setup};
+use crate::support::side::Side;
 
 /// Runs a scenario on a new server and compares it with `fixtures/apiserver/NAME.txt`.
 #[track_caller]
@@ -27,15 +29,6 @@ pub fn compare(name: &str, setup: &Setup<'_>, scenario: &dyn Fn(&Server) -> Tran
 pub fn compare_tables(name: &str, setup: &Setup<'_>, tables: &[&str]) {
     let text: String = tables.iter().map(|table| rows::read(table)).collect();
     compare(name, setup, &|server| rows::run(server, &text));
-}
-
-#[test]
-fn requests_get_the_reference_answers() {
-    compare_tables(
-        "requests",
-        &Setup::default(),
-        &["writes", "lists", "patches", "apply", "tables", "discovery"],
-    );
 }
 
 #[test]

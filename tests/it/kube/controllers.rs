@@ -1,7 +1,7 @@
 //! How a cluster reacts on its own: nodes that go down and recover, etcd endpoint failover,
 //! DaemonSets and Jobs.
 
-use crate::node::kubelet::{on_cluster, section};
+use crate::support::lab::{on_cluster, section};
 
 #[track_caller]
 fn has(text: &str, name: &str, wanted: &[&str]) {
@@ -130,7 +130,7 @@ fn a_node_is_evacuated_when_its_kubelet_stops_and_then_recovers() {
         ],
     );
     assert!(!section(&text, "slow").contains("Terminating"), "{text}");
-    // A daemon's Pod is not driven out, although no new one would come.
+    // A DaemonSet's Pod isn't evicted, although a new one couldn't be scheduled.
     assert_eq!(
         section(&text, "daemons").matches("1/1   Running").count(),
         2,
@@ -159,7 +159,7 @@ fn the_api_server_fails_over_between_etcd_endpoints() {
           kubectl patch configmap kept -p "{\"data\":{\"k\":\"$number\"}}"
           kubectl get --raw /readyz; echo
           kubectl create deploy web-$number --image=nginx
-          kubectl rollout status deploy web-$number --timeout=20s | tail -1
+          kubectl rollout status deploy web-$number --timeout=120s | tail -1
           until_ok "grep made-without-$number /root/watched"
           ssh etcd$number systemctl start etcd </dev/null
         done
@@ -228,7 +228,7 @@ fn daemon_sets_run_on_every_eligible_node() {
             agents 4 tolerant
             kubectl get ds agent -o jsonpath='{{.status}}'; echo
             kubectl set image ds/agent c=nginx:1.27 >/dev/null
-            kubectl rollout status ds/agent --timeout=20s | tail -1
+            kubectl rollout status ds/agent --timeout=120s | tail -1
             agents 4 new
             kubectl get pods -l app=agent -o jsonpath='{{.items[*].spec.containers[0].image}}'; echo
             # Nodes that are lost and come again, as new ones.

@@ -1,7 +1,13 @@
 //! The command lines of the control plane and the kubelet. The expected messages are from the
 //! sources of Kubernetes 1.37 (`component-base/cli`, `cmd/kubelet/app`).
 
-use assert_cmd::{Command, assert::Assert};
+use assert_cmd::Command;
+use assert_cmd::assert::Assert;
+
+use crate::support::certificates::Certificates;
+use crate::support::free_port;
+use crate::support::member::Member;
+use crate::support::side::{SIDES, Side};
 
 fn run(line: &str) -> Assert {
     Command::new(env!("CARGO_BIN_EXE_kubedrill"))
@@ -93,13 +99,10 @@ fn flags_depend_on_the_version() {
 #[test]
 fn the_api_server_fails_to_start_like_the_real_one() {
     let dir = tempfile::tempdir().expect("a directory");
-    crate::kube::kubectl::certificates(dir.path());
+    Certificates::for_kubernetes(dir.path());
     std::fs::write(dir.path().join("junk"), "junk").expect("written");
-    let [client, peer, port] = [(); 3].map(|()| testkit::free_port());
-    let (ours, url) = (
-        env!("CARGO_BIN_EXE_kubedrill"),
-        format!("http://127.0.0.1:{client}"),
-    );
+    let etcd = Member::start_once(Side::Ours, &[]);
+    let (url, port) = (crate::support::endpoint::url(etcd.client), free_port());
     let valid = format!(
         "--etcd-servers={url} --secure-port={port} --bind-address=127.0.0.1 \
          --advertise-address=192.0.2.1 --service-cluster-ip-range=10.96.0.0/12 \
@@ -107,36 +110,15 @@ fn the_api_server_fails_to_start_like_the_real_one() {
          --service-account-signing-key-file=sa.key --tls-cert-file=apiserver.crt \
          --tls-private-key-file=apiserver.key"
     );
-    testkit::built::compare("apiserver/start", [true, false], |is_real| {
-        let mut etcd = std::process::Command::new(ours)
-            .args([
-                "etcd",
-                "--log-level=error",
-                "--listen-client-urls",
-                &url,
-                "--advertise-client-urls",
-                &url,
-            ])
-            .arg(format!("--listen-peer-urls=http://127.0.0.1:{peer}"))
-            .current_dir(&dir)
-            .spawn()
-            .expect("etcd starts");
+    testkit::built::compare("apiserver/start", SIDES, |side| {
         let mut answers = testkit::Transcript::default();
         for row in include_str!("flags.rows").lines() {
-            let mut command = Command::new(ours);
-            command.arg("kube-apiserver");
-            if is_real {
-                command = Command::new(testkit::built::reference("k1.37/kube-apiserver"));
-            }
+            let mut command = Command::from_std(crate::support::apiserver::command(side));
             match row.strip_prefix("without ") {
                 Some(name) => command.args(valid.split(' ').filter(|flag| !flag.starts_with(name))),
                 None => command.args(valid.split(' ').chain(row.split(' '))),
             };
-            let output = command
-                .current_dir(&dir)
-                .timeout(std::time::Duration::from_secs(60))
-                .output()
-                .expect("it runs");
+            let output = command.current_dir(&dir).output().expect("it runs");
             let log = String::from_utf8_lossy(&output.stderr);
             let message = log
                 .lines()
@@ -146,7 +128,7 @@ fn the_api_server_fails_to_start_like_the_real_one() {
                 format!("{}: {}", output.status, message.unwrap_or(&log)),
             );
         }
-        etcd.kill().and_then(|()| etcd.wait()).expect("etcd ends");
+
         answers
     });
 }

@@ -17,15 +17,15 @@ mod proxy;
 
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
 use base64::Engine as _;
-use masks::{is_age, mask, mask_dates, mask_word};
 use testkit::{Transcript, reference};
 
-use crate::etcd::etcdctl::side::{SIDES, Side};
-use crate::support::{free_port, peer};
+use crate::support::apiserver::{Server, Setup};
+use crate::support::our_command;
+use crate::support::side::{SIDES, Side};
+use masks::{is_age, mask, mask_dates, mask_word};
 
 /// What `NS` in a row stands for.
 const NAME: &str = "ns-sample";
@@ -35,122 +35,42 @@ const NAME: &str = "ns-sample";
 /// number of seconds, where it would race with the polling of upstream kubectl.
 const TIMEOUTS: [&str; 4] = ["700ms", "2700ms", "5700ms", "20700ms"];
 
-/// Our API server and its etcd.
-struct Server {
-    dir: tempfile::TempDir,
-    port: u16,
-    processes: Vec<Child>,
+/// Runs clients against an API server of their own, and masks their output.
+struct Session {
+    server: Server,
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        for process in self.processes.iter_mut().rev() {
-            // They may be gone already.
-            let _ = process.kill();
-            let _ = process.wait();
-        }
-    }
-}
-
-/// Writes `ca.crt`, the key pairs `apiserver` and `admin`, and `sa.key` with `sa.pub`.
-pub fn certificates(dir: &Path) {
-    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
-    let named = |name: &str, organization: Option<&str>| {
-        let mut params =
-            CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()])
-                .expect("names");
-        params.distinguished_name.push(DnType::CommonName, name);
-        if let Some(organization) = organization {
-            params
-                .distinguished_name
-                .push(DnType::OrganizationName, organization);
-        }
-        params
-    };
-    let mut ca = named("kubernetes", None);
-    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let ca_key = KeyPair::generate().expect("a key");
-    let certificate = ca.self_signed(&ca_key).expect("a certificate");
-    fs::write(dir.join("ca.crt"), certificate.pem()).expect("written");
-    let issuer = Issuer::new(ca, ca_key);
-    for (file, params) in [
-        ("apiserver", named("kube-apiserver", None)),
-        ("admin", named("kubernetes-admin", Some("system:masters"))),
-    ] {
-        let key = KeyPair::generate().expect("a key");
-        let certificate = params.signed_by(&key, &issuer).expect("a certificate");
-        fs::write(dir.join(format!("{file}.crt")), certificate.pem()).expect("written");
-        fs::write(dir.join(format!("{file}.key")), key.serialize_pem()).expect("written");
-    }
-    let tokens = KeyPair::generate().expect("a key");
-    fs::write(dir.join("sa.key"), tokens.serialize_pem()).expect("written");
-    fs::write(dir.join("sa.pub"), tokens.public_key_pem()).expect("written");
-}
-
-impl Server {
+impl Session {
     fn start() -> Self {
-        let dir = tempfile::tempdir().expect("a directory");
-        certificates(dir.path());
-        let mut etcd = peer("3.5/etcd");
-        let (client, peer, secure) = (free_port(), free_port(), free_port());
-        let quiet = |command: &mut Command| {
-            command
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn()
-                .expect("it starts")
+        let setup = Setup {
+            flags: &[
+                "--advertise-address=127.0.0.1",
+                "--allow-privileged",
+                "--enable-admission-plugins",
+            ],
+            ..Setup::default()
         };
-        let etcd = quiet(etcd.args([
-            format!("--data-dir={}", dir.path().join("data").display()),
-            format!("--listen-client-urls=http://127.0.0.1:{client}"),
-            format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-            format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-            format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
-            format!("--initial-cluster=default=http://127.0.0.1:{peer}"),
-        ]));
-        let file = |name: &str| dir.path().join(name).display().to_string();
-        let api = quiet(Command::new(env!("CARGO_BIN_EXE_kubedrill")).args([
-            "kube-apiserver".to_owned(),
-            format!("--etcd-servers=http://127.0.0.1:{client}"),
-            format!("--secure-port={secure}"),
-            "--bind-address=127.0.0.1".to_owned(),
-            "--advertise-address=127.0.0.1".to_owned(),
-            "--service-cluster-ip-range=10.96.0.0/12".to_owned(),
-            "--authorization-mode=Node,RBAC".to_owned(),
-            "--service-account-issuer=https://kubernetes.default.svc.cluster.local".to_owned(),
-            format!("--client-ca-file={}", file("ca.crt")),
-            format!("--tls-cert-file={}", file("apiserver.crt")),
-            format!("--tls-private-key-file={}", file("apiserver.key")),
-            format!("--service-account-key-file={}", file("sa.pub")),
-            format!("--service-account-signing-key-file={}", file("sa.key")),
-        ]));
+        let server = Server::start_on(Side::peer(), Side::Ours, &setup);
+        let file = |name: &str| server.file(name).display().to_string();
         let kubeconfig = format!(
             "apiVersion: v1\nkind: Config\ncurrent-context: kubernetes-admin@kubernetes\n\
-             clusters: [{{name: kubernetes, cluster: {{server: \"https://127.0.0.1:{secure}\", certificate-authority: {}}}}}]\n\
+             clusters: [{{name: kubernetes, cluster: {{server: \"https://127.0.0.1:{}\", certificate-authority: {}}}}}]\n\
              users: [{{name: kubernetes-admin, user: {{client-certificate: {}, client-key: {}}}}}]\n\
              contexts: [{{name: kubernetes-admin@kubernetes, context: {{cluster: kubernetes, user: kubernetes-admin}}}}]\n",
+            server.port,
             file("ca.crt"),
             file("admin.crt"),
             file("admin.key")
         );
-        fs::write(dir.path().join("config"), kubeconfig).expect("written");
-        let server = Self {
-            dir,
-            port: secure,
-            processes: vec![etcd, api],
-        };
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while server.run(Side::Ours, "get --raw /readyz", None).2 != Some(0) {
-            assert!(
-                Instant::now() < deadline,
-                "the API server did not come up within 30 s"
-            );
-            std::thread::sleep(Duration::from_millis(100));
-        }
-        server
+        fs::write(server.file("config"), kubeconfig).expect("written");
+        Self { server }
     }
 
-    /// What a command says, without what may differ between two runs.
+    fn dir(&self) -> &Path {
+        self.server.dir()
+    }
+
+    /// A command's output and status, without the parts that vary between runs.
     fn run(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
         let (out, err, code) = self.raw(side, line, input);
         (mask(&self.anonymous(out)), mask(&self.anonymous(err)), code)
@@ -159,17 +79,17 @@ impl Server {
     /// Masks this server's directory, port and credentials.
     fn anonymous(&self, mut text: String) -> String {
         for file in ["ca.crt", "admin.crt", "admin.key"] {
-            let pem = fs::read(self.dir.path().join(file)).expect("a file");
+            let pem = fs::read(self.dir().join(file)).expect("a file");
             let encoded = base64::engine::general_purpose::STANDARD.encode(pem);
             text = text.replace(&encoded, &format!("BASE64({file})"));
         }
-        text.replace(&*self.dir.path().to_string_lossy(), "DIR")
-            .replace(&format!(":{}", self.port), ":SECURE")
+        text.replace(&*self.dir().to_string_lossy(), "DIR")
+            .replace(&format!(":{}", self.server.port), ":SECURE")
     }
 
     /// Adds a row's arguments and environment to a client's command.
     fn prepare(&self, mut command: Command, line: &str) -> Command {
-        let dir = self.dir.path();
+        let dir = self.dir();
         command
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
@@ -206,7 +126,6 @@ impl Server {
         let input = input.unwrap_or_default().replace("\\n", "\n");
         let output = assert_cmd::Command::from_std(self.prepare(program, line))
             .write_stdin(input.replace("NS", NAME))
-            .timeout(Duration::from_secs(120))
             .output()
             .expect("the client runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -276,11 +195,7 @@ impl Server {
 fn kubectl(side: Side) -> Command {
     match side {
         Side::Theirs => Command::new(reference("k1.37/kubectl")),
-        _ => {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
-            command.arg("kubectl");
-            command
-        }
+        _ => our_command("kubectl"),
     }
 }
 
@@ -292,7 +207,7 @@ fn read(file: &str) -> String {
 }
 
 /// Compares a table, for which each side gets a new server.
-fn compare(name: &str, start: fn() -> Server) {
+fn compare(name: &str, start: fn() -> Session) {
     let (fixture, rows) = (format!("kubectl/{name}"), read(&format!("{name}.rows")));
     let recorded = testkit::expected(&fixture);
     testkit::compare(&fixture, SIDES, |side| {
@@ -329,9 +244,9 @@ fn words(line: &str) -> Vec<String> {
 
 const WEB: &str = include_str!("kubectl/web.yaml");
 
-fn server_with_files() -> Server {
-    let server = Server::start();
-    let dir = server.dir.path();
+fn server_with_files() -> Session {
+    let server = Session::start();
+    let dir = server.dir();
     let write = |name: &str, text: &str| fs::write(dir.join(name), text).expect("written");
     write("web.yaml", WEB);
     write(
@@ -376,7 +291,7 @@ fn objects_by_file() {
 
 #[test]
 fn completions_match_the_reference() {
-    compare("completion", Server::start);
+    compare("completion", Session::start);
 }
 
 #[test]

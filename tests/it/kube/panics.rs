@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::process::Command;
-use std::time::Duration;
 
 use kube_api::object::{self, text};
 use kube_api::resources::{Registry, Resource};
 use kube_api::schema::{Struct, Type};
 use serde_json::{Value, json};
+use testkit::eventually;
 
-use crate::node::kubelet::{on_cluster, section};
+use crate::support::lab::{on_cluster, section};
 use crate::support::{Running, free_port, program};
 
 #[test]
@@ -26,12 +26,9 @@ fn a_panic_in_a_thread_ends_the_daemon() {
             .args(["-text=a", "-listen", &address]),
     );
     server.await_text("listening");
-    let mut connection = (0..12_000)
-        .find_map(|_| {
-            std::thread::sleep(Duration::from_millis(10));
-            TcpStream::connect(&address).ok()
-        })
-        .expect("it listens");
+    let mut connection = eventually("a listener", || {
+        TcpStream::connect(&address).map_err(|error| error.to_string())
+    });
     write!(connection, "GET / HTTP/1.0\r\n\r\n").expect("it reads");
     let ended = server.wait().expect(101);
     assert!(ended.stderr.contains("panicked at"), "{ended:?}");

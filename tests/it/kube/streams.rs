@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use regex_lite::Regex;
 use testkit::{Transcript, reference};
 
-use crate::support::{Home, UNTIL_OK};
+use crate::support::{Home, SHELL_WAITS};
 
 const KUBECTL: &str = include_str!("streams/kubectl.rows");
 /// Ends a row that older versions of kubectl must answer in the same way.
@@ -59,7 +59,7 @@ fn answers(program: &str, upstream: Option<PathBuf>, rows: &str) -> Transcript {
         installed_as = "etcdutl";
     }
     let mut script = format!(
-        "k() (exec -a {program} {installed_as} \"$@\")\n{UNTIL_OK}{}",
+        "k() (exec -a {program} {installed_as} \"$@\")\n{SHELL_WAITS}{}",
         include_str!("streams/setup.sh")
     );
     for row in &rows {

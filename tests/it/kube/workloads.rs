@@ -1,7 +1,8 @@
 //! Jobs, CronJobs, StatefulSets, DaemonSets, endpoints and volumes, compared with
 //! kube-controller-manager.
 //!
-//! Each scenario in `workloads.rows` has a namespace, and an object in it named `w`. Volumes have
+//! Each scenario in `workloads.rows` is a test of that name; list a new one in `scenarios!` below.
+//! It has a namespace, and an object in it named `w`. Volumes have
 //! no namespace, so `volumes.rows` is a single scenario. The answer to a step is what has changed
 //! once everything has settled. The test plays the kubelet.
 //!
@@ -18,8 +19,9 @@
 //! | `delete PLURAL NAME [POLICY]` | deletes an object whose name starts with NAME |
 //! | `kubectl ARGS` | also records the output; in live mode, this is upstream kubectl |
 
+use std::path::PathBuf;
 use std::process::Command;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -29,13 +31,13 @@ use regex_lite::Regex;
 use serde_json::{Value, json};
 use testkit::{Transcript, built};
 
-use crate::kube::apiserver::rows;
-use crate::kube::apiserver::server::{ADMIN, Request, Server, Setup, Side};
+use crate::support::apiserver::{ADMIN, Request, Server, Setup};
+use crate::support::side::Side;
 use crate::support::{self, Running};
 
-/// The reference has settled after this long without a change. It batches updates for a second.
+/// Only for recording: the reference has settled after this long without a change. It batches
+/// updates for a second.
 const QUIET: Duration = Duration::from_secs(5);
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Early enough for every back-off to have expired.
 const LONG_AGO: &str = "2020-01-01T00:00:00Z";
 const WORKLOAD_CONTROLLERS: &str = "--controllers=job,cronjob,statefulset,daemonset,ttl-after-finished,\
@@ -299,7 +301,7 @@ impl<'a> Scenario<'a> {
         let mask = |lines: Vec<String>| -> Vec<String> {
             lines
                 .iter()
-                .map(|line| mask_names(&rows::mask(line)).replace('"', ""))
+                .map(|line| mask_names(&crate::support::apiserver::mask(line)).replace('"', ""))
                 .collect()
         };
         let (gone, new) = (
@@ -315,12 +317,15 @@ impl<'a> Scenario<'a> {
         lines
     }
 
-    /// Performs a step, and waits for the expected answer or else until nothing changes any more.
+    /// Performs a step, and waits for the expected answer or, while recording, until nothing changes.
     fn answer(&mut self, step: &'a str, expected: Option<&str>) -> String {
         let output = self.perform(step);
-        let (mut last, mut since, start) = (Vec::new(), Instant::now(), Instant::now());
-        loop {
-            thread::sleep((start.elapsed() / 2).clamp(Duration::from_millis(15), QUIET / 4));
+        let (mut last, mut since) = (Vec::new(), Instant::now());
+        // An unchanged state is the right answer only if the controllers have had time to be wrong.
+        if expected == Some("") {
+            thread::sleep(Duration::from_millis(200));
+        }
+        let polled = testkit::poll(|| {
             let now = self.snapshot();
             let answer = [output.as_slice(), &self.changes(&now)].concat().join("\n");
             if now != last {
@@ -330,11 +335,10 @@ impl<'a> Scenario<'a> {
                 Some(expected) => Transcript::of("", &answer).answer("") == expected,
                 None => since.elapsed() > QUIET,
             };
-            if settled || start.elapsed() > TIMEOUT {
-                self.state = last;
-                return answer;
-            }
-        }
+            if settled { Ok(answer) } else { Err(answer) }
+        });
+        self.state = last;
+        polled.unwrap_or_else(|wrong| wrong)
     }
 
     /// Returns the steps with their answers, up to the first that differs from the recording.
@@ -410,7 +414,7 @@ fn start_manager(server: &Server, side: Side, controllers: &str) -> Running {
             built::reference("k1.34/kube-controller-manager"),
             "--pvclaimbinder-sync-period=1s",
         ),
-        Side::Ours => (support::program(), "kube-controller-manager"),
+        _ => (support::program(), "kube-controller-manager"),
     };
     let mut command = Command::new(program);
     command
@@ -432,55 +436,140 @@ fn start_manager(server: &Server, side: Side, controllers: &str) -> Running {
     manager
 }
 
-fn run(side: Side, table: &str, controllers: &str, recorded: Option<&Transcript>) -> Transcript {
-    let setup = Setup {
-        flags: &["--disable-admission-plugins=ServiceAccount,TaintNodesByCondition"],
-        ..Setup::default()
-    };
-    let server = &Server::start(side, &setup);
-    let node = json!({"metadata": {"name": "n1"}});
-    call(server, "POST", "/api/v1/nodes", &node);
-    let manager = start_manager(server, side, controllers);
-    let kubeconfig = &server.kubeconfig(ADMIN);
-    let table = rows::read(&format!("../{table}")).replace("\n  ", " ");
-    let mut transcript = Transcript::default();
-    thread::scope(|scope| {
-        let threads = table.split("\n\n").map(|block| {
-            let (namespace, steps) = block.split_once(":\n").expect("a scenario's name");
-            let scenario = Scenario {
-                server,
-                side,
-                kubeconfig,
-                namespace,
-                kind: "",
-                state: Vec::new(),
-            };
-            scope.spawn(move || scenario.run(steps, recorded))
-        });
-        for thread in threads.collect::<Vec<_>>() {
-            for (question, answer) in thread.join().expect("the scenario runs") {
-                transcript.add(question, answer);
-            }
+/// An API server with some controllers. Scenarios that run at the same time share one.
+struct Controllers {
+    manager: Running,
+    kubeconfig: PathBuf,
+    server: Server,
+}
+
+impl Controllers {
+    fn start(side: Side, flag: &str) -> Self {
+        let setup = Setup {
+            flags: &["--disable-admission-plugins=ServiceAccount,TaintNodesByCondition"],
+            ..Setup::default()
+        };
+        let server = Server::start(side, &setup);
+        call(
+            &server,
+            "POST",
+            "/api/v1/nodes",
+            &json!({"metadata": {"name": "n1"}}),
+        );
+        Self {
+            manager: start_manager(&server, side, flag),
+            kubeconfig: server.kubeconfig(ADMIN),
+            server,
         }
-    });
-    if side == Side::Ours {
-        eprintln!("{}", manager.so_far());
     }
-    transcript
+
+    /// Our workload controllers, which stop when their last scenario ends.
+    fn shared() -> Arc<Self> {
+        static SHARED: Mutex<Weak<Controllers>> = Mutex::new(Weak::new());
+        let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
+        shared.upgrade().unwrap_or_else(|| {
+            let started = Arc::new(Self::start(Side::Ours, WORKLOAD_CONTROLLERS));
+            *shared = Arc::downgrade(&started);
+            started
+        })
+    }
+
+    fn run(
+        &self,
+        side: Side,
+        table: &str,
+        name: &str,
+        recorded: Option<&Transcript>,
+    ) -> Transcript {
+        let table = table.replace("\n  ", " ");
+        let head = format!("{name}:\n");
+        let steps = table
+            .split("\n\n")
+            .find_map(|block| block.strip_prefix(&head));
+        let scenario = Scenario {
+            server: &self.server,
+            side,
+            kubeconfig: &self.kubeconfig,
+            namespace: name,
+            kind: "",
+            state: Vec::new(),
+        };
+        let answers = scenario.run(steps.expect("a scenario of that name"), recorded);
+        eprintln!("{}", self.manager.output());
+        answers.into_iter().collect()
+    }
 }
 
-fn compare(table: &str, controllers: &str) {
-    let record = || run(Side::Theirs, table, controllers, None);
-    let theirs = built::recorded(&format!("controllers/{table}"), record);
-    run(Side::Ours, table, controllers, Some(&theirs)).assert_matches(&theirs);
+const WORKLOADS: &str = include_str!("workloads.rows");
+
+fn compare(test: &str) {
+    let name = &test.replace('_', "-");
+    let theirs = built::recorded(&format!("controllers/workloads/{name}"), || {
+        Controllers::start(Side::Theirs, WORKLOAD_CONTROLLERS).run(
+            Side::Theirs,
+            WORKLOADS,
+            name,
+            None,
+        )
+    });
+    let ours = Controllers::shared().run(Side::Ours, WORKLOADS, name, Some(&theirs));
+    ours.assert_matches(&theirs);
 }
 
-#[test]
-fn controllers_act_like_the_reference() {
-    compare("workloads", WORKLOAD_CONTROLLERS);
+/// Makes a test of each scenario in `workloads.rows`.
+macro_rules! scenarios {
+    ($($name:ident)*) => {
+        $(
+            #[test]
+            fn $name() {
+                compare(stringify!($name));
+            }
+        )*
+
+        #[test]
+        fn every_scenario_is_a_test() {
+            let names = WORKLOADS.split("\n\n").map(|block| block.split(':').next());
+            let names = Vec::from_iter(names.flatten().map(|name| name.replace('-', "_")));
+            assert_eq!(names, [$(stringify!($name)),*]);
+        }
+    };
+}
+
+scenarios! {
+    completions
+    work_queue
+    backoff_limit
+    restarts
+    deadline
+    suspend
+    nothing_to_do
+    replacement
+    indexed
+    per_index
+    max_failed_indexes
+    failure_policy
+    failure_condition
+    success_policy
+    cron_history
+    cron_concurrency
+    cron_never
+    ordered
+    claims
+    adoption
+    daemon
+    finished_daemon
+    endpoints
+    headless
+    missing_port
+    mirroring
 }
 
 #[test]
 fn volumes_are_bound_and_reclaimed_as_by_the_reference() {
-    compare("volumes", VOLUME_CONTROLLERS);
+    let run = |side, recorded| {
+        let table = include_str!("volumes.rows");
+        Controllers::start(side, VOLUME_CONTROLLERS).run(side, table, "default", recorded)
+    };
+    let theirs = built::recorded("controllers/volumes", || run(Side::Theirs, None));
+    run(Side::Ours, Some(&theirs)).assert_matches(&theirs);
 }

@@ -27,7 +27,7 @@ fn a_new_lab_verifies_without_changes() {
     let quick = run(home.kubedrill(["verify", "--quick"]).arg(&dir), "").expect(0);
     assert!(quick.stdout.contains("2 passed, 0 failed"), "{quick:?}");
 
-    // What exists is never written over.
+    // Existing files are never overwritten.
     home.command(["new"])
         .arg(&dir)
         .assert()
@@ -62,7 +62,7 @@ fn ungraded_steps_of_a_solution_are_reported() {
     );
 }
 
-/// What is taken from the new lab, what is put in its place, and the rule that tells.
+/// A text in the new lab, its replacement, and the lint rule that must fire.
 const FLAWS: &[(&str, &str, &str)] = &[
     (
         "[[solution]]\nscript = \"solutions/create.sh\"\ntitle = \"with kubectl create\"\n",

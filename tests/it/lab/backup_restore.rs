@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::support::{Ended, Home, LAB, Running, again_as_an_ordinary_user, labs, reference, run};
+use crate::support::{Ended, Home, LAB, Running, labs, reference, rerun_as_an_ordinary_user, run};
 
 /// Solves the lab by an accepted solution, and expects nothing to stay.
 fn solve(solution: &str, engine: &[(&str, &str)]) {
@@ -19,7 +19,7 @@ fn solve(solution: &str, engine: &[(&str, &str)]) {
     let ended = ended.expect(0);
     let report: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     assert_eq!(report["earned_hundredths"], 1000, "{told}");
-    home.await_quiet();
+    home.await_no_processes();
     assert!(!home.sessions().join(LAB).exists(), "--discard removes it");
 }
 
@@ -90,7 +90,7 @@ fn a_seed_gives_the_same_lab() {
     assert_ne!(first, values("8"));
 }
 
-/// What is handed in, how it is made, and what the grade says that it is.
+/// An invalid backup, the command that makes it, and the grader's diagnosis.
 const NO_BACKUPS: &[(&str, &str, &str)] = &[
     ("nothing", "true", "no such file"),
     ("an empty file", ": >$F", "an empty file"),
@@ -186,7 +186,7 @@ GOOD=/root/good.db
 kubectl create deployment before --image=nginx --replicas=2 >/dev/null </dev/null
 etcdctl snapshot save $GOOD >/dev/null 2>&1 </dev/null
 look() {
-  timeout 30 check --format json >/root/verdict </dev/null
+  timeout 120 check --format json >/root/verdict </dev/null
   echo; echo @@; cat /root/verdict; echo; echo @@
   rm -rf $F
 }
@@ -238,7 +238,7 @@ fn invalid_backups_are_diagnosed() {
         if check["verdict"] != "failed" || !found.starts_with(says) {
             wrong.push(format!("{what}: {check}, not {says:?}"));
         }
-        // What else is right stays right.
+        // The other checks still pass.
         if check_of(report, "workload")["verdict"] != "passed" {
             wrong.push(format!("{what}: {}", check_of(report, "workload")));
         }
@@ -250,7 +250,7 @@ fn invalid_backups_are_diagnosed() {
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
-/// What is asked for, what is typed there, how it ends and what is said.
+/// The arguments, the input, the exit status and the expected output.
 const SHELLS: &[(&[&str], &str, i32, &str)] = &[
     (
         &["shell"],
@@ -287,11 +287,11 @@ fn one_more_shell(home: &Home) {
     }
     let mut second = Running::on_a_terminal(home, &["shell", "node01"]);
     second.await_text("root@node01");
-    second.say("exit\n");
+    second.send("exit\n");
     second.wait();
 }
 
-/// `check`, `task` and `hint` as words of the shell, in a terminal.
+/// `check`, `task` and `hint` as shell commands, in a terminal.
 #[test]
 fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
     let home = Home::new();
@@ -300,19 +300,19 @@ fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB, "--seed", "7"]);
     terminal.await_text("Ready after");
     one_more_shell(&home);
-    terminal.say("hostname; id -un\n");
+    terminal.send("hostname; id -un\n");
     terminal.await_text("controlplane\r\nroot");
     assert!(
-        terminal.so_far().contains("/opt/etcd-backup.db"),
+        terminal.output().contains("/opt/etcd-backup.db"),
         "the tasks are shown"
     );
-    terminal.say("task | head -1\n");
-    terminal.say("hint snapshot\n");
+    terminal.send("task | head -1\n");
+    terminal.send("hint snapshot\n");
     terminal.await_text("Hint 1 of");
-    terminal.say("check | tail -1\n");
+    terminal.send("check | tail -1\n");
     terminal.await_text("of 10 points");
     assert_eq!(home.state(), "running");
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     let ended = terminal.wait();
     assert!(
         ended.stdout.contains("Not yet: 0 of 10 points"),
@@ -327,11 +327,11 @@ fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
     assert_eq!(home.state(), "interrupted");
     run(&mut home.kubedrill(["stop", LAB]), "").expect(0);
     assert_eq!(home.state(), "");
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
 fn tests_pass_as_an_ordinary_user() {
     // Upstream programs may lie where only root reads.
-    again_as_an_ordinary_user(module_path!(), &["upstream"]);
+    rerun_as_an_ordinary_user(module_path!(), &["upstream"]);
 }

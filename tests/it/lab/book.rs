@@ -110,11 +110,11 @@ fn at_a_terminal(home: &Home, block: &Block, word: &str) {
     let words: Vec<&str> = words.skip_while(|word| *word == "kubedrill").collect();
     let mut terminal = Running::on_a_terminal(home, &words);
     terminal.await_text("root@");
-    terminal.say(&format!("{word}\n"));
+    terminal.send(&format!("{word}\n"));
     if word == "finish" {
         // The other labs are open yet.
         terminal.await_text("[y/N]");
-        terminal.say("y\n");
+        terminal.send("y\n");
     }
     let ended = terminal.wait();
     assert_eq!(ended.status, 1, "{}: {ended:?}", block.place);
@@ -135,7 +135,7 @@ fn tour(pages: &[&str]) {
     let clone = clone_in(&home);
     let mut seen = BTreeSet::new();
     for block in pages.iter().flat_map(|page| blocks(page)) {
-        // What two pages begin with is run once.
+        // Steps that two pages share run only once.
         let text = block.text.replace("cargo run --release --", "kubedrill");
         if !seen.insert((block.fence.clone(), text)) {
             continue;
@@ -152,7 +152,7 @@ fn tour(pages: &[&str]) {
             (other, _) => panic!("{}: what is a block of `{other}`?", block.place),
         }
     }
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn every_command_in_the_book_exists() {
         .collect();
     assert!(named.len() > 20, "{named:?}");
     for line in named {
-        // A line that is understood up to this word shows its help. A program has to be one.
+        // A command line that parses up to this flag shows its help. A program name must exist.
         let words = line.split(' ').map(|word| match word {
             "PATH" => "/bin/sh",
             other => other,

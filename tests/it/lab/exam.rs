@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::support::{Ended, Home, LAB, Running, labs, run};
 
-/// What solves a lab that `new` made.
+/// The solution of a lab made by `new`.
 const SOLVE: &str = "kubectl create configmap owner -n team --from-literal=name=$owner\n";
 
 const PACK: &str = r#"[pack]
@@ -66,7 +66,7 @@ fn grade(ended: &Ended) -> Value {
 fn a_scripted_exam_is_graded_by_weight() {
     let home = Home::new();
     pack(&home);
-    // The first lab is seen again with what was done in it before it was put off.
+    // The first lab keeps the changes that were made before it was skipped.
     let script = format!(
         "check\nhint config\ntouch /root/mark; skip\necho second $(ls /root)\n{SOLVE}next\n\
          echo first $(ls /root)\nnext\n"
@@ -86,7 +86,7 @@ fn a_scripted_exam_is_graded_by_weight() {
         paper["items"][0]["report"]["tasks"][0]["earned_hundredths"],
         0
     );
-    home.await_quiet();
+    home.await_no_processes();
     assert!(!home.path().join("exams/sessions/trial").exists());
     // The grade outlives the exam.
     assert!(
@@ -96,13 +96,13 @@ fn a_scripted_exam_is_graded_by_weight() {
     let again = exam(&home, &["--report"], "").expect(0);
     assert_eq!(again.stdout, ended.stdout);
 
-    // Seventy per cent pass, and the end of the commands is the end of the exam.
+    // Seventy per cent is a pass, and the exam ends with its input.
     let ended = exam(&home, &["--set", "one.owner=ada"], SOLVE).expect(0);
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 7000, "{ended:?}");
     assert_eq!(paper["passed"], true);
     assert_eq!(paper["items"][1]["report"], Value::Null);
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     pack(&home);
     let kept = home.path().join("exams/sessions/trial/exam.json");
     let mut first = Running::start(&mut home.kubedrill(["exam", "trial"]));
-    first.say(&format!("{SOLVE}next\ntouch /root/mark; echo here\n"));
+    first.send(&format!("{SOLVE}next\ntouch /root/mark; echo here\n"));
     first.await_text("here\n");
     let busy = exam(&home, &[], "").expect(2);
     assert!(busy.stderr.contains("is already running"), "{busy:?}");
@@ -121,7 +121,7 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
         ended.stderr.contains("`kubedrill exam trial` resumes"),
         "{ended:?}"
     );
-    home.await_quiet();
+    home.await_no_processes();
 
     let listed = run(&mut home.kubedrill(["list"]), "").expect(0);
     let row = listed.stdout.lines().find(|line| line.starts_with("trial"));
@@ -129,7 +129,7 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
         row.is_some_and(|row| row.contains("interrupted")),
         "{listed:?}"
     );
-    // Nobody is there to be asked, so nothing is thrown away.
+    // Without a terminal to confirm on, nothing is discarded.
     let refused = exam(&home, &[], "").expect(2);
     assert!(
         refused.stderr.contains("--resume to continue"),
@@ -151,7 +151,7 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 7000);
     assert_eq!(paper["used_seconds"], 1800);
-    // What was left ungraded by the interruption is graded.
+    // Labs that the interruption left ungraded are graded now.
     assert!(paper["items"][1]["report"].is_object(), "{ended:?}");
     assert!(!kept.exists());
     let none = exam(&home, &["--resume"], "").expect(2);
@@ -193,30 +193,30 @@ fn exam_commands_navigate_in_a_terminal() {
     let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
     sitting.await_text("Lab 1 of 2, 70 % of the exam. 30 minutes left.");
     sitting.await_text("root@");
-    sitting.say("finish\n");
+    sitting.send("finish\n");
     sitting.await_text("1 lab was not started, 30 minutes are left. End the exam? [y/N]");
-    sitting.say("kubectl get pods\n");
+    sitting.send("kubectl get pods\n");
     sitting.await_text("Please answer n (no) or y (yes).");
-    sitting.say("\n");
+    sitting.send("\n");
     sitting.await_text("Nothing was changed.");
-    sitting.say("next\n");
+    sitting.send("next\n");
     sitting.await_text("for good");
-    sitting.say("y\n");
+    sitting.send("y\n");
     sitting.await_text("Lab 2 of 2");
     sitting.await_text("  70 %  done");
     let more = run(&mut home.kubedrill(["shell"]), "hostname; ls /root").expect(0);
     assert!(more.stdout.starts_with("controlplane\n"), "{more:?}");
-    // Whoever leaves the shell may come back.
-    sitting.say("exit\n");
+    // The student can come back after leaving the shell.
+    sitting.send("exit\n");
     sitting.await_text("resumes this lab");
     assert_eq!(sitting.wait().status, 1);
-    home.await_quiet();
+    home.await_no_processes();
     let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
     sitting.await_text("[R/s]");
-    sitting.say("\n");
+    sitting.send("\n");
     sitting.await_text("Lab 2 of 2");
-    // Nothing is open but this lab, so nothing is asked.
-    sitting.say("finish\n");
+    // This is the only open lab, so there is no prompt.
+    sitting.send("finish\n");
     sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
     let ended = sitting.wait();
     assert_eq!(ended.status, 1);
@@ -224,9 +224,9 @@ fn exam_commands_navigate_in_a_terminal() {
         ended.stdout.contains("--report` shows it again"),
         "{ended:?}"
     );
-    home.await_quiet();
+    home.await_no_processes();
 
-    // Outside of exams there are no such words.
+    // These commands exist only in exams.
     assert!(file.pop() && file.pop());
     let mut start = home.kubedrill(["start", "--discard"]);
     let ended = run(start.arg(file.join("one")), "next\n").expect(1);
@@ -244,22 +244,22 @@ fn the_exam_continues_when_a_lab_fails_to_start() {
     let path = file.display().to_string();
     let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
     sitting.await_text("go to [a]nother lab, or [f]inish the exam? [A/f]");
-    sitting.say("a\n");
+    sitting.send("a\n");
     sitting.await_text("Lab 2 of 2");
     sitting.await_text("root@");
-    // Other terminals hear of the exam, too.
+    // Other terminals see the exam too.
     home.command(["check"])
         .assert()
         .code(2)
         .stderr(contains("graded at the end"));
-    sitting.say("next\n");
+    sitting.send("next\n");
     sitting.await_text("for good");
-    sitting.say("y\n");
+    sitting.send("y\n");
     sitting.await_text("[t]ry again, or [f]inish the exam? [T/f]");
-    sitting.say("f\n");
+    sitting.send("f\n");
     sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
     assert_eq!(sitting.wait().status, 1);
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -294,7 +294,7 @@ fn kubedrill_on_a_node_runs_lab_commands_and_refers_others_to_the_host() {
     }
 }
 
-/// What is taken from the pack, what is put in its place, and the rule that tells.
+/// A text in the pack, its replacement, and the lint rule that must fire.
 const FLAWS: &[(&str, &str, &str)] = &[
     ("weight = 30", "weight = 20", "lab::weights"),
     ("weight = 30\n", "", "lab::missing-key"),
@@ -336,7 +336,7 @@ fn a_pack_verifies() {
     let file = pack(&home);
     let ended = run(home.kubedrill(["verify"]).arg(&file), "").expect(0);
     assert!(ended.stdout.contains("2 passed, 0 failed"), "{ended:?}");
-    // A lab that nobody can solve is found.
+    // An unsolvable lab is detected.
     let solution = home.path().join("labs/two/solutions/create.sh");
     fs::write(solution, "true\n").expect("written");
     let ended = run(home.kubedrill(["verify"]).arg(&file), "").expect(1);

@@ -43,8 +43,8 @@ fn lab(home: &Home, id: &str, text: &str) -> PathBuf {
     dir
 }
 
-/// The member of a static Pod goes behind a line that is cut, and comes back when it is whole;
-/// an API server loses its port to a relay, and comes back when it is free.
+/// A static Pod's etcd member is partitioned, and recovers when the link is restored. An API server
+/// loses its port to a relay, and recovers when the port is free.
 #[test]
 fn faults_break_static_pods() {
     let home = Home::new();
@@ -90,7 +90,7 @@ says = "found"
     let mend = "ssh -n controlplane2 sed -i s/^cut=yes/cut=no/ /etc/peer-link.conf\n";
     let free = "ssh -n controlplane2 systemctl disable --now old-api\n\
                 ssh -n controlplane2 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/\n\
-                sleep 1\n\
+                while ssh -n controlplane2 crictl ps -q --name kube-apiserver | grep -q .; do sleep 0.1; done\n\
                 ssh -n controlplane2 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/\n";
     fs::write(dir.join("line.sh"), mend).expect("written");
     fs::write(dir.join("mend.sh"), format!("{mend}{free}")).expect("written");
@@ -98,7 +98,7 @@ says = "found"
     assert!(ended.stdout.contains("3 passed, 0 failed"), "{ended:?}");
 }
 
-/// What the lab says beside the cluster, and why it is not let in.
+/// A name, a fault's definition, and the error that it must cause.
 const IMPOSSIBLE: &[(&str, &str, &str)] = &[
     (
         "a-port-that-nobody-has",

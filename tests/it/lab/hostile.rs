@@ -12,10 +12,12 @@ use std::sync::mpsc;
 use std::time::SystemTime;
 use std::{fs, io};
 
-use notify::{EventKind, Watcher as _, event::AccessKind};
+use notify::event::AccessKind;
+use notify::{EventKind, Watcher as _};
 use serde_json::{Value, json};
+use testkit::TIMEOUT;
 
-use crate::support::{Ended, Home, PATIENCE, Running, program, run};
+use crate::support::{Ended, Home, Running, program, run};
 
 /// The contents of every canary. As TOML it is an error, which `lint` would quote.
 const SECRET: &str = "CANARY-SECRET = oops\n";
@@ -121,7 +123,7 @@ impl User {
         fs::File::open(&sentinel).expect("the home directory still exists");
         let mut touched = Vec::new();
         loop {
-            let event = self.events.recv_timeout(PATIENCE).expect("an event");
+            let event = self.events.recv_timeout(TIMEOUT).expect("an event");
             let event = event.expect("inotify works");
             match event.paths {
                 // A child that another test forked while the canary was written closes it late.
@@ -495,7 +497,7 @@ fn a_lab_cannot_control_the_terminal() {
         let mut terminal = Running::typed(&home, &format!("exec \"$KUBEDRILL\" {line}"));
         terminal.await_text(expected);
         if line == "start mine" {
-            terminal.say("exit\n");
+            terminal.send("exit\n");
         }
         let shown = terminal.wait().stdout;
         assert!(
@@ -503,5 +505,5 @@ fn a_lab_cannot_control_the_terminal() {
             "{line}: {shown:?}"
         );
     }
-    home.await_quiet();
+    home.await_no_processes();
 }

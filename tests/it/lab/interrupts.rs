@@ -1,24 +1,25 @@
 //! Whenever a lab is interrupted, it leaves nothing running, `list` stays accurate, and the student
 //! can resume or start over. Nothing done inside a lab harms the host.
 
-use std::fs;
 use std::process::Command;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use std::{fs, thread};
 
-use crate::support::{Home, Host, LAB, Running, again_as_an_ordinary_user, program, run};
+use testkit::{ensure, eventually, wait_until};
+
+use crate::support::{Home, Host, LAB, Running, program, rerun_as_an_ordinary_user, run};
 
 /// Expects a host without a trace of the lab's processes, mounts and links.
 #[track_caller]
 fn expect_clean(home: &Home, before: &Host) {
-    home.await_quiet();
+    home.await_no_processes();
     assert_eq!(*before, Host::now());
 }
 
-/// Expects that `list` tells the truth, that an interrupted lab can be resumed if it
-/// ever was ready, and that `stop` removes every file.
+/// Asserts that `list` is accurate, that an interrupted lab can be resumed if it ever was ready,
+/// and that `stop` removes every file.
 #[track_caller]
-fn expect_order(home: &Home, must_resume: bool) {
+fn expect_consistent_state(home: &Home, must_resume: bool) {
     let session = home.sessions().join(LAB);
     match home.state().as_str() {
         "" => {
@@ -51,7 +52,7 @@ fn expect_order(home: &Home, must_resume: bool) {
         .flatten()
         .collect();
     assert!(left.is_empty(), "{left:?}");
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -72,7 +73,7 @@ fn interrupted_during_setup() {
             if signal != "KILL" && !ended.stderr.contains("resumes the lab") {
                 assert_eq!(home.state(), "", "{signal} after {millis} ms: {ended:?}");
             }
-            expect_order(&home, false);
+            expect_consistent_state(&home, false);
         }
     }
 }
@@ -83,7 +84,7 @@ fn interrupted_while_the_learner_works() {
         let before = Host::now();
         let home = Home::new();
         let mut start = Running::start(&mut home.kubedrill(["start", LAB]));
-        start.say("kubectl create configmap kept --from-literal=by=etcd; echo made; sleep 1000\n");
+        start.send("kubectl create configmap kept --from-literal=by=etcd; echo made; sleep 1000\n");
         start.await_text("made");
         assert_eq!(home.state(), "running");
         let second = run(&mut home.kubedrill(["start", LAB]), "").expect(2);
@@ -102,7 +103,7 @@ fn interrupted_while_the_learner_works() {
         let ended = run(&mut resume, ask).expect(1);
         assert!(ended.stdout.starts_with("etcd\n"), "{signal}: {ended:?}");
         expect_clean(&home, &before);
-        expect_order(&home, true);
+        expect_consistent_state(&home, true);
     }
 }
 
@@ -121,7 +122,7 @@ fn a_run_can_be_restarted() {
         row.is_some_and(|row| row.contains("  interrupted  ")),
         "{listed:?}"
     );
-    // Nobody is there to be asked, so nothing is thrown away.
+    // Without a terminal to confirm on, nothing is discarded.
     let refused = run(&mut home.kubedrill(["start", LAB]), "echo never").expect(2);
     for flag in ["--resume", "--again", "--discard"] {
         assert!(refused.stderr.contains(flag), "{refused:?}");
@@ -133,7 +134,7 @@ fn a_run_can_be_restarted() {
     let mut again = home.kubedrill(["start", LAB, "--again"]);
     let ended = run(&mut again, "test -e /opt/mine && echo still there").expect(1);
     assert!(!ended.stdout.contains("still there"), "{ended:?}");
-    expect_order(&home, true);
+    expect_consistent_state(&home, true);
 }
 
 #[test]
@@ -142,12 +143,12 @@ fn a_closed_terminal_ends_the_lab() {
     let home = Home::new();
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB]);
     terminal.await_text("Ready after");
-    terminal.say("sleep 1000\n");
+    terminal.send("sleep 1000\n");
     terminal.signal("KILL");
-    terminal.wait_alone();
+    terminal.wait_for_exit_only();
     expect_clean(&home, &before);
     assert_eq!(home.state(), "interrupted");
-    expect_order(&home, true);
+    expect_consistent_state(&home, true);
 }
 
 #[test]
@@ -155,33 +156,26 @@ fn control_c_ends_the_preparation_but_not_the_lab() {
     let before = Host::now();
     let home = Home::new();
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB]);
-    // The preparation has begun, however fast it goes on.
-    let begun = Instant::now();
-    while !home.sessions().join(LAB).exists() {
-        assert!(
-            begun.elapsed() < Duration::from_secs(60),
-            "nothing is prepared"
-        );
-        thread::sleep(Duration::from_millis(2));
-    }
-    terminal.say("\u{3}");
+    // Wait for the preparation to begin.
+    wait_until("the preparation", || home.sessions().join(LAB).exists());
+    terminal.send("\u{3}");
     let ended = terminal.wait();
     assert_eq!(ended.status, 130, "{ended:?}");
     expect_clean(&home, &before);
-    expect_order(&home, false);
+    expect_consistent_state(&home, false);
 
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB]);
     terminal.await_text("Ready after");
-    terminal.say("echo wait''ing; sleep 1000; echo woken\n");
+    // The job is in the foreground by the time that it prints.
+    terminal.send("(echo wait''ing; exec sleep 1000); echo woken\n");
     terminal.await_text("waiting");
-    thread::sleep(Duration::from_millis(200));
-    terminal.say("\u{3}");
-    terminal.say("echo still $((40 + 2))\n");
+    terminal.send("\u{3}");
+    terminal.send("echo still $((40 + 2))\n");
     terminal.await_text("still 42");
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     let ended = terminal.wait();
     assert!(ended.stdout.contains("of 10 points"), "{ended:?}");
-    expect_order(&home, true);
+    expect_consistent_state(&home, true);
 }
 
 #[test]
@@ -194,20 +188,20 @@ fn grading_shows_progress_and_the_next_step() {
     let mut terminal = Running::on_a_terminal(&home, &args);
     terminal.await_text("root@");
     // Nobody is at a file, or behind a pipe.
-    terminal.say("check >/root/grade 2>&1; grep -c checking: /root/grade\n");
+    terminal.send("check >/root/grade 2>&1; grep -c checking: /root/grade\n");
     terminal.await_text("\r\n0\r\n");
-    assert!(!terminal.so_far().contains("checking: etcd"));
-    terminal.say("check\n");
+    assert!(!terminal.output().contains("checking: etcd"));
+    terminal.send("check\n");
     terminal.await_text("checking: etcd answers at http://192.168.10.171:2379 … 1 s");
     terminal.await_text("Not yet: 0 of 6 points");
-    terminal.say(
+    terminal.send(
         "url=http://192.168.10.171:2379; etcd --name solo --data-dir /var/lib/etcd \
          --listen-client-urls $url --advertise-client-urls $url >/root/log 2>&1 &\n\
          until etcdctl --endpoints=$url put greeting hello; do sleep 0.2; done; check\n",
     );
     terminal.await_text("Solved: 6 of 6 points");
     terminal.await_text("Next: `kubedrill start apiserver-wont-start`.");
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     terminal.await_text("No change since your last `check`.");
     assert_eq!(terminal.wait().status, 0);
     let listed = run(&mut home.kubedrill(["list"]), "").expect(0);
@@ -225,7 +219,7 @@ fn stop_ends_a_lab_that_runs_elsewhere() {
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB]);
     terminal.await_text("Ready after");
     run(&mut home.kubedrill(["stop", LAB]), "").expect(0);
-    terminal.wait_alone();
+    terminal.wait_for_exit_only();
     expect_clean(&home, &before);
     assert!(!home.sessions().join(LAB).exists());
     assert_eq!(home.state(), "");
@@ -236,7 +230,7 @@ fn stop_ends_a_lab_that_runs_a_script() {
     let before = Host::now();
     let home = Home::new();
     let mut start = Running::start(&mut home.kubedrill(["start", LAB]));
-    start.say("echo begun; sleep 1000\n");
+    start.send("echo begun; sleep 1000\n");
     start.await_text("begun");
     let reset = run(&mut home.kubedrill(["reset", LAB]), "").expect(2);
     assert!(reset.stderr.contains("can't start over"), "{reset:?}");
@@ -257,23 +251,19 @@ fn an_interrupted_verify_leaves_nothing() {
             let verify = Running::start(verify.env("TMPDIR", home.path()));
             thread::sleep(Duration::from_millis(millis));
             verify.signal(signal);
-            verify.wait_alone();
-            let until = Instant::now() + Duration::from_secs(60);
+            verify.wait_for_exit_only();
+
             let left = || {
-                // Who is killed between two runs may leave an empty folder of its own.
+                // A kill between two runs may leave an empty directory.
                 let mut find = Command::new("find");
                 find.arg(home.path()).args(["-mindepth", "3"]);
                 run(&mut find, "").stdout
             };
-            // Its runs end a moment after it.
-            while !left().is_empty() {
-                assert!(
-                    Instant::now() < until,
-                    "{signal} after {millis} ms: {}",
-                    left()
-                );
-                thread::sleep(Duration::from_millis(20));
-            }
+            // Its runs exit shortly after it.
+            eventually(&format!("cleanup after {signal} at {millis} ms"), || {
+                let left = left();
+                ensure(left.is_empty(), left)
+            });
             expect_clean(&home, &before);
         }
     }
@@ -313,7 +303,7 @@ fn removing_everything_inside_harms_nothing_outside() {
     expect_clean(&home, &before);
     run(&mut home.kubedrill(["stop", LAB]), "").expect(0);
     assert!(!home.sessions().join(LAB).exists());
-    // And it begins again as if nothing had been.
+    // The lab starts again from scratch.
     let mut again = home.kubedrill(["start", LAB, "--discard"]);
     run(&mut again, "kubectl get nodes").expect(1);
 }
@@ -341,5 +331,5 @@ fn missing_user_namespaces_are_reported() {
 
 #[test]
 fn tests_pass_as_an_ordinary_user() {
-    again_as_an_ordinary_user(module_path!(), &[]);
+    rerun_as_an_ordinary_user(module_path!(), &[]);
 }

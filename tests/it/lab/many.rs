@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs, thread};
 
-use crate::support::{Home, Host, LAB, UNTIL_OK, program, run};
+use crate::support::{Home, Host, LAB, SHELL_WAITS, program, run};
 
 fn number(variable: &str, default: usize) -> usize {
     env::var(variable).map_or(default, |value| value.parse().expect("a number"))
@@ -38,7 +38,7 @@ fn files(home: &Home) -> Vec<PathBuf> {
 
 #[track_caller]
 fn expect_nothing_left(home: &Home) {
-    home.await_quiet();
+    home.await_no_processes();
     assert_eq!(files(home), Vec::<PathBuf>::new());
     assert_eq!(home.state(), "");
 }
@@ -75,11 +75,10 @@ fn parallel_labs_leave_nothing() {
 /// lab has kept is one too many.
 const NAMESPACES: usize = 3;
 
-/// A kernel's memory can't be asked how much of it a lab has left behind: other tests and
-/// caches use the same. But whatever of it outlives processes and files, tmpfs and network
-/// devices above all, hangs on namespaces, and those can be counted exactly: in a user
-/// namespace of its own that may have few, as many as there may be can be made, one in the
-/// other, only when labs have given back all of theirs. The kernel takes a moment to do so.
+/// Leaked kernel memory can't be measured directly, because other tests and caches share it. But
+/// whatever outlives processes and files, such as tmpfs and network devices, is held by a
+/// namespace, and namespaces can be counted. In a user namespace with a low limit, the full number
+/// can be created only once the labs have freed all of theirs, which takes the kernel a moment.
 const COUNTED: &str = r#"
 allow() {
   for kind in cgroup ipc mnt net pid user uts; do
@@ -145,7 +144,7 @@ fn namespaces_and_their_kernel_memory_are_freed() {
     assert_eq!(before, shared());
 }
 
-/// Ways to ask the members of a cluster by the API server's own credentials.
+/// Shell functions that query the members with the API server's credentials.
 const ASK: &str = r#"
 servers=$(sed -n 's/.*--etcd-servers=//p' /etc/kubernetes/manifests/kube-apiserver.yaml)
 pki=/etc/kubernetes/pki
@@ -166,7 +165,7 @@ fn boots(shape: &str, script: &str, lines: &[&str]) {
     // Its exit status is the grade, and nothing is graded here.
     let ended = run(
         start.arg(&dir),
-        &format!("exec 2>&1\n{UNTIL_OK}\n{ASK}\n{script}"),
+        &format!("exec 2>&1\n{SHELL_WAITS}\n{ASK}\n{script}"),
     )
     .expect(1);
     for line in lines {

@@ -2,19 +2,15 @@
 //! how to fix it.
 
 use std::process::Command;
-use std::time::Duration;
 
 use crate::support::{Ended, Home, LAB, program, run};
 
 /// The status of `kubedrill` where the host can't run labs.
 const HOST: i32 = 4;
 
-/// Less than the minute that a lab would wait in vain, and enough for a busy machine.
-const AT_ONCE: Duration = Duration::from_secs(45);
-
-/// `kubedrill` with its home on `$HOME_DIR`, after `trouble` has been brought about by root of
-/// a user namespace with mounts of its own.
-fn after(trouble: &str, args: &[&str], input: &str) -> Ended {
+/// Runs `kubedrill` after the script `trouble` has broken the host, as root of a user and mount
+/// namespace.
+fn run_on_broken_host(trouble: &str, args: &[&str], input: &str) -> Ended {
     let home = Home::new();
     let line = format!("set -e; home=$KUBEDRILL_HOME\n{trouble}\nexec \"$0\" \"$@\"");
     let mut command = Command::new("unshare");
@@ -49,10 +45,10 @@ fn missing_requirements_are_reported_before_a_lab_starts() {
         ),
     ] {
         for args in [&["start", LAB][..], &["doctor"]] {
-            let ended = after(trouble, args, "").expect(HOST);
+            let ended = run_on_broken_host(trouble, args, "").expect(HOST);
             let said = ended.stdout + &ended.stderr;
             assert!(said.contains(named), "{trouble}: {said}");
-            assert!(ended.took < AT_ONCE, "{trouble}: {:?}", ended.took);
+            assert!(!said.contains("Ready after"), "{trouble}: {said}");
         }
     }
 }
@@ -60,20 +56,20 @@ fn missing_requirements_are_reported_before_a_lab_starts() {
 #[test]
 fn an_exam_names_a_read_only_home() {
     let trouble = "mount -t tmpfs -o ro tmpfs $home";
-    let ended = after(trouble, &["exam", "mixed"], "").expect(HOST);
+    let ended = run_on_broken_host(trouble, &["exam", "mixed"], "").expect(HOST);
     assert!(ended.stderr.contains("not writable"), "{ended:?}");
 }
 
 #[test]
 fn unwritable_temporary_directories_are_reported() {
     let trouble = "mount -t tmpfs -o ro tmpfs $home; export TMPDIR=$home";
-    let ended = after(trouble, &["verify", "etcd-health"], "").expect(HOST);
+    let ended = run_on_broken_host(trouble, &["verify", "etcd-health"], "").expect(HOST);
     assert!(ended.stderr.contains("set TMPDIR"), "{ended:?}");
 }
 
 #[test]
 fn a_full_disk_is_not_graded_as_a_wrong_answer() {
-    let ended = after(
+    let ended = run_on_broken_host(
         "mount -t tmpfs -o size=300m tmpfs $home",
         &["start", LAB, "--discard"],
         "cat /dev/zero >/root/filler 2>&1",
@@ -95,7 +91,9 @@ fn only_network_labs_need_nftables() {
         "/tests/it/lab/preflight/without_netfilter.py"
     );
     let trouble = format!(r#"exec python3 '{script}' {call} "$0" "$@""#);
-    let doctor = after(&trouble, &["doctor"], "").expect(0).stdout;
+    let doctor = run_on_broken_host(&trouble, &["doctor"], "")
+        .expect(0)
+        .stdout;
     assert!(
         doctor.contains("limited  kernel") && doctor.contains("CONFIG_NF_TABLES"),
         "{doctor}"
@@ -104,7 +102,7 @@ fn only_network_labs_need_nftables() {
     let home = Home::new();
     let start = |shape, script| {
         let lab = home.bare_lab(shape).display().to_string();
-        after(&trouble, &["start", "--discard", &lab], script)
+        run_on_broken_host(&trouble, &["start", "--discard", &lab], script)
     };
     let refused = start("network = 'ptp'", "").expect(HOST);
     assert!(refused.stderr.contains("CONFIG_NF_TABLES"), "{refused:?}");

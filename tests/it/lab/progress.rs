@@ -9,7 +9,7 @@ use crate::support::{Home, Running, run};
 
 const SOLVE: &str = "kubectl create configmap owner -n team --from-literal=name=$owner\n";
 
-/// What a machine reads of `verb`.
+/// The JSON output of `verb`.
 fn json(home: &Home, verb: &[&str]) -> Value {
     let mut command = home.kubedrill(verb);
     let ended = run(command.args(["--format", "json"]), "").expect(0);
@@ -37,7 +37,7 @@ fn the_best_result_outlives_the_lab() {
     start("--again", "", 1);
     assert_eq!(best(&home)["solved"], false);
     start("--again", SOLVE, 0);
-    // A worse run takes nothing away, and neither does the end of all its files.
+    // The best result survives a worse run, and the removal of the lab's files.
     start("--again", "", 1);
     let known = best(&home);
     assert_eq!(known["solved"], true, "{known}");
@@ -69,7 +69,7 @@ fn the_best_result_outlives_the_lab() {
     let built_in = entries.filter(|entry| entry.path().join("lab.toml").exists());
     let headline = format!("1 of {} labs solved, 2 of ", built_in.count() + 1);
     assert!(told.stdout.starts_with(&headline), "{told:?}");
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -82,27 +82,27 @@ fn a_small_terminal_shows_the_task_and_the_result() {
     terminal.await_text("about 5 minutes");
     terminal.await_text("`check` grades");
     terminal.await_text("root@");
-    terminal.say("check\n");
+    terminal.send("check\n");
     terminal.await_text(" 1  config  0 of 2  not yet");
     terminal.await_text("Not yet: 0 of 2 points");
     terminal.await_text("`check TASK` shows one task in full, `hint config` gives a hint.");
-    terminal.say("check 1; task config; task confg\n");
+    terminal.send("check 1; task config; task confg\n");
     // The whole task, and not the summary's line.
     terminal.await_text("(0 of 2)");
     terminal.await_text("there is no task `confg`; did you mean `config`?");
-    terminal.say("task review\n");
+    terminal.send("task review\n");
     terminal.await_text("the review is available once `check` shows");
     // Tab completes a task's id.
-    terminal.say("hint con\t\n");
+    terminal.send("hint con\t\n");
     terminal.await_text("Hint 1 of 3 for config");
-    terminal.say(&SOLVE.replace("$owner", "ada"));
-    terminal.say("check\n");
+    terminal.send(&SOLVE.replace("$owner", "ada"));
+    terminal.send("check\n");
     terminal.await_text("in the first minute");
     terminal.await_text("Solved: 2 of 2 points");
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     let ended = terminal.wait();
     assert_eq!(ended.status, 0, "{ended:?}");
-    // From the host, a word alone is a task, or a lab.
+    // On the host, a single argument names a task or a lab.
     home.command(["check", "config"])
         .assert()
         .code(2)
@@ -111,7 +111,7 @@ fn a_small_terminal_shows_the_task_and_the_result() {
         .assert()
         .code(2)
         .stderr(contains("the lab `small` is not running"));
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn a_hanging_setup_is_stopped_and_named() {
     let words = "step 2 of 2 of the lab's setup timed out on controlplane after 1 s";
     assert!(ended.stderr.contains(words), "{ended:?}");
     assert!(ended.stderr.contains("waiting\n"), "{ended:?}");
-    home.await_quiet();
+    home.await_no_processes();
 }
 
 #[test]
@@ -150,5 +150,5 @@ fn scripts_may_have_windows_line_endings() {
         output.contains("Windows line endings") && output.contains("\ndone\n"),
         "{output}"
     );
-    home.await_quiet();
+    home.await_no_processes();
 }

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{Home, Running, UNTIL_OK, again_as_an_ordinary_user, program, run};
+use testkit::{ensure, eventually};
+
+use crate::support::{Home, Running, SHELL_WAITS, program, rerun_as_an_ordinary_user, run};
 
 const PACK: &str = "[pack]\nid = \"trial\"\ntitle = \"A trial\"\nminutes = 30\n";
 
@@ -48,15 +50,10 @@ fn copy_on_a_terminal(home: &Home, args: &str) -> Running {
 /// Waits until `text` has been printed `count` times.
 #[track_caller]
 fn await_count(terminal: &Running, text: &str, count: usize) {
-    let start = std::time::Instant::now();
-    while terminal.so_far().matches(text).count() < count {
-        assert!(
-            start.elapsed() < crate::support::PATIENCE,
-            "no {text:?} in {}",
-            terminal.so_far()
-        );
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+    eventually(&format!("{text:?}, {count} times"), || {
+        let output = terminal.output();
+        ensure(output.matches(text).count() >= count, output)
+    });
 }
 
 fn replace(file: &Path) {
@@ -75,12 +72,12 @@ fn a_lab_outlives_its_program() {
             replace(&copy);
         }
         let script = format!(
-            "{UNTIL_OK}until_ok 'kubectl run new --image=busybox --restart=Never -- echo running'
+            "{SHELL_WAITS}until_ok 'kubectl run new --image=busybox --restart=Never -- echo running'
              until_ok 'kubectl logs new | grep running'; kubectl logs new"
         );
         let ended = run(&mut home.kubedrill(["shell"]), &script).expect(0);
         assert!(ended.stdout.starts_with("running\n"), "{ended:?}");
-        terminal.say("reboot\n");
+        terminal.send("reboot\n");
         await_count(&terminal, "controlplane is up again.", round);
         run(&mut home.kubedrill(["check"]), "").expect(0);
         if round == 1 {
@@ -88,7 +85,7 @@ fn a_lab_outlives_its_program() {
             run(&mut home.kubedrill(["reset", "one"]), "").expect(0);
         }
     }
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     terminal.wait().expect(0);
 }
 
@@ -99,11 +96,11 @@ fn an_exam_outlives_its_program_and_a_reboot() {
     let mut terminal = copy_on_a_terminal(&home, "exam labs/packs/trial.toml");
     terminal.await_text("root@controlplane");
     replace(&home.path().join("copy"));
-    terminal.say("reboot\n");
+    terminal.send("reboot\n");
     terminal.await_text("controlplane is up again.");
-    terminal.say("skip\n");
+    terminal.send("skip\n");
     await_count(&terminal, "None.", 2);
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     let ended = terminal.wait();
     assert!(
         ended.stdout.contains("the clock keeps running"),
@@ -123,12 +120,12 @@ fn shells_reconnect_after_a_reboot() {
     let mut other = Running::on_a_small_terminal(&home, &["shell", "node01"]);
     other.await_text("root@node01");
 
-    main.say("ssh node01; echo back on $(hostname)\n");
+    main.send("ssh node01; echo back on $(hostname)\n");
     main.await_text("root@node01");
-    main.say("reboot\n");
+    main.send("reboot\n");
     main.await_text("back on controlplane");
     other.await_text("node01 is rebooting.\r\nnode01 is up again.");
-    other.say("poweroff\n");
+    other.send("poweroff\n");
     let ended = other.wait().expect(0);
     assert!(
         ended.stdout.contains("node01 is switched off."),
@@ -136,10 +133,10 @@ fn shells_reconnect_after_a_reboot() {
     );
 
     for (count, command) in ["systemctl reboot", "halt"].into_iter().enumerate() {
-        main.say(&format!("touch /run/gone; {command}\n"));
+        main.send(&format!("touch /run/gone; {command}\n"));
         await_count(&main, "controlplane is up again.", count + 1);
     }
-    main.say("test -e /run/gone || echo fresh $((40 + 2)); exit\n");
+    main.send("test -e /run/gone || echo fresh $((40 + 2)); exit\n");
     let ended = main.wait().expect(0);
     for text in ["is rebooting.", "is switched on again.", "fresh 42"] {
         assert!(ended.stdout.contains(text), "{text}: {ended:?}");
@@ -169,5 +166,5 @@ fn a_script_is_graded_after_its_reboot() {
 
 #[test]
 fn tests_pass_as_an_ordinary_user() {
-    again_as_an_ordinary_user(module_path!(), &[]);
+    rerun_as_an_ordinary_user(module_path!(), &[]);
 }

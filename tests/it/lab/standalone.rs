@@ -44,7 +44,7 @@ fn the_program_alone_has_every_lab_and_exam() {
     for name in labs.iter().map(String::as_str).chain(["etcd", "mixed"]) {
         assert!(!title(name).to_string().contains("(errors in"), "{name}");
     }
-    // The order of the labs is there, too: each stands below a heading.
+    // The order of the labs is built in too: each is listed under a heading.
     let shown = run(&mut alone(&home, &["list"]), "").expect(0).stdout;
     assert!(!shown.contains("Others"), "{shown}");
 }

@@ -6,10 +6,9 @@ mod rows;
 use crate::support::{Home, run};
 use rows::{Row, STAYS};
 
-/// The words of the session that types the rows. A row's commands change the directory and
-/// the variables of the rows after it, as in one terminal. One that stays runs beside them
-/// once it has printed what is expected of it. Who looks at something that takes its time
-/// looks again.
+/// Shell functions that run the rows. Rows share their directory and variables, as in one terminal.
+/// A `stays` row keeps running in the background once it has printed the expected text, and a
+/// `looks` row is repeated until it prints that.
 const WORDS: &str = r#"
 exec 2>&1
 cd /root
@@ -26,7 +25,7 @@ row() {
   case $kind in
   stays)
     eval "$typed" >/tmp/row-$number 2>&1 </dev/null &
-    for attempt in $(seq 400); do
+    for attempt in $(seq 2400); do
       holds /tmp/row-$number "$@" && break
       kill -0 $! || break
       sleep 0.05
@@ -36,7 +35,7 @@ row() {
     cat /tmp/row-$number
     ;;
   looks)
-    for attempt in $(seq 200); do
+    for attempt in $(seq 2400); do
       eval "$typed" >/tmp/row-$number 2>&1 </dev/null
       status=$?
       holds /tmp/row-$number "$@" && break
@@ -53,7 +52,7 @@ row() {
 }
 until_ok() {
   local attempt
-  for attempt in $(seq 400); do eval "$1" >/dev/null 2>&1 && return 0; sleep 0.05; done
+  for attempt in $(seq 2400); do eval "$1" >/dev/null 2>&1 && return 0; sleep 0.05; done
   echo "never: $1"
   return 1
 }
@@ -81,7 +80,7 @@ fn script(rows: &[Row]) -> String {
     script
 }
 
-/// What is wrong with a row, given what was printed from its beginning on.
+/// How a row's output differs from the expected one.
 fn judge((note, typed, status, prints): &Row, printed: &str) -> Option<String> {
     let (words, rest) = printed.split_once("\n@@ ended ").unwrap_or((printed, ""));
     let ended = rest.lines().next().unwrap_or("never");

@@ -138,18 +138,18 @@ fn every_submission_is_graded_and_nothing_is_left() {
     home.command(["new", "labs/small"]).assert().success();
     grade_all(&home, ENDLESS, 20);
     let (mut grade, graded) = grade_all(&home, SUBMISSIONS, 0);
-    home.await_quiet();
+    home.await_no_processes();
     assert_eq!(before, Host::now());
 
-    // What has a grade is not run again.
-    // What could not be looked at is, and may take another time.
+    // Graded submissions aren't run again. Those with a grading error are, and their duration may
+    // differ.
     let second = run(&mut grade, "");
     let again: Value = serde_json::from_str(&second.stdout).expect("JSON");
     assert_eq!(again[0], graded[0]);
     assert!(second.stderr.contains("right.sh: reusing"), "{second:?}");
 }
 
-/// What runs in a node has no terminal, and so none into which it could write or type.
+/// A submission has no terminal that it could write to or type into.
 #[test]
 fn a_submission_cannot_reach_the_graders_terminal() {
     let home = Home::new();
@@ -169,7 +169,7 @@ fn a_submission_cannot_reach_the_graders_terminal() {
     assert!(!ended.stdout.contains("TYPED"), "{ended:?}");
 }
 
-/// Without an API server the grader can't look: that is no failure of who is graded.
+/// Without an API server the checks can't run, which is an error and not the student's failure.
 #[test]
 fn a_check_that_cannot_run_has_its_own_exit_status() {
     let home = Home::new();
@@ -202,7 +202,7 @@ fn write_lab(home: &Home, dir: &str, wanted_file: &str) {
     fs::write(home.path().join(dir).join("lab.toml"), text).expect("written");
 }
 
-/// Runs `grade` with the words of `line`. Returns the results, and its standard error.
+/// Runs `grade` with the arguments in `line`. Returns the results, and its standard error.
 fn grade(home: &Home, line: &str) -> (Value, String) {
     let mut command = home.kubedrill(["grade", "--format=json"]);
     let ended = run(command.args(line.split(' ')), "");
@@ -312,7 +312,7 @@ fn a_resumed_run_belongs_to_the_lab_and_the_pack_that_set_it_up() {
     }
     let mut terminal = Running::on_a_terminal(&home, &["exam", "labs/packs/trial.toml"]);
     terminal.await_text("root@");
-    terminal.say("exit\n");
+    terminal.send("exit\n");
     terminal.wait();
     let resume = |pack| run(&mut home.kubedrill(["exam", "--resume", pack]), "");
     resume("other/packs/trial.toml").expect(2);

@@ -8,6 +8,7 @@ use std::fs;
 use regex_lite::Regex;
 use testkit::{Transcript, built};
 
+use crate::support::lab::run_on;
 use crate::support::{Home, Running, copy_tree};
 
 const TABLES: [&str; 3] = [
@@ -49,7 +50,7 @@ fn transcript(is_ours: bool) -> Transcript {
         )
         .unwrap();
     }
-    lab.say(&format!(
+    lab.send(&format!(
         "{}\nask <<'END'\n{}END\nexit\n",
         include_str!("dns/prelude.sh"),
         TABLES.concat()
@@ -80,7 +81,7 @@ fn coredns_and_the_network_tools_answer_like_the_real_ones() {
 
 #[test]
 fn names_resolve_in_pods() {
-    crate::node::kubelet::pods::run_on(
+    run_on(
         "workers = 1\nnetwork = \"ptp\"",
         include_str!("dns/cluster.rows"),
     );

@@ -1,7 +1,7 @@
 //! The add-ons `ingress-nginx` and `gateway` in a lab. The details of their translation are tested
 //! in `src/addons/ingress/tests`.
 
-use crate::support::{Home, UNTIL_OK};
+use crate::support::{Home, SHELL_WAITS};
 
 #[test]
 fn an_ingress_and_a_gateway_route_traffic() {
@@ -9,7 +9,7 @@ fn an_ingress_and_a_gateway_route_traffic() {
     let lab = home.bare_lab("workers = 0\naddons = [\"ingress-nginx\", \"gateway\"]");
     let pair = rcgen::generate_simple_self_signed(["shop.test".to_owned()]).unwrap();
     let script = format!(
-        "{UNTIL_OK}echo '{}' >tls.crt\necho '{}' >tls.key\n{}",
+        "{SHELL_WAITS}echo '{}' >tls.crt\necho '{}' >tls.key\n{}",
         pair.cert.pem(),
         pair.signing_key.serialize_pem(),
         include_str!("ingress_gateway/traffic.sh"),

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use crate::support::{PATIENCE, program};
+use crate::support::program;
 
 /// Runs `iproute.sh` in a new network namespace.
 fn transcript(side: &str) -> String {
@@ -17,7 +17,6 @@ fn transcript(side: &str) -> String {
             side,
         ])
         .arg(program())
-        .timeout(PATIENCE * 2)
         .output()
         .expect("unshare runs");
     let text = String::from_utf8_lossy(&output.stdout).into_owned();

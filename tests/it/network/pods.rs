@@ -4,64 +4,12 @@ mod policies;
 mod specification;
 mod truth_table;
 
-use std::{fs, io, net::TcpListener, process::Command};
+use std::net::TcpListener;
+use std::process::Command;
+use std::{fs, io};
 
-use sandbox::{Exec, Sandbox};
-
-use crate::node::kubelet::pods::{run_on, script};
-use crate::support::{Home, Host, Running, UNTIL_OK, again_as_an_ordinary_user, run};
-
-/// A running lab, which ends when it is dropped.
-pub struct Lab {
-    pub sandbox: Sandbox,
-    _shell: Running,
-    _home: Home,
-}
-
-impl Lab {
-    /// `shape` is the contents of `[cluster]`.
-    pub fn start(shape: &str) -> Self {
-        let home = Home::new();
-        let mut shell = Running::start(
-            home.kubedrill(["start", "--discard"])
-                .arg(home.bare_lab(shape)),
-        );
-        shell.await_text("Ready after");
-        let sandbox = Sandbox::attach(&home.sessions().join("bare/sandbox")).expect("its state");
-        Self {
-            sandbox: sandbox.expect("it runs"),
-            _shell: shell,
-            _home: home,
-        }
-    }
-
-    /// Runs a table in the format of `kubelet/pods.rs`.
-    #[track_caller]
-    fn rows(&self, table: &str) {
-        let exec = Exec::bash([UNTIL_OK, &script(table)].concat());
-        let ended = run(
-            &mut self.sandbox.command("controlplane", &exec).expect("a node"),
-            "",
-        );
-        assert!(
-            ended.stdout == "== rows\ndone\n== end\n",
-            "{}{}",
-            ended.stdout,
-            ended.stderr
-        );
-    }
-
-    /// Runs a program of the host on the router's network, and returns its output.
-    #[track_caller]
-    fn on_router(&self, command: &Command) -> String {
-        run(
-            &mut self.sandbox.enter_network(command).expect("a network"),
-            "",
-        )
-        .expect(0)
-        .stdout
-    }
-}
+use crate::support::lab::{Lab, run_on};
+use crate::support::{Host, rerun_as_an_ordinary_user};
 
 #[test]
 fn flannel_and_calico_install_from_their_urls() {
@@ -113,7 +61,7 @@ fn labs_reach_neither_each_other_nor_the_host() {
 #[test]
 fn tests_pass_as_an_ordinary_user() {
     // The other two tests already run Calico and Flannel.
-    again_as_an_ordinary_user(module_path!(), &["from_their_urls"]);
+    rerun_as_an_ordinary_user(module_path!(), &["from_their_urls"]);
 }
 
 mod built_references {

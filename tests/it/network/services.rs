@@ -6,9 +6,8 @@ use std::fs::File;
 use sandbox::Exec;
 use testkit::{Transcript, built};
 
-use crate::network::pods::Lab;
-use crate::node::kubelet::{on_cluster, pods::run_on, section};
-use crate::support::{UNTIL_OK, run};
+use crate::support::lab::{Lab, on_cluster, run_on, section};
+use crate::support::{SHELL_WAITS, run};
 
 /// Shell functions that create Services with hand-written EndpointSlices.
 const OBJECTS: &str = include_str!("services/objects.sh");
@@ -35,7 +34,7 @@ fn transcript(is_reference: bool) -> Transcript {
             bash("cd /usr/local/bin && rm nft && cat >kube-proxy && chmod +x kube-proxy");
         assert!(install.stdin(program).status().expect("bash").success());
     }
-    let script = [UNTIL_OK, OBJECTS, include_str!("services/reference.sh")].concat();
+    let script = [SHELL_WAITS, OBJECTS, include_str!("services/reference.sh")].concat();
     let output = run(&mut bash(&script), "").expect(0).stdout;
     assert!(!output.contains("NEVER: "), "{output}");
     let mut transcript = Transcript::default();

@@ -1,8 +1,8 @@
 //! The commands with which newcomers explore a node: packages, man pages, network interfaces and
 //! system status. Also OpenSSH's rules for the position of options.
 
-use crate::node::kubelet::{on_cluster, section};
-use crate::node::tools::{bash, holds, sandbox};
+use crate::support::lab::{on_cluster, section};
+use crate::support::nodes::{assert_outputs, bash, sandbox};
 
 #[test]
 fn options_of_ssh_and_scp_follow_the_host_too() {
@@ -15,7 +15,7 @@ fn options_of_ssh_and_scp_follow_the_host_too() {
             "ssh etcd2 -o StrictHostKeyChecking=no -qn -l root 'echo $USER@$(hostname)'",
             "root@etcd2\n",
         ),
-        // Behind the command's first word everything is the command's.
+        // Everything after the command's first word belongs to the command.
         ("ssh etcd2 -q echo -p 22 -v", "-p 22 -v\n"),
         ("ssh etcd2 -- hostname", "etcd2\n"),
         (
@@ -57,7 +57,7 @@ fn options_of_ssh_and_scp_follow_the_host_too() {
     }
 }
 
-/// A client that is slow to say that it has no input: what the command printed is not lost.
+/// A client that closes its input late loses none of the command's output.
 #[test]
 fn ssh_delivers_all_output_when_input_ends_late() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -126,7 +126,7 @@ fn dpkg_knows_installed_packages() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
     bash(&sandbox, "apt install -y etcd-client");
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -146,7 +146,7 @@ fn dpkg_knows_installed_packages() {
 fn system_information_commands_describe_the_node() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             ("hostnamectl", "Static hostname: etcd1\n"),
@@ -157,8 +157,8 @@ fn system_information_commands_describe_the_node() {
         ],
     );
 
-    // The links of the node, not those of the lab around it; and root of the node can
-    // neither write there nor uncover more than what the host shows to everybody.
+    // It lists the node's links, not the lab's. The node's root can neither write there nor see
+    // more than any user of the host.
     let links = bash(&sandbox, "ls /sys/class/net");
     assert_eq!(links, "eth0\nlo\n");
     let remounted = bash(
@@ -174,8 +174,8 @@ fn a_node_has_the_hosts_manual_and_time_zones() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
     let zone = "timedatectl set-timezone Asia/Kolkata; date +%z; timedatectl";
-    holds(&sandbox, &[(zone, "+0530\n")]);
-    holds(
+    assert_outputs(&sandbox, &[(zone, "+0530\n")]);
+    assert_outputs(
         &sandbox,
         &[(
             "man nothing-of-that-name",
@@ -196,7 +196,7 @@ fn status_and_journal_adapt_to_their_reader() {
         &sandbox,
         &format!(
             "printf '{unit}' > /etc/systemd/system/wordy.service; systemctl daemon-reload; \
-             systemctl start wordy; for a in {{1..100}}; do journalctl -u wordy | grep -q end && break; sleep 0.05; done"
+             systemctl start wordy; until_ok 'journalctl -u wordy | grep end'"
         ),
     );
     let whole = format!("begin {long} end");
@@ -207,7 +207,7 @@ fn status_and_journal_adapt_to_their_reader() {
             &format!("script -qec 'stty cols 80; {typed}' /dev/null | tr -d '\\r'"),
         )
     };
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             ("systemctl status wordy", &whole),
@@ -237,7 +237,7 @@ fn status_and_journal_adapt_to_their_reader() {
             ("journalctl -F _SYSTEMD_UNIT", "wordy.service\n"),
             ("journalctl --flush --no-pager; echo $?", "0\n"),
             (
-                // What was archived goes, what is written stays.
+                // Archived journal files are removed, and active ones stay.
                 "cp /var/log/journal/node.journal /var/log/journal/node.journal.1; \
                  journalctl --vacuum-files=1; ls /var/log/journal; journalctl -u wordy -o cat",
                 "\nnode.journal\n",
@@ -250,7 +250,7 @@ fn status_and_journal_adapt_to_their_reader() {
         printed.ends_with("Hint: Some lines were ellipsized, use -l to show in full.\n"),
         "{printed}"
     );
-    // The tree of processes is cut where it ends.
+    // The process tree is truncated at the terminal's width.
     assert!(
         printed.contains(" 0123456789") && printed.contains("…\n"),
         "{printed}"

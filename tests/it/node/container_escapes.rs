@@ -7,10 +7,10 @@ use std::{env, fs};
 use sandbox::{File, NodeSpec, Sandbox, SandboxSpec};
 
 use crate::support::{
-    Home, Host, Running, UNTIL_OK, again_as_an_ordinary_user, is_root, program, run,
+    Home, Host, Running, SHELL_WAITS, is_root, program, rerun_as_an_ordinary_user, run,
 };
 
-const FUNCTIONS: &str = include_str!("kubelet/pods.sh");
+const FUNCTIONS: &str = include_str!("../support/pods.sh");
 
 /// Runs a command with a file system mounted below the image store, which anyone may write to.
 const WITH_SUBMOUNT: &str = r#"umask 022; mkdir -p images/below && mount -t tmpfs none images/below &&
@@ -47,7 +47,7 @@ fn containers_reach_at_most_their_node() {
     // On 127.0.0.1, the node's runtime could happen to have the same port.
     let listener = TcpListener::bind("127.0.0.77:0").expect("a port");
     let script = format!(
-        "{UNTIL_OK}{FUNCTIONS}arguments='{} {}'\ncat >/attempts <<'END'\n{}END\n{ATTACKERS}",
+        "{SHELL_WAITS}{FUNCTIONS}arguments='{} {}'\ncat >/attempts <<'END'\n{}END\n{ATTACKERS}",
         home.path().display(),
         listener.local_addr().expect("an address").port(),
         include_str!("container_escapes/attempts.sh")
@@ -94,17 +94,17 @@ fn killing_the_runtime_the_kubelet_and_kubedrill_leaves_nothing() {
     let pods = env::var("KUBEDRILL_TEST_PODS").unwrap_or_else(|_| "4".into());
     let (home, before) = (Home::new(), Host::now());
     let mut lab = Running::start(home.kubedrill(["start"]).arg(home.bare_lab("workers = 0")));
-    lab.say(&format!("{UNTIL_OK}{FUNCTIONS}pods={pods}{KILLS}"));
+    lab.send(&format!("{SHELL_WAITS}{FUNCTIONS}pods={pods}{KILLS}"));
     lab.await_text(&format!("all {pods} ran"));
-    assert!(!lab.so_far().contains("NEVER"), "{}", lab.so_far());
+    assert!(!lab.output().contains("NEVER"), "{}", lab.output());
     let processes = home.processes();
     assert!(
         processes.iter().any(|line| line.contains("nginx")),
         "{processes:#?}"
     );
     lab.signal("KILL");
-    lab.wait_alone();
-    home.await_quiet();
+    lab.wait_for_exit_only();
+    home.await_no_processes();
     assert_eq!(before, Host::now());
     home.command(["stop", "bare"]).assert().success();
     assert_eq!(fs::read_dir(home.sessions()).map_or(0, Iterator::count), 0);
@@ -112,5 +112,5 @@ fn killing_the_runtime_the_kubelet_and_kubedrill_leaves_nothing() {
 
 #[test]
 fn tests_pass_as_an_ordinary_user() {
-    again_as_an_ordinary_user(module_path!(), &["killing_the_runtime"]);
+    rerun_as_an_ordinary_user(module_path!(), &["killing_the_runtime"]);
 }

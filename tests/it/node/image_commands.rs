@@ -1,10 +1,9 @@
 //! `kubedrill image`.
 
-use std::time::{Duration, Instant};
-
 use predicates::str::contains;
+use testkit::{ensure, eventually};
 
-use crate::support::{Home, PATIENCE, Running};
+use crate::support::{Home, Running};
 
 #[test]
 fn images_are_loaded_listed_and_removed_around_a_killed_load() {
@@ -27,11 +26,9 @@ fn images_are_loaded_listed_and_removed_around_a_killed_load() {
 
     // It holds the store's lock while it waits for its input.
     let stalled = Running::start(&mut home.kubedrill(["image", "load", "-"]));
-    let start = Instant::now();
-    while !home.path().join("images/ingest").exists() {
-        assert!(start.elapsed() < PATIENCE, "{}", stalled.so_far());
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    eventually("the load to start", || {
+        ensure(home.path().join("images/ingest").exists(), stalled.output())
+    });
     image("load -")
         .write_stdin(archive)
         .assert()
@@ -66,7 +63,7 @@ fn images_are_loaded_listed_and_removed_around_a_killed_load() {
 mod built_references {
     use std::process::Command;
 
-    use crate::support::{Home, UNTIL_OK, program, run};
+    use crate::support::{Home, SHELL_WAITS, program, run};
 
     #[test]
     #[ignore = "needs root, `uidmap` and `.ci/image-references`"]
@@ -98,7 +95,7 @@ mod built_references {
             home.set_up(&mut command);
             let ended = run(
                 &mut command,
-                &[UNTIL_OK, include_str!("kubelet/pods.sh")].concat(),
+                &[SHELL_WAITS, include_str!("../support/pods.sh")].concat(),
             );
             let expected =
                 format!("BusyBox\nfrom Debian\nworker {worker}\nOK\n999\nREDIS\nleft: 0\n");

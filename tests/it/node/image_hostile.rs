@@ -22,7 +22,7 @@ blob=$(printf '%064d' 7)
 
 /// Each row runs in a new home, and must print the text, but no control character and no flood.
 #[track_caller]
-fn holds(rows: &[(&str, &str)]) {
+fn assert_outputs(rows: &[(&str, &str)]) {
     let mut failures = Vec::new();
     for (script, expected) in rows {
         let home = Home::new();
@@ -45,7 +45,7 @@ fn holds(rows: &[(&str, &str)]) {
 
 #[test]
 fn the_store_removes_only_its_own_files() {
-    holds(&[
+    assert_outputs(&[
         (
             "mkdir -p $store/blobs/sha256; echo theirs >$store/blobs/sha256/$blob
              good; cat $store/blobs/sha256/$blob",
@@ -73,7 +73,7 @@ fn the_store_removes_only_its_own_files() {
 
 #[test]
 fn a_damaged_store_neither_hangs_nor_reaches_the_terminal() {
-    holds(&[
+    assert_outputs(&[
         (
             "mkdir $store; mkfifo $store/index.json; image list",
             "not a regular file",
@@ -102,7 +102,7 @@ fn a_damaged_store_neither_hangs_nor_reaches_the_terminal() {
 
 #[test]
 fn names_do_not_reach_the_terminal() {
-    holds(&[
+    assert_outputs(&[
         (
             r#"archive "[$(named 'A\u001b[2J\u009b\u202e')]""#,
             "must be lowercase",
@@ -120,7 +120,7 @@ fn names_do_not_reach_the_terminal() {
 
 #[test]
 fn small_archives_cause_little_work() {
-    holds(&[
+    assert_outputs(&[
         // The limit on file sizes stands in for the disk.
         (
             "ulimit -f 1000; image load /dev/zero",

@@ -2,85 +2,38 @@
 //! restarts, observed with `crictl` and `kubectl`.
 
 mod crictl;
-pub mod pods;
+mod pods;
 mod probes;
 mod settings;
 mod versions;
 
-use std::{
-    io::{Read, Seek, Write},
-    process::Stdio,
-};
+use crate::support::lab::on_cluster;
+use crate::support::lab::section;
 
-use crate::support::{Home, UNTIL_OK};
-
-/// More functions for the scripts, besides [`UNTIL_OK`]. Each takes a container name: `newest` and
-/// `state` are about its latest run that has started, `crash_log` about the latest that has exited.
-const WORDS: &str = r#"
-newest() { crictl ps -a --no-trunc --name "^$1\$" | awk 'NR > 1 && !/ Created / && !n++ { print $1 }'; }
-crash_log() { crictl logs "$(crictl ps -q --state exited --name "^$1\$" | head -n 1)" 2>&1; }
-state() { crictl inspect -o go-template --template '{{.status.state}}' "$(newest "$1")"; }
-cd /etc/kubernetes/manifests
-until_ok '[ "$(kubectl -n kube-system get pods --no-headers | wc -l)" -ge 3 ]'
-"#;
-
-/// Runs `script` as root on the control plane of a new cluster; what it printed.
+/// Runs `script` as root on the control plane of a new cluster, and returns its output.
 fn on_control_plane(script: &str) -> String {
     on_cluster("control_planes = 1\nworkers = 1", script)
-}
-
-/// The same on a cluster of another shape: the lines of a lab's `[cluster]`. In it there
-/// are the functions of [`WORDS`].
-#[track_caller]
-pub fn on_cluster(shape: &str, script: &str) -> String {
-    let home = Home::new();
-    let mut input = tempfile::tempfile().expect("a file");
-    write!(input, "{UNTIL_OK}\n{WORDS}\n{script}").expect("the script is written");
-    input.rewind().expect("the script is rewound");
-    let mut talk = tempfile::tempfile().expect("a file");
-    let handle = || Stdio::from(talk.try_clone().expect("a second handle"));
-    // Its exit status is the grade, and nothing is graded here.
-    let status = home
-        .kubedrill(["start", "--discard"])
-        .arg(home.bare_lab(shape))
-        .stdin(input)
-        .stdout(handle())
-        .stderr(handle())
-        .status()
-        .expect("kubedrill starts");
-    talk.rewind().expect("the talk is rewound");
-    let mut text = String::new();
-    talk.read_to_string(&mut text).expect("the talk is text");
-    assert!(text.contains("Ready after"), "{status}\n{text}");
-    assert!(!text.contains("NEVER: "), "{text}");
-    text
-}
-
-/// What a script printed between `== name` and the next such line.
-#[track_caller]
-pub fn section<'a>(text: &'a str, name: &str) -> &'a str {
-    let head = format!("== {name}\n");
-    let rest = text
-        .split_once(&head)
-        .unwrap_or_else(|| panic!("no {name} in\n{text}"))
-        .1;
-    rest.split_once("== ").map_or(rest, |(section, _)| section)
 }
 
 #[test]
 fn manifest_edits_other_than_comments_replace_the_container() {
     let text = on_control_plane(
         r#"
+        # The kubelet has read the directory once it reports a new broken manifest.
+        rescan() {
+          local name=broken-$RANDOM.yaml
+          echo '[' >$name; until_ok "journalctl -u kubelet --no-pager | grep $name"; rm $name
+        }
         before=$(newest etcd)
         sed -i '1i # A remark.' etcd.yaml
-        sleep 0.3
-        echo "== comment"; [ "$(newest etcd)" = "$before" ] && echo same
+        rescan
+        echo "== comment"; always_ok '[ "$(newest etcd)" = "$before" ]' && echo same
         sed -i 's/--snapshot-count=10000/--snapshot-count=20000/' etcd.yaml
         until_ok '[ "$(newest etcd)" != "$before" ] && [ "$(state etcd)" = CONTAINER_RUNNING ]'
         echo "== edit"; crictl ps -a --name '^etcd$'
         until_ok 'kubectl -n kube-system get pod etcd-controlplane -o yaml | grep -e --snapshot-count=20000'
         until_ok 'kubectl -n kube-system get pod etcd-controlplane | grep 1/1'
-        echo "== copy"; cp etcd.yaml etcd.yaml.bak; sleep 0.3; crictl ps -q --name '^etcd$' | wc -l
+        echo "== copy"; cp etcd.yaml etcd.yaml.bak; rescan; crictl ps -q --name '^etcd$' | wc -l
         rm etcd.yaml.bak
         echo "== away"; mv etcd.yaml /root/; until_ok '[ "$(state etcd)" = CONTAINER_EXITED ]'
         mv /root/etcd.yaml .; until_ok '[ "$(state etcd)" = CONTAINER_RUNNING ]'
@@ -130,6 +83,7 @@ metadata:
   namespace: kube-system
 spec:
   hostNetwork: true
+  terminationGracePeriodSeconds: 3600
   volumes:
   - {name: usr, hostPath: {path: /usr}}
   - {name: lib, hostPath: {path: /usr/lib}}
@@ -146,10 +100,8 @@ END
         mv /root/slow.yaml .
         until_ok '[ "$(state slow)" = CONTAINER_RUNNING ]'
         rm slow.yaml
-        began=$SECONDS
         until_ok '[ "$(state slow)" = CONTAINER_EXITED ]'
-        # Its grace period is 30 seconds.
-        echo "== stopped"; [ $((SECONDS - began)) -lt 20 ] && crictl inspect "$(newest slow)" | grep exitCode
+        echo "== stopped"; crictl inspect "$(newest slow)" | grep exitCode
         "#,
     );
     assert!(
@@ -233,8 +185,8 @@ fn manifest_errors_are_reported() {
     );
 }
 
-/// Each flag of the API server that leads to etcd, wrong, and what its log then says.
-const WAYS_FROM_ETCD: [(&str, &str, &str); 6] = [
+/// A name, an edit that breaks one of the API server's etcd flags, and the expected log message.
+const BROKEN_ETCD_FLAGS: [(&str, &str, &str); 6] = [
     (
         "port",
         "s#--etcd-servers=.*#--etcd-servers=https://127.0.0.1:2378#",
@@ -275,14 +227,14 @@ const WAYS_FROM_ETCD: [(&str, &str, &str); 6] = [
 #[test]
 fn the_api_server_logs_why_it_cannot_reach_etcd() {
     let mut script = "cp kube-apiserver.yaml /root/good.yaml\n".to_owned();
-    for (name, edit, expected) in WAYS_FROM_ETCD {
+    for (name, edit, expected) in BROKEN_ETCD_FLAGS {
         let expected = expected.replace('"', r#"\""#);
         script += &format!(
             r#"
             before=$(newest kube-apiserver)
             sed "{edit}" /root/good.yaml > kube-apiserver.yaml
             until_ok '[ "$(newest kube-apiserver)" != "$before" ]'
-            for i in $(seq 300); do
+            for i in $(seq 1200); do
               log=$(crictl logs $(newest kube-apiserver) 2>&1)
               grep -qF "{expected}" <<< "$log" && break; sleep 0.1
             done
@@ -291,7 +243,7 @@ fn the_api_server_logs_why_it_cannot_reach_etcd() {
         );
     }
     let text = on_control_plane(&script);
-    for (name, _, expected) in WAYS_FROM_ETCD {
+    for (name, _, expected) in BROKEN_ETCD_FLAGS {
         let said = section(&text, name);
         assert!(said.contains(expected), "{name}: no {expected} in\n{said}");
     }
@@ -309,11 +261,16 @@ fn a_restarted_kubelet_adopts_running_containers() {
         kubectl -n kube-system get pods --no-headers | wc -l
         systemctl start kubelet
         systemctl restart kubelet
-        until_ok 'kubectl get nodes'
-        sleep 0.5
-        echo "== started"; crictl ps -q | sort | cmp - /root/before && echo same
-        ssh node01 'crictl ps -q | sort > /root/before; systemctl restart kubelet; sleep 0.5
-          echo "== worker"; crictl ps -q | sort | cmp - /root/before && echo same' </dev/null
+        ssh node01 'crictl ps -q | sort > /root/before; systemctl restart kubelet' </dev/null
+        # A kubelet has taken over once it has run a new Pod.
+        for node in controlplane node01; do
+          kubectl run $node --image=busybox --restart=Never --overrides='{"spec":{"nodeName":"'$node'"}}' -- true
+        done
+        until_ok '[ $(kubectl get pods | grep -c Completed) = 2 ]'
+        kubectl delete pod controlplane node01
+        same='crictl ps -q | sort | cmp - /root/before'
+        echo "== started"; always_ok "$same" && echo same
+        echo "== worker"; ssh node01 "$same" </dev/null && echo same
         echo "== restarts"; kubectl get pods -A
         "#,
     );

@@ -3,22 +3,18 @@
 
 use std::fs;
 use std::io::Read as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sandbox::{Exec, File, HostBind, NodeSpec, NodeState, Sandbox, SandboxSpec};
+use testkit::{TIMEOUT, wait_until};
 
-/// Where the program is when the tests run as another user.
-const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
+use crate::support::{SHELL_WAITS, await_no_processes, program, rerun_as_an_ordinary_user};
+
 /// The session directory of `sandbox_owner_process`.
 const SESSION: &str = "KUBEDRILL_TEST_SESSION";
-
-fn program() -> PathBuf {
-    std::env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
-}
 
 fn spec(session: &Path) -> SandboxSpec {
     let mut spec = SandboxSpec::new(session);
@@ -45,43 +41,9 @@ fn run(sandbox: &Sandbox, node: &str, exec: &Exec) -> Output {
 }
 
 fn bash(sandbox: &Sandbox, node: &str, script: &str) -> String {
-    let output = run(sandbox, node, &Exec::bash(script));
+    let output = run(sandbox, node, &Exec::bash([SHELL_WAITS, script].concat()));
     let both = [output.stdout, output.stderr].concat();
     String::from_utf8_lossy(&both).into_owned()
-}
-
-/// The processes of this user that belong to a session: its supervisor carries
-/// its name, the others have mounts that lead into it.
-fn leftovers(session: &Path) -> Vec<String> {
-    let needle = session.to_string_lossy().into_owned();
-    let text =
-        |path: PathBuf| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
-    fs::read_dir("/proc")
-        .expect("/proc")
-        .flatten()
-        .map(|entry| {
-            (
-                text(entry.path().join("cmdline")),
-                text(entry.path().join("mountinfo")),
-            )
-        })
-        .filter(|(line, mounts)| line.contains(&needle) || mounts.contains(&needle))
-        .map(|(line, _)| line.replace('\0', " "))
-        .collect()
-}
-
-/// Waits until nothing is left of a session, and nothing has been for a while.
-fn await_none(session: &Path) {
-    let deadline = Instant::now() + Duration::from_secs(10);
-    let mut since = Instant::now();
-    while since.elapsed() < Duration::from_millis(60) {
-        let left = leftovers(session);
-        assert!(Instant::now() < deadline, "still there: {left:?}");
-        if !left.is_empty() {
-            since = Instant::now();
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
 }
 
 #[test]
@@ -126,7 +88,7 @@ fn two_nodes_boot_connect_stop_and_reboot() {
         .spawn()
         .expect("a server");
     let get = "exec 3<>/dev/tcp/192.168.10.150/8000; printf 'GET /version HTTP/1.0\\r\\n\\r\\n' >&3; head -1 <&3";
-    crate::etcd::etcdctl::wait_for("an answer", || {
+    wait_until("an answer", || {
         bash(&sandbox, "node01", get).contains("200 OK")
     });
     let mut outside = Command::new("bash");
@@ -150,7 +112,7 @@ fn two_nodes_boot_connect_stop_and_reboot() {
     let gone = bash(
         &sandbox,
         "controlplane",
-        "sleep 0.2; pgrep -fc listen-client-url[s]",
+        "until_ok '! pgrep -f listen-client-url[s]'; pgrep -fc listen-client-url[s]",
     );
     assert_eq!(gone.trim(), "0", "killing the command kills what it ran");
 
@@ -169,7 +131,7 @@ fn two_nodes_boot_connect_stop_and_reboot() {
     file.read_to_string(&mut text).expect("read");
     assert_eq!(text, "text");
 
-    // The card of a machine is the same after a reboot, for those who know its address.
+    // The hardware address survives a reboot, so that ARP caches stay valid.
     let card = bash(&sandbox, "node01", "cat /sys/class/net/eth0/address");
     assert!(card.starts_with("02:42:"), "{card}");
     other.kill_node("node01").expect("kill");
@@ -193,12 +155,12 @@ fn two_nodes_boot_connect_stop_and_reboot() {
     );
     other.stop().expect("stop");
     assert!(Sandbox::attach(&session).expect("attach").is_none());
-    await_none(&session);
+    await_no_processes(&session);
 
     let again = Sandbox::start(&spec(&session)).expect("the same session again");
     assert_eq!(bash(&again, "node01", "cat '/opt/a b/c'"), "text");
     drop(again);
-    await_none(&session);
+    await_no_processes(&session);
     sandbox::remove_session(&session).expect("remove");
     assert!(!session.exists());
 }
@@ -258,7 +220,7 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
     let before = (count("/usr/bin"), count("/etc"), count("/"));
     let length = fs::metadata(program()).expect("the program").len();
 
-    // What root of the node might try before that.
+    // Escapes that the node's root might try first.
     let tries = bash(
         &sandbox,
         "controlplane",
@@ -307,12 +269,12 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
         "the other node lives"
     );
     sandbox.stop().expect("it can still be stopped");
-    await_none(&session);
+    await_no_processes(&session);
     sandbox::remove_session(&session).expect("remove");
 }
 
-/// Whoever starts kubedrill may have a session keyring with secrets; who has the keyring may
-/// read them, in whatever namespace.
+/// The user's session keyring may hold secrets, and any process that inherits it can read them, in
+/// any namespace.
 #[test]
 #[ignore = "needs `perl`"]
 fn nodes_cannot_read_the_hosts_keyring() {
@@ -370,10 +332,10 @@ fn sandbox_owner_process() {
     };
     let _sandbox = Sandbox::start(&spec(&session)).expect("a sandbox");
     println!("up");
-    std::thread::sleep(Duration::from_secs(60));
+    std::thread::sleep(TIMEOUT);
 }
 
-fn keeper(session: &Path) -> Child {
+fn owner(session: &Path) -> Child {
     Command::new(std::env::current_exe().expect("this program"))
         .args([
             "--exact",
@@ -386,7 +348,7 @@ fn keeper(session: &Path) -> Child {
         .stderr(Stdio::null())
         .process_group(0)
         .spawn()
-        .expect("a keeper")
+        .expect("a owner")
 }
 
 /// How the test harness calls a test of this file.
@@ -404,29 +366,27 @@ fn a_kill_at_any_moment_leaves_nothing() {
     let dir = tempfile::tempdir().expect("a directory");
     let session = dir.path().join("session");
     for round in 0..12u64 {
-        let mut keeper = keeper(&session);
+        let mut owner = owner(&session);
         std::thread::sleep(Duration::from_millis(round * 13 % 150));
-        keeper.kill().expect("kill");
-        keeper.wait().expect("wait");
-        await_none(&session);
+        owner.kill().expect("kill");
+        owner.wait().expect("wait");
+        await_no_processes(&session);
         assert!(Sandbox::attach(&session).expect("attach").is_none());
     }
     // Then the sandbox's own processes, from outside.
     for victim in ["supervisor", "inside"] {
-        let mut keeper = keeper(&session);
-        let deadline = Instant::now() + Duration::from_secs(20);
-        while Sandbox::attach(&session).expect("attach").is_none() {
-            assert!(Instant::now() < deadline, "the sandbox did not come up");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        let mut owner = owner(&session);
+        wait_until("the sandbox", || {
+            Sandbox::attach(&session).expect("attach").is_some()
+        });
         let state = fs::read_to_string(session.join("sandbox.json")).expect("the state");
         let state: serde_json::Value = serde_json::from_str(&state).expect("JSON");
         let pid = state[victim]["pid"].as_u64().expect("a process ID");
         testkit::signal(pid as u32, "KILL");
-        await_none(&session);
+        await_no_processes(&session);
         assert!(Sandbox::attach(&session).expect("attach").is_none());
-        keeper.kill().expect("kill");
-        keeper.wait().expect("wait");
+        owner.kill().expect("kill");
+        owner.wait().expect("wait");
     }
     let sandbox = Sandbox::start(&spec(&session)).expect("the session still boots");
     sandbox.stop().expect("stop");
@@ -454,7 +414,11 @@ fn units_run_as_with_systemd() {
         ),
         "active\nenabled\n"
     );
-    let log = bash(&sandbox, node, "sleep 0.1; journalctl -u tick --no-pager");
+    let log = bash(
+        &sandbox,
+        node,
+        "until_ok 'journalctl -u tick | grep \": tick\"'; journalctl -u tick --no-pager",
+    );
     assert!(
         log.contains("systemd[1]: Started tick.service - Ticks.\n"),
         "{log}"
@@ -463,7 +427,7 @@ fn units_run_as_with_systemd() {
     let restarted = bash(
         &sandbox,
         node,
-        "kill -9 $(systemctl show -p MainPID --value tick); sleep 0.4; systemctl show -p NRestarts tick; systemctl is-active tick",
+        "kill -9 $(systemctl show -p MainPID --value tick); until_ok 'systemctl show -p NRestarts tick | grep =1 && systemctl is-active tick'; systemctl show -p NRestarts tick; systemctl is-active tick",
     );
     assert_eq!(restarted, "NRestarts=1\nactive\n");
     let stopped = bash(
@@ -504,36 +468,5 @@ fn units_run_as_with_systemd() {
 
 #[test]
 fn tests_pass_as_an_ordinary_user() {
-    const NOBODY: u32 = 65_533;
-    if fs::metadata("/proc/self")
-        .map(|found| std::os::unix::fs::MetadataExt::uid(&found))
-        .ok()
-        != Some(0)
-    {
-        // The other tests of this file run as one already.
-        return;
-    }
-    let dir = tempfile::tempdir().expect("a directory");
-    fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o777)).expect("open it");
-    let (tests, kubedrill) = (dir.path().join("tests"), dir.path().join("kubedrill"));
-    crate::support::copy_tree(&std::env::current_exe().expect("this program"), &tests);
-    crate::support::copy_tree(&program(), &kubedrill);
-    let output = Command::new(&tests)
-        .args([
-            &name_of(""),
-            "--skip",
-            "tests_pass_as_an_ordinary_user",
-            "--test-threads=2",
-        ])
-        .current_dir(dir.path())
-        .env(PROGRAM, &kubedrill)
-        .env("TMPDIR", dir.path())
-        .env("HOME", dir.path())
-        .uid(NOBODY)
-        .gid(NOBODY)
-        .output()
-        .expect("output");
-    let words = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{words}");
-    assert!(!words.contains(" 0 passed"), "{words}");
+    rerun_as_an_ordinary_user(module_path!(), &[]);
 }

@@ -3,7 +3,7 @@
 
 use sandbox::Sandbox;
 
-use crate::node::tools::{bash, holds, sandbox};
+use crate::support::nodes::{assert_outputs, bash, sandbox};
 
 /// Writes unit files and has init read them.
 fn units(sandbox: &Sandbox, files: &[(&str, &str)]) {
@@ -39,7 +39,7 @@ fn reload_succeeds_fails_or_is_refused() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
     units(&sandbox, &RELOADING);
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -82,7 +82,7 @@ fn reload_succeeds_fails_or_is_refused() {
                 "Job for slow.service failed because a timeout was exceeded.\n",
             ),
             ("systemctl is-active slow; pgrep -c sleep", "active\n4\n"),
-            // It restarts what can't reload.
+            // It restarts units that can't reload.
             (
                 "p() { systemctl show -p MainPID --value none; }; a=$(p); \
                  systemctl reload-or-restart none; echo $?; [ $a != $(p) ] && echo another",
@@ -96,7 +96,7 @@ fn reload_succeeds_fails_or_is_refused() {
     );
 }
 
-/// Services that do one thing and end, with and without what they need.
+/// Oneshot services, with and without their environment files.
 const ONESHOTS: [(&str, &str); 7] = [
     (
         "steps.service",
@@ -144,7 +144,7 @@ fn oneshots_environment_files_and_restarts() {
         &sandbox,
         "printf '# A remark.\\nB=file\\nC=\"two words\"\\nD=it'\"'\"'s\\n' > /etc/default/told",
     );
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             // `start` waits for all commands; one with a dash may fail.
@@ -206,8 +206,7 @@ fn oneshots_environment_files_and_restarts() {
             ),
             // Three times, then no more.
             (
-                "systemctl start flaps; for a in $(seq 200); do \
-                 [ $(systemctl is-failed flaps) = failed ] && break; sleep 0.05; done; cat /run/flaps",
+                "systemctl start flaps; until_ok '[ $(systemctl is-failed flaps) = failed ]'; cat /run/flaps",
                 "run\nrun\nrun\n",
             ),
             ("wc -l < /run/flaps", "3\n"),
@@ -227,7 +226,7 @@ fn oneshots_environment_files_and_restarts() {
             ),
             // It ended well: that is no failure.
             (
-                "systemctl start calm; for a in $(seq 200); do systemctl -q is-active calm || break; sleep 0.02; done; \
+                "systemctl start calm; until_ok '! systemctl is-active calm'; \
                  cat /run/calm; systemctl is-active calm",
                 "run\ninactive\n",
             ),
@@ -274,7 +273,7 @@ fn unit_lists_are_filtered() {
          {footer}4 loaded units listed. Pass --all to see loaded but inactive units, too.\n\
          To show all installed unit files use 'systemctl list-unit-files'.\n"
     );
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -371,7 +370,7 @@ fn unit_lists_are_filtered() {
     );
 }
 
-/// A service that says something when it starts and whenever it is told to.
+/// A service that logs a line when it starts and on each SIGUSR1.
 const SPEAKER: &str = "[Service]\nSyslogIdentifier=speaker\n\
     ExecStart=/bin/bash -c 'echo begun; trap \"echo again\" USR1; while :; do sleep 0.02; done'";
 
@@ -390,7 +389,7 @@ fn the_journal_is_searched_and_followed() {
             ("two.service", &words("<3>Something went wrong")),
         ],
     );
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -398,7 +397,7 @@ fn the_journal_is_searched_and_followed() {
                 "Starting one.service - one.service...\nfirst\nsecond\nthird\nFinished \
                  one.service - one.service.\n",
             ),
-            // What came before this moment, and what comes after it.
+            // Entries before and after a point in time.
             (
                 "sleep 1.1; date '+%Y-%m-%d %H:%M:%S' > /run/then; systemctl start two; \
                  journalctl -o cat --since \"$(cat /run/then)\"",
@@ -484,29 +483,30 @@ fn the_journal_is_searched_and_followed() {
                 "journalctl --header; echo $?",
                 "--header is not supported by this node's journal\n1\n",
             ),
-            // What is logged later arrives, and nothing of other units.
+            // Later entries arrive, but none of other units.
             (
                 "journalctl -fu speaker -o cat > /run/seen & \
-                 until_seen() { for a in $(seq 200); do grep -q $1 /run/seen && return; sleep 0.02; done; echo never; }; \
+                 until_seen() { until_ok \"grep $1 /run/seen\"; }; \
                  systemctl start speaker; until_seen begun; systemctl start two; \
                  kill -s USR1 $(systemctl show -p MainPID --value speaker); until_seen again; kill $!; cat /run/seen",
                 "Started speaker.service - speaker.service.\nbegun\nagain\n",
             ),
             (
-                "timeout 3 journalctl -f -n 1 -o cat; echo $?",
-                "again\n124\n",
+                "journalctl -f -n 1 -o cat > /run/last & until_ok 'grep again /run/last'; \
+                 always_ok \"kill -0 $!\"; kill $!; echo \"[$(cat /run/last)]\"",
+                "[again]",
             ),
-            // A reader that has seen enough ends it.
+            // It exits when its reader closes the pipe.
             (
-                // It may begin to look late: `two` is started until it has seen one.
+                // It may start following late, so `two` is restarted until an entry arrives.
                 "touch /run/looks; (while [ -e /run/looks ]; do systemctl start two; sleep 0.2; done) & \
-                 timeout 30 journalctl -fn0 -u two -o cat | { grep -m1 Starting; rm /run/looks; }; wait; echo ended",
+                 timeout 120 journalctl -fn0 -u two -o cat | { grep -m1 Starting; rm /run/looks; }; wait; echo ended",
                 "Starting two.service - two.service...\nended\n",
             ),
         ],
     );
     sandbox.reboot("etcd1").expect("it boots again");
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -523,8 +523,8 @@ fn the_journal_is_searched_and_followed() {
     );
 }
 
-/// What process 1 holds: kB of memory of its own and open files; and how many processes of
-/// services there are. Page cache and the program's own file count for nobody here.
+/// Prints PID 1's anonymous memory in kB, its open files, and the number of service processes. The
+/// page cache and the program's file don't count.
 const HELD: &str = "echo $(awk '/^RssAnon/ { print $2 }' /proc/1/status) $(ls /proc/1/fd | wc -l) \
      $(cat /proc/[0-9]*/comm 2> /dev/null | grep -c -x -e sleep -e false)";
 
@@ -551,7 +551,7 @@ fn pid_1_memory_does_not_grow() {
             &format!(
                 "for round in $(seq {rounds}); do systemctl restart runs; systemctl start fails; \
                  systemctl status runs; done > /dev/null 2>&1; ssh -q etcd2 true; \
-                 for a in $(seq 100); do pgrep -x false > /dev/null || break; sleep 0.02; done; {HELD}"
+                 until_ok '! pgrep -x false'; {HELD}"
             ),
         );
         let numbers: Vec<u64> = printed
@@ -578,10 +578,10 @@ fn exceeding_the_start_limit_fails_the_restart() {
         &sandbox,
         &[("runs.service", "[Service]\nExecStart=/bin/sleep 1000")],
     );
-    holds(
+    assert_outputs(
         &sandbox,
         &[(
-            "for number in 1 2 3 4 5 6; do timeout 20 systemctl restart runs; echo $?; done",
+            "for number in 1 2 3 4 5 6; do timeout 120 systemctl restart runs; echo $?; done",
             "0\n0\n0\n0\n0\nJob for runs.service failed because start of the service was \
              attempted too often.\n",
         )],

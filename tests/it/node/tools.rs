@@ -1,84 +1,14 @@
 //! A node's general tools: `ssh`, `scp`, `systemctl`, `apt`, `wget`, `tar`, `useradd`.
 
 use std::path::Path;
-use std::process::Stdio;
 
-use sandbox::{Account, Directory, Exec, NodeSpec, Sandbox, SandboxSpec};
-
-/// Two nodes, `etcd1` and `etcd2`, with the tools of a machine and nothing that runs.
-pub fn sandbox(session: &Path) -> Sandbox {
-    let mut spec = SandboxSpec::new(session);
-    spec.program = crate::support::program();
-    for (name, number) in [("etcd1", 171), ("etcd2", 172)] {
-        let mut node = NodeSpec::new(name, spec.subnet.host(number));
-        node.programs = [
-            "systemctl",
-            "journalctl",
-            "hostnamectl",
-            "timedatectl",
-            "sudo",
-            "ssh",
-            "scp",
-            "apt",
-            "apt-cache",
-            "apt-get",
-            "wget",
-            "curl",
-            "reboot",
-        ]
-        .map(String::from)
-        .to_vec();
-        spec.nodes.push(node);
-    }
-    if sandbox::maps_users() {
-        let node = &mut spec.nodes[0];
-        node.users.push(Account {
-            name: "keeper".into(),
-            uid: 950,
-            home: "/srv/keep".into(),
-        });
-        node.directories.push(Directory {
-            path: "/srv/keep".into(),
-            mode: 0o700,
-            uid: 950,
-        });
-    }
-    Sandbox::start(&spec).expect("the nodes boot")
-}
-
-/// Runs `script` with its own text as standard input, as a script is run that is piped into
-/// a shell.
-pub fn bash(sandbox: &Sandbox, script: &str) -> String {
-    let exec = Exec::bash(format!("exec 2>&1; {script}"));
-    let output = sandbox
-        .command("etcd1", &exec)
-        .expect("a command")
-        .stdin(Stdio::null())
-        .output()
-        .expect("output");
-    String::from_utf8_lossy(&output.stdout).into_owned()
-}
-
-/// Each row: what is typed, and what must be printed somewhere; a number with a line's end, as a
-/// line of its own. Rows build on each other.
-#[track_caller]
-pub fn holds(sandbox: &Sandbox, rows: &[(&str, &str)]) {
-    for (typed, expected) in rows {
-        let printed = bash(sandbox, typed);
-        let number = expected.strip_suffix('\n').unwrap_or_default();
-        let held = match number.parse::<u64>() {
-            Ok(_) => printed.lines().any(|line| line.trim() == number),
-            Err(_) => printed.contains(expected),
-        };
-        assert!(held, "{typed}\n{printed}");
-    }
-}
+use crate::support::nodes::{assert_outputs, bash, sandbox};
 
 #[test]
 fn ssh_and_scp_work_between_nodes() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             ("ssh etcd2 hostname", "etcd2"),
@@ -123,7 +53,7 @@ fn ssh_and_scp_work_between_nodes() {
     );
 }
 
-/// Nodes of a small host get these from kubedrill; here the host's own can be asked, too.
+/// Nodes get these from kubedrill if the host lacks them; here they are compared with the host's.
 #[test]
 #[ignore = "needs procps"]
 fn built_in_ps_and_pgrep_match_the_hosts() {
@@ -134,7 +64,7 @@ fn built_in_ps_and_pgrep_match_the_hosts() {
                  ln -s /usr/local/lib/kubedrill/kubedrill /tmp/small/$name; done; \
                  for n in 1 2; do setsid sleep 10$n >/dev/null 2>&1 & done; \
                  until [ $(pgrep -cx sleep) = 2 ]; do sleep 0.05; done; echo begun";
-    holds(&sandbox, &[(begin, "begun")]);
+    assert_outputs(&sandbox, &[(begin, "begun")]);
     for typed in [
         "pgrep -x sleep",
         "pgrep -xn sleep",
@@ -155,7 +85,7 @@ fn built_in_ps_and_pgrep_match_the_hosts() {
         assert_eq!(small, bash(&sandbox, typed), "{typed}");
     }
     let end = "/tmp/small/pkill -e -x sleep; until ! pgrep -x sleep; do sleep 0.05; done";
-    holds(&sandbox, &[(end, "sleep killed (pid ")]);
+    assert_outputs(&sandbox, &[(end, "sleep killed (pid ")]);
 }
 
 /// `script` types at a terminal of its own, 91 columns wide and 37 lines high.
@@ -166,7 +96,7 @@ fn ssh_allocates_a_terminal() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
     for (typed, expected) in [
-        // What is typed by a person at a prompt.
+        // Interactive use.
         (
             "t 'ssh etcd2' <<< $'tty; stty size; hostname\nexit 5'; echo \"left $?\"",
             "/dev/pts/0\r\n37 91\r\netcd2\r\n",
@@ -187,12 +117,12 @@ fn ssh_allocates_a_terminal() {
         ("t 'ssh -T etcd2 tty' < /dev/null", "not a tty"),
         // A window that is made larger meanwhile.
         (
-            "t '(sleep 0.5; stty cols 100 rows 20 < /dev/tty) & ssh -t etcd2 \
-             \"stty size; for a in {1..100}; do stty size | grep -q 20.100 && break; sleep 0.05; done; stty size\"' \
+            "t '(until ssh -n etcd2 test -e /run/sized; do sleep 0.05; done; stty cols 100 rows 20 < /dev/tty) & \
+             ssh -t etcd2 \"stty size; touch /run/sized; until stty size | grep -q 20.100; do sleep 0.05; done; stty size\"' \
              < /dev/null",
             "37 91\r\n20 100\r\n",
         ),
-        // What has no terminal gets none, and is told so.
+        // Without a local terminal, ssh allocates none and says so.
         (
             "ssh -t etcd2 'tty; exit 4' < /dev/null; echo $?",
             "Pseudo-terminal will not be allocated because stdin is not a terminal.\nnot a tty\n4\n",
@@ -218,7 +148,7 @@ fn ssh_allocates_a_terminal() {
         ("ssh -Z etcd2; echo $?", "unknown option -- Z\nusage: ssh "),
         ("ssh; echo $?", "usage: ssh "),
     ] {
-        // The end of its input is typed as well, at any moment, and echoed.
+        // The end of input is sent as a keystroke, at any moment, and is echoed.
         let printed = bash(&sandbox, &format!("{TERMINAL}{typed}")).replace("^@", "");
         assert!(printed.contains(expected), "{typed}\n{printed:?}");
         assert!(!printed.contains("never"), "{typed}\n{printed:?}");
@@ -229,7 +159,7 @@ fn ssh_allocates_a_terminal() {
 fn several_files_and_directories_are_copied_both_ways() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -317,7 +247,7 @@ fn packages_and_releases_are_served_without_a_network() {
 fn users_own_their_files() {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             ("stat -c '%U %a' /srv/keep", "keeper 700"),
@@ -389,7 +319,7 @@ fn services_of_all_types_timers_and_edits() {
         "again.service",
         "[Service]\\nExecStart=/bin/sleep 1000\\nRestart=always\\nRestartSec=1000\\n",
     );
-    holds(
+    assert_outputs(
         &sandbox,
         &[
             (
@@ -410,7 +340,7 @@ fn services_of_all_types_timers_and_edits() {
                 "none",
             ),
             (
-                "systemctl start daemon; kill -9 $(cat /run/daemon.pid); sleep 0.3; systemctl status daemon",
+                "systemctl start daemon; kill -9 $(cat /run/daemon.pid); until_ok 'systemctl is-failed daemon'; systemctl status daemon",
                 "Active: failed (Result: signal)",
             ),
             (
@@ -418,7 +348,7 @@ fn services_of_all_types_timers_and_edits() {
                 "0",
             ),
             (
-                "systemctl start again; kill -9 $(systemctl show -p MainPID --value again); sleep 0.3; systemctl status again",
+                "systemctl start again; kill -9 $(systemctl show -p MainPID --value again); until_ok '! systemctl is-active again'; systemctl status again",
                 "Active: activating (auto-restart) (Result: signal)",
             ),
             (
@@ -430,7 +360,7 @@ fn services_of_all_types_timers_and_edits() {
                 "active",
             ),
             (
-                "for a in $(seq 100); do [ $(wc -l < /var/log/note) -ge 2 ] && break; sleep 0.1; done; wc -l /var/log/note",
+                "until_ok '[ $(wc -l < /var/log/note) -ge 2 ]'; wc -l /var/log/note",
                 " /var/log/note",
             ),
             ("[ $(wc -l < /var/log/note) -ge 2 ] && echo twice", "twice"),
@@ -444,13 +374,12 @@ fn services_of_all_types_timers_and_edits() {
                 "inactive",
             ),
             (
-                // Counted from its unit's start alone, it waits until somebody starts that.
-                "systemctl start counts.timer; sleep 0.6; wc -l < /var/log/counts || echo none",
+                // With only `OnUnitActiveSec`, it waits until its unit has been started.
+                "systemctl start counts.timer; always_ok '[ ! -e /var/log/counts ]' && echo none",
                 "none",
             ),
             (
-                "systemctl start counts; for a in $(seq 100); do \
-                 [ $(wc -l < /var/log/counts) -ge 3 ] && echo goes on && break; sleep 0.1; done; \
+                "systemctl start counts; until_ok '[ $(wc -l < /var/log/counts) -ge 3 ]' && echo goes on; \
                  systemctl stop counts.timer",
                 "goes on",
             ),
@@ -459,7 +388,7 @@ fn services_of_all_types_timers_and_edits() {
                 "02:30:00",
             ),
             (
-                // An empty assignment takes back what came before, of any kind.
+                // An empty assignment resets all earlier triggers, of any kind.
                 "systemctl start emptied.timer 2>&1; systemctl is-active emptied.timer",
                 "inactive",
             ),
@@ -482,9 +411,9 @@ fn services_of_all_types_timers_and_edits() {
             ),
             ("systemctl show plain -p Environment", "Environment=A=b"),
             (
-                // `simple` counts as started before its program is there.
+                // A `simple` service counts as started before its program is executed.
                 "EDITOR='sed -i s/A=b/A=c/' systemctl edit plain; systemctl restart plain; \
-                 for _ in {1..100}; do \
+                 for _ in {1..1200}; do \
                  tr '\\0' '\\n' < /proc/$(systemctl show -p MainPID --value plain)/environ \
                  | grep A= && break; sleep 0.1; done",
                 "A=c",
@@ -498,10 +427,10 @@ fn services_of_all_types_timers_and_edits() {
         ],
     );
     sandbox.reboot("etcd1").expect("it boots again");
-    holds(
+    assert_outputs(
         &sandbox,
         &[
-            // What was taken off a machine does not come back by a reboot.
+            // Removed files don't come back after a reboot.
             ("[ -e /usr/local/bin/apt-get ] || echo gone", "gone"),
             ("systemctl is-active plain | grep -x active", "active"),
             ("systemctl is-active daemon", "inactive"),

@@ -1,6 +1,6 @@
 //! `sudo`, `su` and `ssh` for a node's ordinary users. The messages are those of sudo 1.9.13.
 
-use crate::node::tools::{bash, holds, sandbox};
+use crate::support::nodes::{assert_outputs, bash, sandbox};
 
 /// `as USER COMMAND`, and `rule LINE…` for the user `bob`.
 const SETUP: &str = r#"
@@ -20,7 +20,7 @@ fn with_users(rows: &[(&str, &str)]) {
     let dir = tempfile::tempdir().expect("a directory");
     let sandbox = sandbox(&dir.path().join("session"));
     assert_eq!(bash(&sandbox, SETUP), "");
-    holds(&sandbox, rows);
+    assert_outputs(&sandbox, rows);
 }
 
 #[test]

@@ -7,12 +7,12 @@ use std::process::Command;
 use simple_dns::rdata::{A, RData, SRV};
 use simple_dns::{CLASS, Name, Packet, QTYPE, RCODE, ResourceRecord, TYPE};
 
-/// The variable that tells a test that it is in a network of its own.
+/// Set when a test runs in its own network namespace.
 pub const INSIDE: &str = "KUBEDRILL_TEST_OWN_NETWORK";
 
-/// Runs the test of this name again as root of a network with nothing but a loopback,
-/// where the port of name servers is free and `/etc/resolv.conf` is what it likes.
-pub fn in_a_network(name: &str) {
+/// Runs the named test again as root of a network namespace that has only loopback, so that port 53
+/// is free and `/etc/resolv.conf` can be replaced.
+pub fn rerun_in_a_network_namespace(name: &str) {
     let command = r#"ip link set lo up
 cp "$0" "$1"; mount --bind "$1" /etc/resolv.conf
 exec "$2" --exact --ignored --nocapture "$3""#;
@@ -38,7 +38,7 @@ exec "$2" --exact --ignored --nocapture "$3""#;
     assert!(said.contains("1 passed"), "{said}");
 }
 
-/// Where the records of services lead.
+/// The target of the SRV records.
 pub const HOST: &str = "member.lab.example";
 
 /// Answers for the service `name`, which is at this port of [`HOST`].

@@ -1,38 +1,53 @@
-//! Test harness: one `etcd` process with any command line.
+//! A background process with its output in a file.
 
 use std::fs;
-use std::path::Path;
-use std::process::{Child, Command, ExitStatus};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
 
 use serde_json::Value;
-use tempfile::NamedTempFile;
-
-use crate::support::etcd::{Answer, Endpoint, PATIENCE, Whose, eventually};
-use crate::support::free_port;
-
-/// Makes upstream etcd elect itself sooner.
-pub const QUICK: &str = "--heartbeat-interval=20 --election-timeout=200 --unsafe-no-fsync";
+use tempfile::{NamedTempFile, TempPath};
+use testkit::eventually;
 
 /// Killed when it is dropped.
 pub struct Process {
     pub child: Child,
-    log: NamedTempFile,
+    log: PathBuf,
+    _temporary_log: Option<TempPath>,
 }
 
 impl Process {
     /// Runs `command` in `dir`, with the words of `line` as further arguments.
     pub fn spawn(mut command: Command, dir: &Path, line: &str) -> Self {
-        let log = NamedTempFile::new().expect("a log");
-        let output = || log.as_file().try_clone().expect("a descriptor");
+        Self::start(command.current_dir(dir).args(line.split_whitespace()))
+    }
+
+    pub fn start(command: &mut Command) -> Self {
+        let log = NamedTempFile::new().expect("a log").into_temp_path();
+        let mut process = Self::start_with_log(command, &log);
+        process._temporary_log = Some(log);
+        process
+    }
+
+    /// Appends standard output and standard error to the file `log`.
+    pub fn start_with_log(command: &mut Command, log: &Path) -> Self {
+        let file = fs::File::options()
+            .create(true)
+            .append(true)
+            .open(log)
+            .expect("a log");
         command
-            .current_dir(dir)
-            .args(line.split_whitespace())
-            .stdout(output())
-            .stderr(output());
+            .stdin(Stdio::null())
+            .stdout(file.try_clone().expect("a descriptor"))
+            .stderr(file);
         Self {
             child: command.spawn().expect("a process"),
-            log,
+            log: log.to_owned(),
+            _temporary_log: None,
         }
+    }
+
+    pub fn has_exited(&mut self) -> bool {
+        self.child.try_wait().expect("a child").is_some()
     }
 
     /// Standard output and standard error so far.
@@ -97,61 +112,6 @@ impl Drop for Process {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
-}
-
-/// The directory and ports of a member named `m`.
-pub struct Site {
-    pub dir: tempfile::TempDir,
-    pub client: Endpoint,
-    pub peer: u16,
-}
-
-impl Site {
-    pub fn new() -> Self {
-        Self {
-            dir: tempfile::tempdir().expect("a directory"),
-            client: plain(free_port()),
-            peer: free_port(),
-        }
-    }
-
-    /// Later flags override earlier ones.
-    pub fn spawn(&self, command: Command, flags: &str) -> Process {
-        let [client, peer] = [self.client.port, self.peer].map(url);
-        let line = format!(
-            "--name=m --listen-client-urls={client} --advertise-client-urls={client} \
-             --listen-peer-urls={peer} --initial-advertise-peer-urls={peer} {QUICK} {flags}"
-        );
-        Process::spawn(command, self.dir.path(), &line)
-    }
-
-    #[track_caller]
-    pub fn start(&self, whose: Whose, flags: &str) -> Process {
-        self.spawn(whose.etcd(), flags).ready()
-    }
-}
-
-pub fn url(port: u16) -> String {
-    format!("http://127.0.0.1:{port}")
-}
-
-pub fn plain(port: u16) -> Endpoint {
-    Endpoint { port, tls: None }
-}
-
-#[track_caller]
-pub fn get(endpoint: &Endpoint, path: &str) -> Answer {
-    endpoint.ask(PATIENCE, "GET", path, "").expect(path)
-}
-
-/// The value of a series without labels.
-#[track_caller]
-pub fn metric(endpoint: &Endpoint, path: &str, name: &str) -> String {
-    let text = get(endpoint, path).body;
-    let value = text
-        .lines()
-        .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-    value.expect(name).to_owned()
 }
 
 /// `command`, run by a shell after `script`. `shell` ends in `sh`.

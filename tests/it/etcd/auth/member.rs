@@ -1,98 +1,37 @@
-//! Test members with a chosen data directory and peers.
+//! Members with users, and requests in their name.
 
-use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 
-use super::{CHEAP, post, token};
-use crate::etcd::etcdctl::side::Side;
-use crate::etcd::etcdctl::wait_for;
+use super::{post, token};
+use crate::support::member::{FAST_BCRYPT, Member};
+use crate::support::side::Side;
 
-/// A member of either side on a directory that there is.
-pub struct Again {
-    process: Child,
-    pub client: u16,
+/// Starts a single member on `data`.
+pub fn open(side: Side, data: &Path, ports: (u16, u16), flags: &[&str]) -> Member {
+    Member::open_at(side, data, ports, &[&[FAST_BCRYPT], flags].concat())
 }
 
-impl Again {
-    /// A member alone in its cluster.
-    pub fn start(side: Side, data: &Path, ports: (u16, u16), more: &[&str]) -> Self {
-        let member = Self::start_among(side, data, &[ports], 0, more);
-        member.ready();
-        member
-    }
+/// Gateway requests as a user whose password is the same as the name; `""` is anonymous.
+pub trait AsUser {
+    fn settle(&self);
+    /// Returns the status and the body.
+    fn ask(&self, user: &str, path: &str, body: &Value) -> (u16, String);
+    /// The request must succeed.
+    fn done(&self, user: &str, path: &str, body: &Value);
+}
 
-    /// The member of that place in a cluster on these client and peer ports.
-    pub fn start_among(
-        side: Side,
-        data: &Path,
-        ports: &[(u16, u16)],
-        place: usize,
-        more: &[&str],
-    ) -> Self {
-        Self::spawn(side.program("etcd"), data, ports, place, more)
-    }
-
-    pub fn spawn(
-        mut etcd: Command,
-        data: &Path,
-        ports: &[(u16, u16)],
-        place: usize,
-        more: &[&str],
-    ) -> Self {
-        let (client, peer) = ports[place];
-        let cluster: Vec<String> = ports
-            .iter()
-            .enumerate()
-            .map(|(at, (_, peer))| format!("m{at}=http://127.0.0.1:{peer}"))
-            .collect();
-        let log = fs::File::create(data.with_extension("log")).expect("a log");
-        let process = etcd
-            .arg("--data-dir")
-            .arg(data)
-            .args([
-                format!("--name=m{place}"),
-                format!("--listen-client-urls=http://127.0.0.1:{client}"),
-                format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-                format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-cluster={}", cluster.join(",")),
-                CHEAP.to_owned(),
-            ])
-            .args(more)
-            .stdout(Stdio::null())
-            .stderr(log)
-            .spawn()
-            .expect("etcd starts");
-        Self { process, client }
-    }
-
-    pub fn ready(&self) {
-        wait_for("a member", || {
-            let status = post(self.client, "/v3/maintenance/status", "", "{}");
-            status.is_ok_and(|(status, answer)| status == 200 && answer.contains("\"leader\""))
-        });
-    }
-
-    /// Empties what 3.5.16 may read an older version of a user from (see `UNHURRIED`): a
-    /// hash commits, and the second commit without a change to users drops the buffer.
-    pub fn settle(&self) {
+impl AsUser for Member {
+    /// Clears the buffer from which 3.5.16 may read an outdated user (see `NO_PERIODIC_COMMITS`). A
+    /// hash forces a commit, and the second commit without a change to users drops the buffer.
+    fn settle(&self) {
         for _ in 0..2 {
             self.done("root", "/v3/maintenance/hash", &json!({}));
         }
     }
 
-    /// As an operator does it, or as a power cut.
-    pub fn end(mut self, gently: bool) {
-        if gently {
-            testkit::signal(self.process.id(), "TERM");
-            self.process.wait().expect("it ends");
-        }
-    }
-
-    pub fn ask(&self, user: &str, path: &str, body: &Value) -> (u16, String) {
+    fn ask(&self, user: &str, path: &str, body: &Value) -> (u16, String) {
         let token = match user {
             "" => String::new(),
             user => token(self.client, user, user),
@@ -100,21 +39,13 @@ impl Again {
         post(self.client, path, &token, &body.to_string()).expect("an answer")
     }
 
-    pub fn done(&self, user: &str, path: &str, body: &Value) {
+    fn done(&self, user: &str, path: &str, body: &Value) {
         let (status, answer) = self.ask(user, path, body);
         assert_eq!(status, 200, "{path} {body}: {answer}");
     }
 }
 
-impl Drop for Again {
-    fn drop(&mut self) {
-        // It may have ended already.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-pub fn set_up(member: &Again) {
+pub fn set_up(member: &Member) {
     for user in ["root", "ann"] {
         member.done(
             "",
@@ -143,8 +74,8 @@ pub fn set_up(member: &Again) {
     member.done("", "/v3/auth/enable", &json!({}));
 }
 
-/// What everyone may and may not do, and who there is.
-pub fn look(member: &Again) -> Vec<(u16, String)> {
+/// Probes each user's permissions, and lists the users and roles.
+pub fn probe_access(member: &Member) -> Vec<(u16, String)> {
     let key = |key: &str| json!({ "key": key });
     let rows = [
         (

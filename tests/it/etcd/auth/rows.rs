@@ -1,6 +1,6 @@
 //! The tables of [`super`].
 
-/// The reference's etcdctl against each member; what follows `<<<` is what it reads.
+/// etcdctl commands to run against each server; the text after `<<<` is standard input.
 pub const COMMANDS: &str = r#"
 etcdctl auth status
 etcdctl auth enable
@@ -415,7 +415,7 @@ pub const POSTS: &[(&str, &str, &str)] = &[
         "/v3/watch",
         r#"{"create_request":{"key":"YQ==","range_end":"ZA=="}}"#,
     ),
-    // The end that stands for no end is not looked at in 3.5.16.
+    // 3.5.16 doesn't check an open-ended range.
     (
         "ann",
         "/v3/watch",
@@ -478,7 +478,7 @@ pub const POSTS: &[(&str, &str, &str)] = &[
         r#"{"role":"r","key":"YQ==","range_end":"ZA=="}"#,
     ),
     ("ann", "/v3/kv/put", r#"{"key":"Yw==","value":"MQ=="}"#),
-    // A simple token goes with the user's password.
+    // Changing a user's password revokes their simple tokens.
     (
         "root",
         "/v3/auth/user/changepw",
@@ -494,8 +494,8 @@ pub const POSTS: &[(&str, &str, &str)] = &[
     ("", "/v3/auth/status", "{}"),
 ];
 
-/// Those who come with a certificate of their name; `CERT` stands for the files.
-pub const CERTIFIED: &str = r#"
+/// Users identified by client certificates; `CERT` stands for the files.
+pub const CERTIFICATE_COMMANDS: &str = r#"
 etcdctl CERT-root put a 1
 etcdctl CERT-root user add root:root
 etcdctl CERT-root user grant-role root root

@@ -6,9 +6,10 @@ use std::path::Path;
 use serde_json::{Value, json};
 use testkit::Transcript;
 
-use super::member::{Again, set_up};
-use super::{SIDES, Side, name, post, token};
+use super::member::{AsUser as _, open, set_up};
+use super::{name, post, token};
 use crate::support::free_port;
+use crate::support::side::{SIDES, Side};
 
 /// Signing methods, and options of `--auth-token=jwt` with keys from [`keys`].
 const METHODS: &[(&str, &str)] = &[
@@ -56,7 +57,7 @@ fn jwts_work_across_implementations() {
         let home = tempfile::tempdir().unwrap();
         let members = [0, 1].map(|at| {
             let data = home.path().join(format!("m{at}"));
-            let member = Again::start(sides[at], &data, (free_port(), free_port()), &[&flag]);
+            let member = open(sides[at], &data, (free_port(), free_port()), &[&flag]);
             set_up(&member);
             member
         });
@@ -86,12 +87,12 @@ fn jwts_work_across_implementations() {
 fn a_public_key_verifies_but_cannot_sign() {
     let keys = keys();
     testkit::compare("etcd/token-public-key", SIDES, |side| {
-        let ask = |(method, files)| (method, refusal_to_sign(side, keys.path(), method, files));
+        let ask = |(method, files)| (method, signing_error(side, keys.path(), method, files));
         Transcript::from_iter([("RS256", "rsa"), ("ES512", "ec521")].map(ask))
     });
 }
 
-fn refusal_to_sign(side: Side, keys: &Path, method: &str, files: &str) -> Value {
+fn signing_error(side: Side, keys: &Path, method: &str, files: &str) -> Value {
     let home = tempfile::tempdir().unwrap();
     let key = |kind: &str, end: &str| {
         let path = keys.join(format!("{files}.{end}"));
@@ -101,11 +102,11 @@ fn refusal_to_sign(side: Side, keys: &Path, method: &str, files: &str) -> Value 
         )
     };
     let (data, ports) = (home.path().join(name(side)), (free_port(), free_port()));
-    let member = Again::start(side, &data, ports, &[&key("priv-key", "pem")]);
+    let member = open(side, &data, ports, &[&key("priv-key", "pem")]);
     set_up(&member);
     let token = token(member.client, "ann", "ann");
-    member.end(false);
-    let member = Again::start(side, &data, ports, &[&key("pub-key", "pub")]);
+    drop(member);
+    let member = open(side, &data, ports, &[&key("pub-key", "pub")]);
     let ask = |path, token, body: &str| post(member.client, path, token, body).unwrap();
     let (status, _) = ask("/v3/kv/range", &token, r#"{"key":"YQ=="}"#);
     assert_eq!(status, 200, "{}", name(side));
@@ -133,14 +134,14 @@ fn keys_of_another_curve_sign_nothing() {
             let flag = format!("--auth-token=jwt,sign-method={method},priv-key={key}");
             let home = tempfile::tempdir().unwrap();
             let data = home.path().join("data");
-            let member = Again::start(side, &data, (free_port(), free_port()), &[&flag]);
+            let member = open(side, &data, (free_port(), free_port()), &[&flag]);
             set_up(&member);
             let (path, body) = (
                 "/v3/auth/authenticate",
                 r#"{"name":"ann","password":"ann"}"#,
             );
             let (status, answer) = post(member.client, path, "", body).expect("an answer");
-            member.end(false);
+            drop(member);
             assert_eq!(status, 500, "{answer}");
             seen.add(format!("{method} with {curve}"), answer);
         }
@@ -148,7 +149,7 @@ fn keys_of_another_curve_sign_nothing() {
     });
 }
 
-/// What `--auth-token` can't be, and what is said.
+/// Invalid values of `--auth-token`, and their errors.
 #[test]
 fn invalid_token_options_get_the_reference_errors() {
     let keys = keys();

@@ -130,7 +130,7 @@ pub const ANSWERS: &[&str] = &[
     "version",
 ];
 
-/// What is added to each of them.
+/// The flags that are appended to each of them.
 pub const FORMATS: &[&str] = &[
     "-w simple",
     "-w fields",

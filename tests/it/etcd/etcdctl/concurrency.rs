@@ -1,67 +1,55 @@
 //! Commands that coordinate with each other: locks, elections and mirrors. Our client and upstream's
 //! share one member.
 
-use std::cell::RefCell;
 use std::io::Read as _;
 use std::net::TcpListener;
-use std::process::{Child, Output, Stdio};
+use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use testkit::{Transcript, outcome};
+use testkit::{Transcript, consistently, ensure, eventually, outcome, wait_until};
 
-use super::side::Side;
-use super::{Member, compare, wait_for};
+use super::compare;
+use crate::support::Running;
+use crate::support::member::Member;
+use crate::support::process::Process;
+use crate::support::side::Side;
 
-/// A command that runs for a while, with what it has printed so far in a file.
-struct Running {
-    process: Child,
-    out: tempfile::NamedTempFile,
-}
-
-impl Running {
-    fn start(side: Side, member: &Member, words: &[&str]) -> Self {
-        let out = tempfile::NamedTempFile::new().expect("a file");
-        let process = side
-            .program("etcdctl")
+/// Starts an etcdctl command that keeps running.
+fn start(side: Side, member: &Member, args: &[&str]) -> Running {
+    Running::start(
+        side.program("etcdctl")
             .args(["--endpoints", &endpoint(member)])
-            .args(words)
-            .stdout(out.reopen().expect("the file"))
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("etcdctl starts");
-        Self { process, out }
-    }
-
-    fn so_far(&self) -> String {
-        std::fs::read_to_string(self.out.path()).expect("the file")
-    }
-
-    fn await_lines(&self, count: usize) {
-        wait_for(&format!("{count} lines"), || {
-            self.so_far().lines().count() >= count
-        });
-    }
-
-    /// Sends the signal of Ctrl-C; gives the status, and what was said on standard error.
-    fn interrupt(mut self) -> (Option<i32>, String) {
-        testkit::signal(self.process.id(), "INT");
-        let status = self.process.wait().expect("it ends").code();
-        let mut said = String::new();
-        let stderr = self.process.stderr.take();
-        stderr
-            .expect("a pipe")
-            .read_to_string(&mut said)
-            .expect("text");
-        (status, said)
-    }
+            .args(args),
+    )
 }
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
+#[track_caller]
+fn await_lines(command: &Running, count: usize) {
+    eventually(&format!("{count} lines"), || {
+        ensure(command.stdout().lines().count() >= count, command.output())
+    });
+}
+
+/// Sends SIGINT, and returns the exit status and standard error.
+fn interrupt(command: Running) -> (Option<i32>, String) {
+    command.signal("INT");
+    let ended = command.wait();
+    (Some(ended.status), ended.stderr)
+}
+
+/// Waits until `waiter` has queued up as the second key under `prefix`, and checks that it blocks.
+#[track_caller]
+fn assert_blocks(waiter: &Running, member: &Member, prefix: &str) {
+    wait_until("a second key", || {
+        member
+            .etcdctl(&["get", prefix, "--prefix", "--keys-only"])
+            .matches(prefix)
+            .count()
+            == 2
+    });
+    consistently("that it waits", Duration::from_millis(300), || {
+        ensure(waiter.stdout().is_empty(), waiter.stdout())
+    });
 }
 
 fn endpoint(member: &Member) -> String {
@@ -85,34 +73,22 @@ fn a_lock_has_one_holder_at_a_time() {
     let member = Member::start(&[]);
     let (peer, ours) = (Side::peer(), Side::Ours);
     for (first, second) in [(peer, ours), (ours, peer), (ours, ours)] {
-        let holder = Running::start(first, &member, &["lock", "l", "--ttl", "60"]);
-        holder.await_lines(1);
+        let holder = start(first, &member, &["lock", "l", "--ttl", "60"]);
+        await_lines(&holder, 1);
         let key = holder
-            .so_far()
+            .stdout()
             .lines()
             .next()
             .unwrap_or_default()
             .to_owned();
         let id = key.strip_prefix("l/").expect("the key of the lock");
         assert!(id.bytes().all(|b| b.is_ascii_hexdigit()), "{key}");
-        let waiter = Running::start(second, &member, &["lock", "l"]);
-        wait_for("a second key", || {
-            text(&ask(
-                Side::peer(),
-                &member,
-                &["get", "l/", "--prefix", "--keys-only"],
-            ))
-            .lines()
-            .filter(|line| !line.is_empty())
-            .count()
-                == 2
-        });
-        std::thread::sleep(Duration::from_millis(200));
-        assert_eq!(waiter.so_far(), "", "it must wait");
-        assert_eq!(holder.interrupt().0, Some(0));
-        waiter.await_lines(1);
-        assert_ne!(waiter.so_far().lines().next(), Some(key.as_str()));
-        assert_eq!(waiter.interrupt().0, Some(0));
+        let waiter = start(second, &member, &["lock", "l"]);
+        assert_blocks(&waiter, &member, "l/");
+        assert_eq!(interrupt(holder).0, Some(0));
+        await_lines(&waiter, 1);
+        assert_ne!(waiter.stdout().lines().next(), Some(key.as_str()));
+        assert_eq!(interrupt(waiter).0, Some(0));
         let left = ask(Side::peer(), &member, &["get", "l/", "--prefix"]);
         assert_eq!(text(&left), "", "the lock is given up");
     }
@@ -121,10 +97,10 @@ fn a_lock_has_one_holder_at_a_time() {
 #[test]
 fn an_interrupted_waiter_leaves_no_key() {
     let member = Member::start(&[]);
-    let holder = Running::start(Side::peer(), &member, &["lock", "l"]);
-    holder.await_lines(1);
+    let holder = start(Side::peer(), &member, &["lock", "l"]);
+    await_lines(&holder, 1);
     compare("lock-interrupted", |side| {
-        let waiter = Running::start(side, &member, &["lock", "l"]);
+        let waiter = start(side, &member, &["lock", "l"]);
         let keys = || {
             text(&ask(
                 Side::peer(),
@@ -132,9 +108,9 @@ fn an_interrupted_waiter_leaves_no_key() {
                 &["get", "l/", "--prefix", "--keys-only"],
             ))
         };
-        wait_for("a second key", || keys().matches("l/").count() == 2);
-        let (status, stderr) = waiter.interrupt();
-        wait_for("its end", || keys().matches("l/").count() == 1);
+        wait_until("a second key", || keys().matches("l/").count() == 2);
+        let (status, stderr) = interrupt(waiter);
+        wait_until("its end", || keys().matches("l/").count() == 1);
         if side == Side::Ours {
             assert_eq!(stderr, "Error: context canceled\n");
         }
@@ -142,8 +118,7 @@ fn an_interrupted_waiter_leaves_no_key() {
     });
 }
 
-/// A member that takes connections and says nothing: until there is a lease, nothing has to
-/// be given back.
+/// The server accepts connections and never answers. Without a lease, there is nothing to release.
 #[test]
 fn a_signal_ends_a_client_that_waits_for_a_lease() {
     let mute = TcpListener::bind("127.0.0.1:0").expect("a port");
@@ -153,25 +128,16 @@ fn a_signal_ends_a_client_that_waits_for_a_lease() {
         let mut seen = Transcript::default();
         for words in rows {
             for signal in ["INT", "TERM"] {
-                let process = side
-                    .program("etcdctl")
-                    .args(["--endpoints", &endpoint])
-                    .args(words)
-                    .stdout(Stdio::null())
-                    .stderr(Stdio::null())
-                    .spawn();
-                let running = RefCell::new(Running {
-                    process: process.expect("etcdctl starts"),
-                    out: tempfile::NamedTempFile::new().expect("a file"),
-                });
+                let mut process = Process::start(
+                    side.program("etcdctl")
+                        .args(["--endpoints", &endpoint])
+                        .args(words),
+                );
                 let (mut connection, _) = mute.accept().expect("a connection");
                 connection.read_exact(&mut [0; 3]).expect("HTTP/2");
-                testkit::signal(running.borrow().process.id(), signal);
-                let ended = || running.borrow_mut().process.try_wait().expect("a child");
-                wait_for(&format!("the end of {words:?}"), || ended().is_some());
                 seen.add(
                     format!("{}, then SIG{signal}", words.join(" ")),
-                    ended().expect("a status"),
+                    process.signal(signal),
                 );
             }
         }
@@ -218,29 +184,27 @@ fn an_election_has_one_leader() {
     let member = Member::start(&[]);
     let (peer, ours) = (Side::peer(), Side::Ours);
     for (first, second) in [(peer, ours), (ours, peer)] {
-        let observers =
-            [peer, ours].map(|side| Running::start(side, &member, &["elect", "-l", "e"]));
-        let leader = Running::start(first, &member, &["elect", "e", "one"]);
-        leader.await_lines(2);
-        // Whoever comes to look when it is over does not hear of it.
+        let observers = [peer, ours].map(|side| start(side, &member, &["elect", "-l", "e"]));
+        let leader = start(first, &member, &["elect", "e", "one"]);
+        await_lines(&leader, 2);
+        // An observer that starts late would miss the first leader.
         for observer in &observers {
-            observer.await_lines(2);
+            await_lines(observer, 2);
         }
-        let candidate = Running::start(second, &member, &["elect", "e", "two"]);
-        std::thread::sleep(Duration::from_millis(400));
-        assert_eq!(candidate.so_far(), "", "it must wait");
-        assert_eq!(leader.interrupt().0, Some(0));
-        candidate.await_lines(2);
-        assert!(candidate.so_far().contains("two"));
+        let candidate = start(second, &member, &["elect", "e", "two"]);
+        assert_blocks(&candidate, &member, "e/");
+        assert_eq!(interrupt(leader).0, Some(0));
+        await_lines(&candidate, 2);
+        assert!(candidate.stdout().contains("two"));
         for observer in &observers {
-            observer.await_lines(4);
+            await_lines(observer, 4);
         }
-        assert_eq!(observers[0].so_far(), observers[1].so_far());
-        // While somebody leads: when nobody does they ask who is next, and an answer that
-        // is cut off is told.
-        let ends = observers.map(Running::interrupt);
+        assert_eq!(observers[0].stdout(), observers[1].stdout());
+        // Stop the observers while there is a leader. Otherwise they ask for the next one, and
+        // report the interrupted request.
+        let ends = observers.map(interrupt);
         assert_eq!(ends[0], ends[1]);
-        assert_eq!(candidate.interrupt().0, Some(0));
+        assert_eq!(interrupt(candidate).0, Some(0));
     }
 }
 
@@ -248,10 +212,10 @@ fn an_election_has_one_leader() {
 fn an_expired_session_is_reported() {
     let member = Member::start(&[]);
     compare("lock-expired", |side| {
-        let mut holder = Running::start(side, &member, &["lock", "l", "--ttl", "2"]);
-        holder.await_lines(1);
+        let holder = start(side, &member, &["lock", "l", "--ttl", "2"]);
+        await_lines(&holder, 1);
         let key = holder
-            .so_far()
+            .stdout()
             .lines()
             .next()
             .unwrap_or_default()
@@ -262,19 +226,14 @@ fn an_expired_session_is_reported() {
                 .status
                 .success()
         );
-        let status = holder.process.wait().expect("it ends").code();
-        let mut said = String::new();
-        let stderr = holder.process.stderr.take();
-        stderr
-            .expect("a pipe")
-            .read_to_string(&mut said)
-            .expect("text");
+        let ended = holder.wait();
+        let (status, said) = (Some(ended.status), ended.stderr);
         assert_eq!(said, "Error: session expired\n");
         Transcript::of("lock l, then lease revoke", outcome(status, "", &said))
     });
 }
 
-/// What a member holds under all keys.
+/// All keys and values of a member.
 fn contents(member: &Member) -> String {
     text(&ask(Side::peer(), member, &["get", "", "--prefix"]))
 }
@@ -323,8 +282,8 @@ fn make_mirror_copies_changes() {
                 .into_iter()
                 .chain(row.iter().copied())
                 .collect();
-            let running = Running::start(side, &source, &words);
-            wait_for("the first copy", || contents(&mirror).contains("1000"));
+            let running = start(side, &source, &words);
+            wait_until("the first copy", || contents(&mirror).contains("1000"));
             for change in [
                 &["put", "/a/new", "1"][..],
                 &["put", "/a/new", "2"],
@@ -334,11 +293,7 @@ fn make_mirror_copies_changes() {
             ] {
                 assert!(ask(Side::peer(), &source, change).status.success());
             }
-            wait_for("the changes", || {
-                // Reading all keys too often takes the CPU from the copy.
-                std::thread::sleep(Duration::from_millis(500));
-                contents(&mirror).contains("last")
-            });
+            wait_until("the changes", || contents(&mirror).contains("last"));
             drop(running);
             let copy = contents(&mirror);
             assert!(!copy.contains("/a/0\n"), "{copy}");

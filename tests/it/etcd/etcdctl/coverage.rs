@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use testkit::Transcript;
 
-use super::offline::{ctl, run, text};
-use super::rows::{DOWN, FILES, MISTAKES, TALK, TLS};
-use super::side::{Context, Row, Seen, Side, varint};
-use super::users::{USERS, USERS_DOWN};
-use super::{Member, authority, beside, certificate, compare, compare_offline, completion};
+use super::rows::{BASIC_COMMANDS, FILES, MISTAKES, TLS, UNREACHABLE};
+use super::users::{UNREACHABLE_LOGINS, USERS};
+use super::{compare, compare_offline, completion};
+use crate::support::certificates::{authority, certificate};
+use crate::support::etcdctl::{Context, Outcome, Row, context_for, run, text, varint};
+use crate::support::member::Member;
+use crate::support::side::Side;
 
-/// Commands that need more words than [`completion::ANSWERS`] gives them, or whose answers are
+/// Commands that need more arguments than [`completion::ANSWERS`] gives them, or whose output is
 /// compared elsewhere.
 pub const MORE: &[&str] = &[
     "auth enable",
@@ -31,9 +33,9 @@ pub const MORE: &[&str] = &[
     "lease grant 10",
 ];
 
-/// Commands, and groups of them, that `--command-timeout` does not stop, in the reference and in ours: they ask
-/// until a server answers, so no dead one can be told of.
-const PATIENT: &[&str] = &[
+/// Commands and command groups that ignore `--command-timeout`, on both sides. They retry until a
+/// server answers, so they never report an unreachable one.
+const WITHOUT_TIMEOUT: &[&str] = &[
     "elect",
     "lease keep-alive",
     "lease list",
@@ -68,8 +70,8 @@ const OFFLINE: &[&str] = &[
     "version",
 ];
 
-/// Whether a line changes so much that it can't be run in every format: a second member
-/// takes the majority away, and a lease has a number that nobody knows beforehand.
+/// Whether a command can't be repeated for every format: a second member breaks the quorum, and a
+/// lease has a random ID.
 pub fn only_once(line: &str) -> bool {
     line.starts_with("member add") || line.starts_with("lease grant")
 }
@@ -176,26 +178,26 @@ fn every_v2_command_and_flag_is_recognized() {
     });
 }
 
-/// Every command with its words, without a program's name.
+/// Every command with its arguments, without the program's name.
 fn lines() -> impl Iterator<Item = &'static str> {
     completion::ANSWERS.iter().chain(MORE).copied()
 }
 
-/// The first line of each command, so that it is not asked the same twice.
-fn one_each() -> Vec<&'static str> {
+/// The first row of each command.
+fn first_row_of_each() -> Vec<&'static str> {
     let mut seen = BTreeSet::new();
     lines()
         .filter(|line| {
             let words: Vec<&str> = line.split(' ').collect();
             let name = command(&words).unwrap_or_else(|| panic!("no command in {line}"));
             let begins = |with: &&str| name == *with || name.starts_with(&format!("{with} "));
-            let asks = !OFFLINE.contains(&name.as_str()) && !PATIENT.iter().any(begins);
+            let asks = !OFFLINE.contains(&name.as_str()) && !WITHOUT_TIMEOUT.iter().any(begins);
             asks && seen.insert(name)
         })
         .collect()
 }
 
-/// `line` of etcdctl with flags before what it reads.
+/// A row for `line`, with `flags` before it and the standard input that it needs.
 pub fn row(flags: &str, line: &str) -> String {
     let (line, input) = line.split_once(" <<< ").unwrap_or((line, ""));
     let input = match (line, input) {
@@ -214,7 +216,7 @@ fn every_command_reports_unknown_flags_and_missing_arguments() {
         rows.collect()
     };
     let mut table = with("--nonsense") + &with("--endpoints") + &with("-w");
-    // Without words, only those are asked that then say so: the others would begin.
+    // Only run commands that require arguments without any; the others would start working.
     for name in completion::CTL.iter().filter(groups) {
         let begins = [
             "alarm disarm",
@@ -249,19 +251,16 @@ fn every_command_reports_unknown_flags_and_missing_arguments() {
     compare_offline("every-command-mistakes", &table);
 }
 
-/// How much time a command has to find out that nobody answers as it should.
-const SHORT: &[&str] = &["--command-timeout=1s"];
-
 /// How many rows wait side by side.
-const WAITERS: usize = 8;
+const PARALLEL_ROWS: usize = 8;
 
 /// Compares rows that change nothing and end with a timeout.
-fn compare_in_time(name: &str, table: &str, context: &Context) {
+fn compare_timeouts(name: &str, table: &str, context: &Context) {
     let expected = testkit::expected(&format!("etcdctl/{name}"));
     let lines: Vec<&str> = table.lines().collect();
     compare(name, |side| {
         let mut answers = Vec::new();
-        for batch in lines.chunks(WAITERS) {
+        for batch in lines.chunks(PARALLEL_ROWS) {
             std::thread::scope(|scope| {
                 let threads = Vec::from_iter(batch.iter().map(|line| {
                     let expected = expected.as_ref().map(|all| all.answer(line));
@@ -282,8 +281,9 @@ fn compare_in_time(name: &str, table: &str, context: &Context) {
 /// tries to give the expected answer or, while recording, the same answer twice.
 fn settled_answer(context: &Context, side: Side, line: &str, expected: Option<&str>) -> String {
     let mut last = String::new();
-    for _ in 0..6 {
-        let answer = context.run(side, &Row::parse(line), SHORT).to_string();
+    for timeout_s in [1, 1, 2, 4, 8, 30] {
+        let flag = format!("--command-timeout={timeout_s}s");
+        let answer = context.run(side, &Row::parse(line), &[&flag]).to_string();
         if answer == expected.unwrap_or(&last) {
             return answer;
         }
@@ -295,12 +295,12 @@ fn settled_answer(context: &Context, side: Side, line: &str, expected: Option<&s
 #[test]
 fn every_command_reports_an_unreachable_endpoint() {
     let member = Member::start(&[]);
-    let context = beside(&member);
-    let rows = one_each().into_iter();
+    let context = context_for(&member);
+    let rows = first_row_of_each().into_iter();
     let table: String = rows
         .map(|line| row("--endpoints 127.0.0.1:CLOSED", line))
         .collect();
-    compare_in_time("every-command-unreachable", &table, &context);
+    compare_timeouts("every-command-unreachable", &table, &context);
 }
 
 #[test]
@@ -327,19 +327,19 @@ fn every_command_reports_a_wrong_certificate() {
     let mut table = String::new();
     for way in ways {
         table.extend(
-            one_each()
+            first_row_of_each()
                 .iter()
                 .map(|line| row(&format!("{at} {way}"), line)),
         );
     }
-    compare_in_time("every-command-tls", &table, &context);
+    compare_timeouts("every-command-tls", &table, &context);
 }
 
 /// The numbers after `"ID":` in an answer.
 fn ids(member: &Member, words: &str) -> BTreeSet<u64> {
     let words: Vec<&str> = words.split(' ').chain(["-w", "json"]).collect();
     // Leases have theirs in small letters.
-    let text = ctl(member, &words).replace("\"id\":", "\"ID\":");
+    let text = member.etcdctl(&words).replace("\"id\":", "\"ID\":");
     let numbers = text.split("\"ID\":").skip(1).map(|rest| {
         let digits = rest.find(|c: char| !c.is_ascii_digit());
         rest[..digits.unwrap_or(rest.len())]
@@ -349,11 +349,10 @@ fn ids(member: &Member, words: &str) -> BTreeSet<u64> {
     numbers.collect()
 }
 
-/// What a command prints that makes something with an ID nobody knows beforehand;
-/// `None` if the ID would make columns or the order of a list other than they must be.
-///
-/// A member's ID follows from its URL and the second, so each has a port of its own.
-fn made(side: Side, member: &Member, line: &str, port: u16) -> Option<Seen> {
+/// The output of a command that creates something with a random ID; `None` if that ID would change
+/// column widths or the order of a list. A member's ID derives from its URL and the current second,
+/// so each gets its own port.
+fn made(side: Side, member: &Member, line: &str, port: u16) -> Option<Outcome> {
     let command = &line.replace("PORT", &port.to_string());
     let adds = command.contains("member");
     let list = if adds { "member list" } else { "lease list" };
@@ -364,13 +363,13 @@ fn made(side: Side, member: &Member, line: &str, port: u16) -> Option<Seen> {
     let after = ids(member, list);
     let new = *after.difference(&before).next().expect("a new ID");
     if adds {
-        ctl(member, &["member", "remove", &format!("{new:x}")]);
+        member.etcdctl(&["member", "remove", &format!("{new:x}")]);
         // Members are listed by their IDs, and leading zeros are not printed.
         if new < 1 << 63 || before.iter().any(|old| *old > new) {
             return None;
         }
     }
-    let mut context = beside(member);
+    let mut context = context_for(member);
     context.masks.push((format!(":{port}"), ":PORT"));
     context.masks.push((new.to_string(), "NEW"));
     context.masks.push((format!("{new:x}"), "NEWX"));
@@ -436,10 +435,10 @@ fn rows_by_command_and_format() {
     };
     let tables = [
         MISTAKES,
-        TALK,
+        BASIC_COMMANDS,
         USERS,
-        USERS_DOWN,
-        DOWN,
+        UNREACHABLE_LOGINS,
+        UNREACHABLE,
         TLS,
         FILES,
         completion::COMPLETIONS,

@@ -1,91 +1,51 @@
 //! Commands that change a cluster's leader, membership or alarms. Each side has its own cluster.
 
-use std::process::{Child, Output, Stdio};
+use std::process::Output;
 use std::time::Duration;
 
 use serde_json::Value;
-use testkit::Transcript;
+use testkit::{Transcript, ensure, eventually, wait_until};
 
-use super::side::{Context, Seen, Side, varint, without_terms};
-use super::{compare, compare_talk, wait_for};
-use crate::support::free_port;
+use super::{compare, compare_with_server};
+use crate::support::etcd::{Cluster, Plan};
+use crate::support::etcdctl::{Context, Outcome, varint, without_terms};
+use crate::support::member::Member;
+use crate::support::side::Side;
 
-/// The formats in which every change is told.
+/// The output formats to try for every change.
 const FORMATS: [&[&str]; 4] = [&[], &["-w", "json"], &["-w", "fields"], &["-w", "table"]];
 
-/// Two voters, and the place for a third.
-struct Cluster {
-    dir: tempfile::TempDir,
-    /// Ports for clients and for peers.
-    ports: [(u16, u16); 3],
-    members: Vec<Child>,
-    /// The ID of the third, also when the list of members has lost it.
+/// Runs etcdctl on a cluster of two voters and a planned third member, and masks its output.
+struct Session {
+    cluster: Cluster,
+    /// The ID of the third member, also after its removal.
     third: Option<u64>,
 }
 
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            // It may have ended by itself.
-            let _ = member.kill();
-            let _ = member.wait();
-        }
-    }
-}
-
-impl Cluster {
+impl Session {
     fn start() -> Self {
-        let mut cluster = Self {
-            dir: tempfile::tempdir().expect("a directory"),
-            ports: [(); 3].map(|()| (free_port(), free_port())),
-            members: Vec::new(),
-            third: None,
+        let plan = Plan {
+            // Otherwise members must have been connected for five seconds.
+            flags: &["--strict-reconfig-check=false"],
+            ..Plan::default()
         };
-        for at in 0..2 {
-            cluster.begin(at, 2, "new");
+        let mut cluster = Cluster::start(&[Side::peer(); 2], &plan);
+        cluster.plan_member(Side::peer());
+        Self {
+            cluster,
+            third: None,
         }
-        wait_for("a leader", || cluster.leader().is_some());
-        cluster
     }
 
     fn peer(&self, at: usize) -> String {
-        format!("http://127.0.0.1:{}", self.ports[at].1)
+        self.cluster.peer_url(at)
     }
 
     fn endpoint(&self, at: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[at].0)
+        format!("127.0.0.1:{}", self.cluster.members[at].client)
     }
 
-    fn begin(&mut self, at: usize, members: usize, state: &str) {
-        let client = format!("http://{}", self.endpoint(at));
-        let named: Vec<String> = (0..members)
-            .map(|at| format!("m{at}={}", self.peer(at)))
-            .collect();
-        let data = self.dir.path().join(format!("m{at}"));
-        // A member that was removed leaves its directory.
-        let _ = std::fs::remove_dir_all(&data);
-        let member = Side::peer()
-            .program("etcd")
-            .args([
-                format!("--name=m{at}"),
-                format!("--data-dir={}", data.display()),
-                format!("--listen-client-urls={client}"),
-                format!("--advertise-client-urls={client}"),
-                format!("--listen-peer-urls={}", self.peer(at)),
-                format!("--initial-advertise-peer-urls={}", self.peer(at)),
-                format!("--initial-cluster={}", named.join(",")),
-                format!("--initial-cluster-state={state}"),
-                // Members need not have known each other for five seconds.
-                "--strict-reconfig-check=false".into(),
-            ])
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("etcd starts");
-        self.members.push(member);
-    }
-
-    /// What etcdctl answers at a member in JSON; null if it does not.
+    /// etcdctl's JSON output for a member; null on failure.
     fn ask(&self, at: usize, words: &[&str]) -> Value {
         let output = Side::peer()
             .program("etcdctl")
@@ -96,7 +56,7 @@ impl Cluster {
         serde_json::from_slice(&output.stdout).unwrap_or_default()
     }
 
-    /// Which of the two voters leads, by what both say.
+    /// The leader, if both voters agree on it.
     fn leader(&self) -> Option<usize> {
         let status = [0, 1].map(|at| self.ask(at, &["endpoint", "status"])[0]["Status"].clone());
         let leads = |at: usize| {
@@ -134,8 +94,8 @@ impl Cluster {
         format!("{id:x}")
     }
 
-    /// Runs a command; members are called by what they are.
-    fn run(&self, side: Side, at: usize, words: &[&str], leader: usize) -> Seen {
+    /// Runs a command, and replaces members' names with their roles.
+    fn run(&self, side: Side, at: usize, words: &[&str], leader: usize) -> Outcome {
         let output = self.output(side, at, words);
         self.seen(&output, leader)
     }
@@ -148,8 +108,8 @@ impl Cluster {
             .expect("etcdctl runs")
     }
 
-    fn seen(&self, output: &Output, leader: usize) -> Seen {
-        let mut context = Context::new(self.dir.path());
+    fn seen(&self, output: &Output, leader: usize) -> Outcome {
+        let mut context = Context::new(self.cluster.home.path());
         let role = |name: &str| match name {
             "CLUSTER" => "CLUSTER",
             "M2" => "THIRD",
@@ -165,7 +125,7 @@ impl Cluster {
                 (varint(id), role),
             ]);
         }
-        for (at, (client, peer)) in self.ports.iter().enumerate() {
+        for (at, Member { client, peer, .. }) in self.cluster.members.iter().enumerate() {
             let (own, third) = (at == leader, at == 2);
             let [client_name, peer_name] = match (own, third) {
                 (true, _) => [":LEADER-CLIENT", ":LEADER-PEER"],
@@ -175,13 +135,13 @@ impl Cluster {
             context.masks.push((format!(":{client}"), client_name));
             context.masks.push((format!(":{peer}"), peer_name));
         }
-        // Names come with their numbers; elections may have taken more than one term.
+        // Names contain the member's index.
         context.masks.extend([
             (format!("m{leader}"), "LEADER"),
             (format!("m{}", 1 - leader), "FOLLOWER"),
         ]);
         let mut seen = context.seen(output);
-        // Members come in the order of their IDs, which are drawn.
+        // Members are sorted by their random IDs.
         let text = without_terms(&seen.stdout);
         let pieces = text.split(['\n', '{', '}', ',', '"']);
         // Short IDs are filled up with spaces.
@@ -194,60 +154,54 @@ impl Cluster {
     }
 }
 
-/// The life of a cluster, told by one side's etcdctl.
-fn life(side: Side) -> Transcript {
-    let mut cluster = Cluster::start();
+/// Changes a cluster's leader and members with one side's etcdctl.
+fn change_membership(side: Side) -> Transcript {
+    let mut session = Session::start();
     let mut told = Transcript::default();
     for format in FORMATS {
-        let mut tell = |what: &str, seen: Seen| told.add(format!("{what} {format:?}"), seen);
+        let mut tell = |what: &str, seen: Outcome| told.add(format!("{what} {format:?}"), seen);
         let with = |words: &[&'static str]| [words, format].concat();
-        let leader = cluster.leader().expect("it has one");
+        let leader = eventually("a leader", || {
+            session.leader().ok_or_else(|| session.cluster.logs())
+        });
         let follower = 1 - leader;
-        let id = cluster.id(follower);
+        let id = session.id(follower);
 
         let words = [&with(&["move-leader"])[..], &[&id]].concat();
         tell(
             "asked of a follower",
-            cluster.run(side, follower, &words, leader),
+            session.run(side, follower, &words, leader),
         );
-        tell("move-leader", cluster.run(side, leader, &words, leader));
-        wait_for("the lead to move", || cluster.leader() == Some(follower));
+        tell("move-leader", session.run(side, leader, &words, leader));
+        wait_until("the lead to move", || session.leader() == Some(follower));
         let (leader, follower) = (follower, leader);
 
-        let peer = format!("--peer-urls={}", cluster.peer(follower));
-        let id = cluster.id(follower);
+        let peer = format!("--peer-urls={}", session.peer(follower));
+        let id = session.id(follower);
         let words = [&with(&["member", "update"])[..], &[&id, &peer]].concat();
-        tell("member update", cluster.run(side, leader, &words, leader));
+        tell("member update", session.run(side, leader, &words, leader));
 
-        let peer = format!("--peer-urls={}", cluster.peer(2));
+        let peer = format!("--peer-urls={}", session.peer(2));
         let words = [&with(&["member", "add", "m2", "--learner"])[..], &[&peer]].concat();
-        tell("member add", cluster.run(side, leader, &words, leader));
-        let id = cluster.id(2);
-        cluster.third = u64::from_str_radix(&id, 16).ok();
+        tell("member add", session.run(side, leader, &words, leader));
+        let id = session.id(2);
+        session.third = u64::from_str_radix(&id, 16).ok();
         // In another format the reference crashes when it has promoted.
         let words = ["member", "promote", &id];
-        tell("too early", cluster.run(side, leader, &words, leader));
-        cluster.begin(2, 3, "existing");
-        let mut output = cluster.output(side, leader, &words);
-        // A learner that has not caught up is not promoted.
-        for _ in 0..300 {
-            if output.status.success() {
-                break;
-            }
-            std::thread::sleep(Duration::from_millis(100));
-            output = cluster.output(side, leader, &words);
-        }
-        assert!(output.status.success(), "{format:?}: {output:?}");
-        tell("member promote", cluster.seen(&output, leader));
-        tell("twice", cluster.run(side, leader, &words, leader));
+        tell("too early", session.run(side, leader, &words, leader));
+        session.cluster.join(leader, 2);
+        let output = eventually("the learner to catch up", || {
+            let output = session.output(side, leader, &words);
+            ensure(output.status.success(), format!("{output:?}")).map(|()| output)
+        });
+        tell("member promote", session.seen(&output, leader));
+        tell("twice", session.run(side, leader, &words, leader));
 
         let words = [&with(&["member", "remove"])[..], &[&id]].concat();
-        tell("member remove", cluster.run(side, leader, &words, leader));
-        let mut third = cluster.members.pop().expect("three run");
-        // It ends by itself when it hears that it was removed.
-        let _ = third.kill();
-        let _ = third.wait();
-        // An ID comes from the URLs and the second; one that was removed is not taken again.
+        tell("member remove", session.run(side, leader, &words, leader));
+        session.cluster.kill(2);
+        std::fs::remove_dir_all(session.cluster.dir(2)).expect("its data directory");
+        // An ID derives from the URLs and the current second, and a removed ID can't be reused.
         std::thread::sleep(Duration::from_millis(1100));
     }
     told
@@ -255,10 +209,10 @@ fn life(side: Side) -> Transcript {
 
 #[test]
 fn membership_and_leader_changes_match_the_reference() {
-    compare("membership", life).assert_contains("promoted in cluster");
+    compare("membership", change_membership).assert_contains("promoted in cluster");
 }
 
-/// A full database, in each format: `put` raises the alarm anew.
+/// A full database, in each format; `put` raises the alarm again.
 #[test]
 fn alarms_match_the_reference() {
     let mut table = String::from("etcdctl put a b\netcdctl put a b -w json\n");
@@ -282,5 +236,6 @@ fn alarms_match_the_reference() {
     ] {
         table += &format!("etcdctl {words}\n");
     }
-    compare_talk("alarms", &table, &["--quota-backend-bytes=1"]).assert_contains("alarm:NOSPACE");
+    compare_with_server("alarms", &table, &["--quota-backend-bytes=1"])
+        .assert_contains("alarm:NOSPACE");
 }

@@ -3,38 +3,16 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use testkit::Transcript;
 
-use super::Member;
-use super::side::{SIDES, Side};
-use crate::support::free_port;
-
-pub fn run(side: Side, program: &str, words: &[&str]) -> Output {
-    side.program(program)
-        .args(words)
-        .output()
-        .expect("the program runs")
-}
-
-pub fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-pub fn ctl(member: &Member, words: &[&str]) -> String {
-    let endpoint = format!("127.0.0.1:{}", member.client);
-    let words: Vec<&str> = ["--endpoints", &endpoint]
-        .into_iter()
-        .chain(words.iter().copied())
-        .collect();
-    let output = run(Side::peer(), "etcdctl", &words);
-    assert!(output.status.success(), "{words:?}: {output:?}");
-    text(&output.stdout)
-}
+use crate::support::etcdctl::{run, text};
+use crate::support::member::Member;
+use crate::support::side::{SIDES, Side};
 
 /// Puts a value that is too long for a command line.
 fn put(member: &Member, key: &str, value: &str) {
@@ -52,17 +30,11 @@ fn put(member: &Member, key: &str, value: &str) {
     assert!(process.wait().expect("it ends").success());
 }
 
-/// Asks a member to end, so that all is on the disk.
-pub fn end(member: &mut Member) {
-    testkit::signal(member.process.id(), "TERM");
-    let _ = member.process.wait();
-}
-
 /// A data directory with some history: compacted, with leases, several raft
 /// snapshots, and a saved snapshot beside it. No server runs any more.
 struct Source {
     dir: tempfile::TempDir,
-    /// What the member said of its hash, for revisions.
+    /// Revisions, and the hashes that the member reported for them.
     hashes: Vec<(i64, String)>,
     keys: String,
 }
@@ -79,25 +51,25 @@ impl Source {
         let mut member = Member::start(&["--snapshot-count", "20"]);
         for number in 0..60 {
             let (key, value) = (format!("/k/{}", number % 25), format!("v{number}"));
-            ctl(&member, &["put", &key, &value]);
+            member.etcdctl(&["put", &key, &value]);
         }
-        ctl(&member, &["del", "/k/3"]);
-        ctl(&member, &["put", "/k/3", "again"]);
-        ctl(&member, &["del", "/k/4"]);
-        ctl(&member, &["compaction", "40"]);
+        member.etcdctl(&["del", "/k/3"]);
+        member.etcdctl(&["put", "/k/3", "again"]);
+        member.etcdctl(&["del", "/k/4"]);
+        member.etcdctl(&["compaction", "40"]);
         let hashes: Vec<_> = [0, 45, 60]
             .into_iter()
             .map(|revision| {
                 let shown = format!("--rev={revision}");
-                let line = ctl(&member, &["endpoint", "hashkv", &shown]);
+                let line = member.etcdctl(&["endpoint", "hashkv", &shown]);
                 let hash = line.trim().rsplit(", ").next().unwrap_or_default();
                 (revision, hash.to_owned())
             })
             .collect();
-        let keys = ctl(&member, &["get", "", "--prefix"]);
+        let keys = member.etcdctl(&["get", "", "--prefix"]);
         let saved = dir.join("s.db").display().to_string();
-        ctl(&member, &["snapshot", "save", &saved]);
-        end(&mut member);
+        member.etcdctl(&["snapshot", "save", &saved]);
+        member.stop();
         fs::rename(member.dir.path().join("data"), dir.join("data")).expect("a directory");
         for segment in files(&dir.join("data/member/wal"), ".wal") {
             trim(&segment);
@@ -124,54 +96,6 @@ impl Source {
             .status();
         assert!(copied.expect("cp runs").success());
         copy
-    }
-}
-
-/// A server on a directory that was made for it.
-pub struct Server {
-    process: Child,
-    pub client: u16,
-}
-
-impl Server {
-    pub fn start(side: Side, data: &Path, more: &[&str]) -> Self {
-        let (client, peer) = (free_port(), free_port());
-        let log = data.with_extension("log");
-        let process = side
-            .program("etcd")
-            .arg("--data-dir")
-            .arg(data)
-            .args([
-                format!("--listen-client-urls=http://127.0.0.1:{client}"),
-                format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-                format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-                "--initial-advertise-peer-urls=http://localhost:2380".into(),
-            ])
-            .args(more)
-            .stdout(Stdio::null())
-            .stderr(fs::File::create(log).expect("a log"))
-            .spawn()
-            .expect("etcd starts");
-        Self { process, client }
-    }
-
-    pub fn ask(&self, words: &[&str]) -> String {
-        let endpoint = format!("127.0.0.1:{}", self.client);
-        let words: Vec<&str> = ["--endpoints", &endpoint, "--command-timeout=20s"]
-            .into_iter()
-            .chain(words.iter().copied())
-            .collect();
-        let output = run(Side::peer(), "etcdctl", &words);
-        assert!(output.status.success(), "{words:?}: {output:?}");
-        text(&output.stdout)
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -213,9 +137,9 @@ fn restored_snapshots_work_across_implementations() {
                 ],
             );
             assert!(restored.status.success(), "{restored:?}");
-            let server = Server::start(server, &data, &[]);
-            let keys = server.ask(&["get", "", "--prefix"]);
-            let hash = server.ask(&["endpoint", "hashkv"]);
+            let server = Member::open(server, &data, &[]);
+            let keys = server.etcdctl(&["get", "", "--prefix"]);
+            let hash = server.etcdctl(&["endpoint", "hashkv"]);
             let hash = hash
                 .trim()
                 .rsplit(", ")
@@ -223,7 +147,7 @@ fn restored_snapshots_work_across_implementations() {
                 .unwrap_or_default()
                 .to_owned();
             seen.push((
-                ids(&server.ask(&["member", "list", "-w", "json"])),
+                ids(&server.etcdctl(&["member", "list", "-w", "json"])),
                 hash,
                 keys,
             ));
@@ -310,7 +234,7 @@ fn a_database_without_members_can_be_restored() {
         let status = run(Side::peer(), "etcdutl", &["snapshot", "status", &made]);
         let line = text(&status.stdout);
         let words: Vec<&str> = line.trim().split(", ").collect();
-        // What two engines need for the same pairs differs.
+        // The two engines need different amounts of space for the same data.
         Transcript::of("hash, revision, keys", words[..words.len() - 1].join(", "))
     });
     seen.assert_contains(", ");
@@ -338,11 +262,15 @@ fn backups_run_with_force_new_cluster() {
                 ],
             );
             assert!(made.status.success(), "{made:?}");
-            let server = Server::start(Side::peer(), &data, &["--force-new-cluster"]);
-            assert_eq!(server.ask(&["get", "", "--prefix"]), expected, "{with_v3}");
-            let members = server.ask(&["member", "list"]);
+            let server = Member::open(Side::peer(), &data, &["--force-new-cluster"]);
+            assert_eq!(
+                server.etcdctl(&["get", "", "--prefix"]),
+                expected,
+                "{with_v3}"
+            );
+            let members = server.etcdctl(&["member", "list"]);
             assert_eq!(members.lines().count(), 1, "{members}");
-            assert_eq!(server.ask(&["put", "after", "it"]), "OK\n");
+            assert_eq!(server.etcdctl(&["put", "after", "it"]), "OK\n");
         }
     }
 }
@@ -430,16 +358,15 @@ fn storage_versions_migrate_up_and_down() {
     let server = {
         let (status, said) = migrate(&["--target-version", "3.5", "--force"]);
         assert_eq!(status, Some(0), "{said}");
-        Server::start(Side::peer(), &data, &[])
+        Member::open(Side::peer(), &data, &[])
     };
-    assert_eq!(server.ask(&["get", "", "--prefix"]), source.keys);
+    assert_eq!(server.etcdctl(&["get", "", "--prefix"]), source.keys);
     let in_use = migrate(&["--target-version", "3.6"]);
     assert_eq!(in_use.0, Some(1));
     assert!(in_use.1.contains("in use by a running etcd"), "{in_use:?}");
 }
 
-/// Changes a byte of a file, in place: a file that is cut and written anew goes to the
-/// disk when it is closed.
+/// Changes a byte in place. Truncating and rewriting the file would flush it to disk on close.
 fn flip(file: &Path, at: usize) {
     let file = fs::OpenOptions::new().read(true).write(true).open(file);
     let file = file.expect("the file");
@@ -478,7 +405,7 @@ fn position(file: &Path, wanted: &[u8]) -> usize {
         .expect("these bytes")
 }
 
-/// What is done to a data directory, and what must be said of it.
+/// A name, a damage to a data directory, and the expected message.
 type Damage = (&'static str, fn(&Path), &'static str);
 
 const DAMAGES: &[Damage] = &[
@@ -618,7 +545,7 @@ fn database_damage_is_located() {
     assert_eq!(cannot_look.status.code(), Some(2));
 }
 
-/// A restore that is killed leaves no directory that looks whole.
+/// A killed restore leaves no directory that appears complete.
 #[test]
 fn a_killed_restore_leaves_no_partial_data_directory() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -629,7 +556,7 @@ fn a_killed_restore_leaves_no_partial_data_directory() {
         for number in 0..60 {
             put(&member, &format!("/k/{number}"), &value);
         }
-        ctl(&member, &["snapshot", "save", &saved.display().to_string()]);
+        member.etcdctl(&["snapshot", "save", &saved.display().to_string()]);
     }
     let restore = |data: &Path, wal: &Path| {
         let mut command = Side::Ours.program("etcdutl");
@@ -648,6 +575,7 @@ fn a_killed_restore_leaves_no_partial_data_directory() {
     let started = Instant::now();
     let status = restore(&data, &wal).status();
     assert!(status.expect("it runs").success());
+    // This only spreads the kills over a restore; any moment must be safe.
     let whole = started.elapsed();
     let mut unfinished = 0;
     for step in 0..12 {
@@ -674,7 +602,8 @@ fn a_killed_restore_leaves_no_partial_data_directory() {
             assert!(report.status.success(), "step {step}: {report:?}");
         } else {
             unfinished += 1;
-            // What it left is in nobody's way, except a log that was there already.
+            // Its leftovers don't block a new restore, unless the WAL directory was already in
+            // place.
             let again = restore(&data, &wal).status().expect("it runs");
             assert!(again.success() || wal.exists(), "step {step}");
         }

@@ -166,8 +166,8 @@ etcdutl snapshot restore -h
 etcdutl defrag
 "#;
 
-/// A conversation with a member; each row sees what the rows before it did.
-pub const TALK: &str = r#"
+/// Commands for one member; each row sees the changes of the rows before it.
+pub const BASIC_COMMANDS: &str = r#"
 etcdctl put a b
 etcdctl get a
 etcdctl get a -w json
@@ -322,8 +322,8 @@ etcdctl en he
 etcdctl get b -wjson --hex=true
 "#;
 
-/// Nobody listens, or nobody listens there.
-pub const DOWN: &str = r#"
+/// Unreachable and wrong endpoints.
+pub const UNREACHABLE: &str = r#"
 etcdctl --endpoints 127.0.0.1:CLOSED get a
 etcdctl --endpoints 127.0.0.1:CLOSED put a b
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint health

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use super::offline::text;
+use crate::support::etcdctl::text;
 
-/// Command lines, and what is offered for the word at their end.
+/// Command lines, and the completions of their last word.
 const LINES: &[(&str, &[&str])] = &[
     ("etcdctl lea", &["lease"]),
     ("etcdctl snapshot ", &["restore", "save", "status"]),
@@ -18,7 +18,7 @@ const LINES: &[(&str, &[&str])] = &[
     ("kubectl get --output=yam", &["yaml"]),
 ];
 
-/// What bash takes apart, and an alias.
+/// Words that bash splits, and an alias.
 const IN_BASH: &[(&str, &[&str])] = &[
     (
         "kubectl get -o=jsonpath-",
@@ -144,7 +144,7 @@ fn fish_completes_with_our_script() {
         let mut words = Vec::new();
         for line in said.lines() {
             let (word, about) = line.split_once('\t').unwrap_or((line, ""));
-            // Values of flags say what they are.
+            // Flag values have descriptions.
             assert!(!about.is_empty() || word.contains("yaml"), "{line}");
             words.push(word.rsplit('=').next().expect("a word"));
         }
@@ -152,8 +152,7 @@ fn fish_completes_with_our_script() {
     }
 }
 
-/// zsh completes in its line editor alone, so another zsh types into it. Each wait ends
-/// when what is waited for is there.
+/// zsh only completes in its line editor, so another zsh types into it and waits for each result.
 const TYPE: &str = r#"zmodload zsh/zpty
 zpty inner zsh -f -i
 zpty -w inner "PS1=; autoload -U compinit; compinit -u -D; for file in ./*.zsh; do source \$file; done; echo REA''DY"

@@ -1,6 +1,6 @@
 //! Command lines for users, roles and authentication, in the format of `rows`.
 
-/// A conversation that ends with authentication enabled and disabled again.
+/// Commands that end by enabling authentication and disabling it again.
 pub const USERS: &str = r#"
 etcdctl auth status
 etcdctl auth status -w json
@@ -228,8 +228,8 @@ etcdctl --user root:pw auth disable
 etcdctl get a
 "#;
 
-/// Words before which there is nobody to ask.
-pub const USERS_DOWN: &str = r#"
+/// Commands that log in to an unreachable endpoint.
+pub const UNREACHABLE_LOGINS: &str = r#"
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms get a
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms endpoint health
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms snapshot save DIR/x.db

@@ -7,18 +7,21 @@ use std::fmt;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Stdio;
 
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript, wait_until};
 
-use super::{Member, SIDES, Side, beside, compare, free_port, run_table, wait_for};
-use crate::support::etcd::base64;
+use super::compare;
+use crate::support::endpoint::base64;
+use crate::support::etcdctl::{context_for, run_table};
+use crate::support::free_port;
+use crate::support::member::Member;
+use crate::support::side::{SIDES, Side};
 use rows::{COMMANDS, HISTORY, HTTP, WITHOUT};
 
 const ENABLED: &[&str] = &["--enable-v2"];
 
-/// What a member answered: the status, the headers that mean something, the body.
+/// A response: its status, relevant headers and body.
 #[derive(Debug, PartialEq)]
 pub struct Answer {
     status: u16,
@@ -36,7 +39,7 @@ impl fmt::Display for Answer {
     }
 }
 
-/// Asks as a row says.
+/// Sends the request that a row describes.
 pub fn ask(port: u16, row: &str) -> Answer {
     exchange(connect(port), port, row)
 }
@@ -44,7 +47,7 @@ pub fn ask(port: u16, row: &str) -> Answer {
 fn connect(port: u16) -> TcpStream {
     let stream = TcpStream::connect(("127.0.0.1", port)).expect("a member that listens");
     stream
-        .set_read_timeout(Some(Duration::from_secs(10)))
+        .set_read_timeout(Some(TIMEOUT))
         .expect("a timeout above zero");
     stream
 }
@@ -81,7 +84,7 @@ fn exchange(mut stream: impl Read + Write, port: u16, row: &str) -> Answer {
         .expect("a member that reads");
     let mut bytes = Vec::new();
     match stream.read_to_end(&mut bytes) {
-        // The end of TLS without its last word.
+        // The server closed TLS without a close_notify.
         Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => panic!("{row}: {error}"),
         _ => {}
     }
@@ -97,8 +100,8 @@ fn read(text: &str) -> Answer {
         .map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned()))
         .collect();
     let chunked = headers.iter().any(|(name, _)| name == "transfer-encoding");
-    // What says nothing about the API: times, how the body comes, and the log's index,
-    // which depends on when the leader said how late it is.
+    // Ignore times, framing, and the raft index, which depends on when the leader proposed a time
+    // sync.
     let dull = [
         "date",
         "content-length",
@@ -131,7 +134,7 @@ fn unchunk(mut text: &str) -> String {
     body
 }
 
-/// What a machine's load decides is masked: times, and the seconds that are left.
+/// Masks times and remaining TTLs.
 fn mask_times(text: &str) -> String {
     let mut text = text.to_owned();
     for name in ["\"expiration\":\"", "\"startTime\":\"", "\"uptime\":\""] {
@@ -146,7 +149,7 @@ fn mask_times(text: &str) -> String {
     without_ttl(&text)
 }
 
-/// Without the seconds that are left; that there is a limit still shows.
+/// Removes the values of TTLs, but keeps their field.
 fn without_ttl(text: &str) -> String {
     let mut parts = text.split("\"ttl\":");
     let mut masked = parts.next().unwrap_or_default().to_owned();
@@ -194,7 +197,7 @@ fn v2_commands_match_the_reference() {
         let endpoint = format!("http://127.0.0.1:{}", member.client);
         run_table(
             COMMANDS,
-            &beside(&member),
+            &context_for(&member),
             side,
             // The default timeouts are too short for bcrypt on a busy machine.
             &[
@@ -211,7 +214,7 @@ fn v2_commands_match_the_reference() {
 fn v2_commands_fail_when_the_v2_api_is_off() {
     for server in Side::available() {
         let member = Member::start_as(server, &[]);
-        let context = beside(&member);
+        let context = context_for(&member);
         let endpoint = format!("http://127.0.0.1:{}", member.client);
         let before: &[&str] = &["--endpoints", &endpoint];
         compare("v2-disabled", |side| {
@@ -221,7 +224,7 @@ fn v2_commands_fail_when_the_v2_api_is_off() {
     }
 }
 
-/// A command that is run for each change, and what it is told of the change.
+/// The command runs for each change, and gets its details in the environment.
 #[test]
 fn v2_exec_watch_matches_the_reference() {
     let seen = compare("v2-exec-watch", |side| {
@@ -254,71 +257,36 @@ fn v2_exec_watch_matches_the_reference() {
             .stderr(Stdio::null())
             .spawn()
             .expect("etcdctl starts");
-        let so_far = || std::fs::read_to_string(out.path()).expect("text");
+        let output = || std::fs::read_to_string(out.path()).expect("text");
         let changes: [&[&str]; 4] = [
             &["set", "/k/a", "1"],
             &["update", "/k/a", "two words"],
             &["rm", "/k/a"],
             &["set", "/other", "1"],
         ];
-        wait_for("the watch", || {
+        wait_until("the watch", || {
             let stats = ask(member.client, "GET /v2/stats/store").body;
             stats.contains("\"watchers\":1")
         });
         for (count, words) in changes.iter().enumerate() {
             change(words);
             let seen = (count + 1).min(3);
-            wait_for("the command to run", || {
-                so_far().matches("\n.\n").count() == seen
+            wait_until("the command to run", || {
+                output().matches("\n.\n").count() == seen
             });
         }
         // It may have ended by itself, which the comparison shows.
         let _ = watch.kill();
         let _ = watch.wait();
-        Transcript::of("exec-watch --recursive /k", so_far())
+        Transcript::of("exec-watch --recursive /k", output())
     });
     seen.assert_contains("ETCD_WATCH_ACTION=update");
 }
 
-/// A member on a directory that stays when it ends.
-struct Running(Child);
-
-impl Running {
-    fn start(side: Side, data: &Path, ports: (u16, u16)) -> Self {
-        let (client, peer) = ports;
-        let process = side
-            .program("etcd")
-            .arg("--data-dir")
-            .arg(data)
-            .args([
-                format!("--listen-client-urls=http://127.0.0.1:{client}"),
-                format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-                format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
-                format!("--initial-cluster=default=http://127.0.0.1:{peer}"),
-                "--enable-v2".into(),
-                // Often, so that the store comes from a snapshot and the log after it.
-                "--snapshot-count=10".into(),
-            ])
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("etcd starts");
-        let running = Self(process);
-        wait_for("a member", || {
-            TcpStream::connect(("127.0.0.1", client)).is_ok()
-                && ask(client, "GET /v2/keys?quorum=true").status == 200
-        });
-        running
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// Starts a member on `data`. It takes snapshots often, so that the store is rebuilt from a
+/// snapshot and the log after it.
+fn open(side: Side, data: &Path, ports: (u16, u16)) -> Member {
+    Member::open_at(side, data, ports, &["--enable-v2", "--snapshot-count=10"])
 }
 
 /// All that a member knows, without the seconds that are left.
@@ -339,7 +307,7 @@ fn contents(port: u16) -> Vec<String> {
     .iter()
     .map(|row| {
         let mut answer = ask(port, row);
-        // A start is a term more, and a change: the member says where it is.
+        // Each start raises the term, and the index too, because the member publishes its URLs.
         let counts = ["x-raft-term", "x-etcd-index"];
         answer
             .headers
@@ -359,8 +327,8 @@ fn index(port: u16) -> String {
     found.expect("an index").1.clone()
 }
 
-/// A directory with v2 data goes to the other side and back; nothing is lost and every
-/// answer stays the same, its expiry, its history and its index included.
+/// A directory with v2 data moves to the other implementation and back. All responses stay the
+/// same, including expiry, history and index.
 #[test]
 #[ignore = "needs upstream programs to open our files"]
 fn v2_data_moves_between_implementations() {
@@ -370,24 +338,19 @@ fn v2_data_moves_between_implementations() {
         let ports = (free_port(), free_port());
         let port = ports.0;
         let before = {
-            let _running = Running::start(first, &data, ports);
+            let _running = open(first, &data, ports);
             for row in HISTORY {
                 let answer = ask(port, row);
                 assert!(answer.status < 300, "{row}: {answer:?}");
             }
-            let begun = Instant::now();
-            while ask(port, "GET /v2/keys/short").status == 200 {
-                assert!(
-                    begun.elapsed() < Duration::from_secs(20),
-                    "it never expires"
-                );
-                std::thread::sleep(Duration::from_millis(100));
-            }
+            wait_until("the key to expire", || {
+                ask(port, "GET /v2/keys/short").status != 200
+            });
             (contents(port), index(port))
         };
         let after = {
-            let _running = Running::start(second, &data, ports);
-            // A member says again where it is: one more change.
+            let _running = open(second, &data, ports);
+            // The member publishes its URLs again, which is one more change.
             let changed = index(port).parse::<u64>().expect("a number");
             assert!(changed >= before.1.parse().expect("a number"));
             assert_eq!(before.0, contents(port));
@@ -396,7 +359,7 @@ fn v2_data_moves_between_implementations() {
             }
             contents(port)
         };
-        let _running = Running::start(first, &data, ports);
+        let _running = open(first, &data, ports);
         assert_eq!(after, contents(port));
     }
 }

@@ -6,10 +6,11 @@ use std::process::Output;
 
 use testkit::Transcript;
 
-use super::offline::{Server, ctl, end, run, text};
-use super::side::{SIDES, Side};
-use super::{Member, compare};
-use crate::support::name_server::{INSIDE, in_a_network, serve_names};
+use super::compare;
+use crate::support::etcdctl::{run, text};
+use crate::support::member::Member;
+use crate::support::name_server::{INSIDE, rerun_in_a_network_namespace, serve_names};
+use crate::support::side::{SIDES, Side};
 
 fn ctl2(side: Side, words: &[&str]) -> Output {
     side.program("etcdctl")
@@ -46,7 +47,7 @@ impl Source {
         let endpoint = format!("http://127.0.0.1:{}", member.client);
         for number in 0..30 {
             let (key, value) = (format!("/k/{}", number % 8), format!("v{number}"));
-            ctl(&member, &["put", &key, &value]);
+            member.etcdctl(&["put", &key, &value]);
             let key = format!("/two/{}", number % 7);
             let set = ctl2(
                 Side::peer(),
@@ -54,8 +55,8 @@ impl Source {
             );
             assert!(set.status.success(), "{set:?}");
         }
-        let v3 = ctl(&member, &["get", "", "--prefix"]);
-        end(&mut member);
+        let v3 = member.etcdctl(&["get", "", "--prefix"]);
+        member.stop();
         Self {
             data: member.dir.path().join("data"),
             _member: member,
@@ -72,17 +73,16 @@ impl Drop for Source {
     }
 }
 
-/// What a server says of a copy: the keys of API 2, those of API 3, and whether
-/// it takes new ones.
+/// Serves a backup, checks that it accepts writes, and returns its v2 and v3 keys.
 fn served(data: &Path, wal: &Path) -> (Vec<String>, String) {
     let wal = format!("--wal-dir={}", wal.display());
-    let server = Server::start(
+    let server = Member::open(
         Side::peer(),
         data,
         &["--force-new-cluster", "--enable-v2", &wal],
     );
-    let v3 = server.ask(&["get", "", "--prefix"]);
-    let members = server.ask(&["member", "list"]);
+    let v3 = server.etcdctl(&["get", "", "--prefix"]);
+    let members = server.etcdctl(&["member", "list"]);
     assert_eq!(members.lines().count(), 1, "{members}");
     let endpoint = format!("http://127.0.0.1:{}", server.client);
     let two = |words: &[&str]| {
@@ -96,7 +96,7 @@ fn served(data: &Path, wal: &Path) -> (Vec<String>, String) {
         .chain([sorted(&two(&["ls", "-r", "/"]))])
         .collect();
     assert_eq!(two(&["set", "/two/after", "it"]), "it\n");
-    assert_eq!(server.ask(&["put", "after", "it"]), "OK\n");
+    assert_eq!(server.etcdctl(&["put", "after", "it"]), "OK\n");
     (v2, v3)
 }
 
@@ -160,8 +160,8 @@ fn v2_backups_start_with_force_new_cluster() {
 #[test]
 fn v2_backups_find_the_wal_directory() {
     let mut member = Member::start(&["--enable-v2"]);
-    ctl(&member, &["put", "three", "3"]);
-    end(&mut member);
+    member.etcdctl(&["put", "three", "3"]);
+    member.stop();
     let data = member.dir.path().join("data").display().to_string();
     for side in Side::available() {
         let copy = member
@@ -172,8 +172,8 @@ fn v2_backups_find_the_wal_directory() {
         let words = ["backup", "--data-dir", &data, "--backup-dir", &to];
         let made = ctl2(side, &[&words[..], &["--with-v3"]].concat());
         assert!(made.status.success(), "{made:?}");
-        let server = Server::start(Side::peer(), &copy, &["--force-new-cluster"]);
-        assert_eq!(server.ask(&["get", "three"]), "three\n3\n");
+        let server = Member::open(Side::peer(), &copy, &["--force-new-cluster"]);
+        assert_eq!(server.etcdctl(&["get", "three"]), "three\n3\n");
     }
 }
 
@@ -190,8 +190,7 @@ fn backups_of_a_killed_member_have_its_last_write() {
         for value in ["first", "last"] {
             two(member.client, &["set", "/key", value]);
         }
-        member.process.kill().expect("it runs");
-        member.process.wait().expect("it ends");
+        member.kill();
         let data = format!("--data-dir={}", member.dir.path().join("data").display());
         let mut seen = Transcript::default();
         for flag in ["--with-v3=true", "--with-v3=false"] {
@@ -199,8 +198,8 @@ fn backups_of_a_killed_member_have_its_last_write() {
             let to = format!("--backup-dir={}", copy.display());
             let made = run(side, "etcdutl", &["backup", &data, &to, flag]);
             assert!(made.status.success(), "{made:?}");
-            let server = Server::start(side, &copy, &["--force-new-cluster", "--enable-v2"]);
-            server.ask(&["put", "ready", "yes"]);
+            let server = Member::open(side, &copy, &["--force-new-cluster", "--enable-v2"]);
+            server.etcdctl(&["put", "ready", "yes"]);
             seen.add(flag, two(server.client, &["get", "/key"]));
         }
         seen
@@ -262,7 +261,9 @@ fn v2_backup_errors_match_the_reference() {
 #[ignore = "needs `ip` and upstream etcdctl"]
 fn v2_commands_discover_endpoints_in_dns() {
     if std::env::var_os(INSIDE).is_none() {
-        in_a_network("etcd::etcdctl::v2_backup::v2_commands_discover_endpoints_in_dns");
+        rerun_in_a_network_namespace(
+            "etcd::etcdctl::v2_backup::v2_commands_discover_endpoints_in_dns",
+        );
         return;
     }
     let member = Member::start(&["--enable-v2"]);

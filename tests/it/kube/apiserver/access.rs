@@ -1,20 +1,22 @@
 //! Authentication, authorization, admission and auditing. The tables are in `access/`.
 
 use std::fs;
-use std::process::Command;
 use std::sync::Arc;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use kube_api::object::{self, list, text};
 use net::http::{Handler, ServerOptions};
 use net::tls;
 use regex_lite::Regex;
 use serde_json::{Value, json};
-use testkit::Transcript;
+use testkit::{Transcript, wait_until};
 
-use super::server::{Request, Server, Setup, Side};
 use super::{compare, rows};
-use crate::support::{Running, free_port, program};
+use crate::support::apiserver::{Request, Server, Setup};
+use crate::support::free_port;
+use crate::support::member::Member;
+use crate::support::side::Side;
 
 fn tables(names: &str) -> String {
     names
@@ -213,7 +215,7 @@ fn the_audit_log_matches_the_reference() {
         let mut transcript = rows::run(server, &tables("common audit"));
         let log = || fs::read_to_string(server.file("logs/audit.log")).expect("the log");
         // A watch's last event is written after its response has ended.
-        server.until(&Request::new("GET", "/livez", ""), &|_| {
+        wait_until("both watch events in the log", || {
             log().matches("\"verb\":\"watch\"").count() == 2
         });
         let varying = Regex::new("X509SHA256=[0-9a-f]+").expect("a pattern");
@@ -239,7 +241,9 @@ fn the_audit_log_matches_the_reference() {
                     ]
                     .map(|field| &event[field])
                 );
-                rows::mask(&varying.replace_all(&format!("{head} {tail}"), "X509"))
+                crate::support::apiserver::mask(
+                    &varying.replace_all(&format!("{head} {tail}"), "X509"),
+                )
             })
             .collect();
         lines.sort();
@@ -257,15 +261,8 @@ fn bad_access_settings_get_the_reference_errors() {
     write("pub", &made.signing_key.public_key_pem());
     write("key", &made.signing_key.serialize_pem());
     // The reference connects to etcd before it sets up admission.
-    let [url, peer] = [(); 2].map(|()| format!("http://127.0.0.1:{}", free_port()));
-    let etcd = format!(
-        "etcd --listen-client-urls={url} --advertise-client-urls={url} --listen-peer-urls={peer}"
-    );
-    let _etcd = Running::start(
-        Command::new(program())
-            .current_dir(&directory)
-            .args(etcd.split(' ')),
-    );
+    let etcd = Member::start_once(Side::Ours, &[]);
+    let url = crate::support::endpoint::url(etcd.client);
     let common = "--bind-address=127.0.0.1 --advertise-address=192.0.2.1 \
         --tls-cert-file=crt --tls-private-key-file=key --service-account-issuer=https://k \
         --service-account-key-file=pub --service-account-signing-key-file=key";
@@ -277,13 +274,9 @@ fn bad_access_settings_get_the_reference_errors() {
             for row in tables("errors").lines().filter(|row| !row.starts_with('#')) {
                 let (flags, file) = row.split_once(" | ").unwrap_or((row, ""));
                 write("f", file);
-                let mut command = Command::new(match side {
-                    Side::Theirs => testkit::built::reference("k1.37/kube-apiserver"),
-                    Side::Ours => program(),
-                });
+                let mut command = crate::support::apiserver::command(side);
                 command
                     .current_dir(&directory)
-                    .args((side == Side::Ours).then_some("kube-apiserver"))
                     .args(common.split(' ').chain(flags.split(' ')))
                     .arg(format!("--etcd-servers={url}"))
                     .arg(format!("--secure-port={}", free_port()));

@@ -3,7 +3,8 @@
 use serde_json::json;
 
 use super::rows;
-use super::server::{Request, Server, Setup, Side};
+use crate::support::apiserver::{Request, Server, Setup};
+use crate::support::side::Side;
 
 const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 

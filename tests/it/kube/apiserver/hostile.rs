@@ -1,6 +1,7 @@
 //! Hostile requests get a `Status`, within bounded CPU time and memory.
 
-use super::server::{Request, Server, Setup, Side};
+use crate::support::apiserver::{Request, Server, Setup};
+use crate::support::side::Side;
 
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 const MAP: &str = "/api/v1/namespaces/default/configmaps/a?fieldManager=m";

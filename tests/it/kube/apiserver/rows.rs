@@ -19,19 +19,14 @@
 //! An answer has the status, the headers that matter and the body. UIDs, times and resource
 //! versions are masked, and `managedFields` is left out unless `show` names it.
 
-use std::sync::LazyLock;
-use std::time::{Duration, Instant};
-
-use base64::{Engine as _, engine::general_purpose::STANDARD};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use kube_api::jsonpath::{self, JsonPath};
 use regex_lite::Regex;
 use serde_json::Value;
 use testkit::Transcript;
 
-use super::server::{Request, Response, Server};
-
-/// How long `until` waits before it records the wrong answer.
-const UNTIL_TIMEOUT: Duration = Duration::from_secs(30);
+use crate::support::apiserver::{Request, Response, Server, mask};
 
 /// The text of `apiserver/NAME.rows`.
 pub fn read(name: &str) -> String {
@@ -111,16 +106,17 @@ fn request(head: &str, options: &Options<'_>) -> Request {
 fn ask(server: &Server, request: &Request, options: &Options<'_>) -> (Response, String) {
     let events = values(options, "events").next();
     let lines = events.map_or(usize::MAX, |count| count.parse().expect("a number"));
-    let deadline = Instant::now() + UNTIL_TIMEOUT;
-    loop {
+    let polled = testkit::poll(|| {
         let response = server.send_for_lines(request, lines);
         let directory = server.file("").display().to_string();
         let answer = describe(&response, options).replace(&directory, "");
-        if values(options, "until").all(|text| answer.contains(text)) || Instant::now() > deadline {
-            return (response, answer);
+        match values(options, "until").all(|text| answer.contains(text)) {
+            true => Ok((response, answer)),
+            false => Err(Box::new((response, answer))),
         }
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    });
+    // After a timeout, the comparison shows the wrong answer.
+    polled.unwrap_or_else(|last| *last)
 }
 
 /// A response as it is recorded. `options` are those of a row, such as `("show", "spec")`.
@@ -203,25 +199,4 @@ fn find(document: &Value, path: &str) -> Vec<Value> {
 
 fn text_at(document: &Value, path: &str) -> String {
     find(document, path).iter().map(jsonpath::to_text).collect()
-}
-
-/// Replaces what varies between runs. Times before 2021 are kept, so that rows can use them.
-pub fn mask(text: &str) -> String {
-    static MASKS: LazyLock<[(&str, Regex, &str); 4]> = LazyLock::new(|| {
-        [
-            ("-4", r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
-            ("Z", r"20(2[1-9]|[3-9]\d)-\d\d-\d\dT[\d:.]+Z", "TIME"),
-            ("resourceV", r#"(resourceVersion\\*"?: ?\\*")\d+"#, "${1}RV"),
-            ("continue", r#"(continue"?: ?"?)ey[\w-]+"#, "${1}TOKEN"),
-        ]
-        .map(|(hint, pattern, word)| (hint, Regex::new(pattern).expect("a pattern"), word))
-    });
-    let mut text = text.to_owned();
-    for (hint, pattern, word) in MASKS.iter() {
-        // Searching for the hint is much faster than matching.
-        if text.contains(hint) {
-            text = pattern.replace_all(&text, *word).into();
-        }
-    }
-    text
 }

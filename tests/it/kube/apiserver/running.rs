@@ -2,9 +2,10 @@
 
 use net::tls::{self, Trust};
 use serde_json::json;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::server::{Request, Server, Setup, Side};
+use crate::support::apiserver::{Request, Server, Setup};
+use crate::support::side::Side;
 
 const SERVICE: &str = "/api/v1/namespaces/default/services/kubernetes";
 const ENDPOINTS: &str = "/api/v1/namespaces/default/endpoints/kubernetes";

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use testkit::Transcript;
 
 use super::rows;
-use super::server::{Request, Server, Setup};
+use crate::support::apiserver::{Request, Server, Setup};
 
 const DEFINITION: &str = "CustomResourceDefinition";
 const TABLES: [&str; 6] = [
@@ -218,7 +218,7 @@ fn mask(text: &str) -> String {
     static ALLOCATED: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r"\b(10\.(9[6-9]|1[01]\d)\.\d+\.\d+|3[0-2]\d{3})\b").expect("a pattern")
     });
-    let text = rows::mask(text);
+    let text = crate::support::apiserver::mask(text);
     // Searching for these is much faster than matching.
     if ["10.", "30", "31", "32"]
         .iter()

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use testkit::Transcript;
 
 use super::rows;
-use super::server::{ADMIN, Request, Server, Setup, Side};
+use crate::support::apiserver::{ADMIN, Request, Server, Setup};
+use crate::support::side::Side;
 
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 

@@ -1,22 +1,24 @@
 //! The controllers behind quotas and token Secrets, with their own service accounts.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use testkit::wait_until;
 
-use super::Cluster;
+use crate::support::control_plane::ControlPlane;
 
-fn run(cluster: &Cluster, line: &str) -> String {
+fn run(cluster: &ControlPlane, line: &str) -> String {
     cluster.ok("k1.37", &line.split(' ').collect::<Vec<_>>())
 }
 
-fn expect(cluster: &Cluster, line: &str, text: &str) {
-    cluster.until(&format!("{line}: {text}"), |cluster| {
+fn expect(cluster: &ControlPlane, line: &str, text: &str) {
+    wait_until(&format!("{line}: {text}"), || {
         run(cluster, line).contains(text)
     });
 }
 
 #[test]
 fn controllers_count_quotas_and_fill_token_secrets() {
-    let cluster = &Cluster::start();
+    let cluster = &ControlPlane::start();
     let used = |text| expect(cluster, "get quota q -o jsonpath={.status.used}", text);
     run(cluster, "run first --image=nginx");
     run(
@@ -32,7 +34,7 @@ fn controllers_count_quotas_and_fill_token_secrets() {
     );
     // Retries don't rewrite the status.
     let failure = || run(cluster, "get rs -o jsonpath={.items[0].status.conditions}");
-    cluster.until("a stable condition", |_| {
+    wait_until("a stable condition", || {
         let first = failure();
         first.contains("exceeded quota") && (0..20).all(|_| failure() == first)
     });

@@ -2,13 +2,14 @@
 
 use base64::Engine as _;
 use rcgen::{CertificateParams, DnType, KeyPair};
+use testkit::wait_until;
 
-use super::Cluster;
+use crate::support::control_plane::ControlPlane;
 
 const VERSION: &str = "k1.37";
 
 /// A request's manifest; its key is written to `NAME.key`.
-fn manifest(cluster: &Cluster, name: &str, organization: &str, more: &str) -> String {
+fn manifest(cluster: &ControlPlane, name: &str, organization: &str, more: &str) -> String {
     let key = KeyPair::generate().expect("a key");
     let mut params = CertificateParams::new(Vec::new()).expect("no names");
     params.distinguished_name = rcgen::DistinguishedName::new();
@@ -28,14 +29,14 @@ fn manifest(cluster: &Cluster, name: &str, organization: &str, more: &str) -> St
     )
 }
 
-fn state(cluster: &Cluster, name: &str) -> String {
+fn state(cluster: &ControlPlane, name: &str) -> String {
     let row = cluster.ok(VERSION, &["get", "csr", name, "--no-headers"]);
     row.split_whitespace().last().unwrap_or_default().to_owned()
 }
 
 #[test]
 fn an_approved_request_becomes_a_user() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let file = manifest(&cluster, "ada", "ops", "  expirationSeconds: 3600\n");
     cluster.ok(VERSION, &["create", "-f", &file]);
     assert_eq!(state(&cluster, "ada"), "Pending");
@@ -43,8 +44,8 @@ fn an_approved_request_becomes_a_user() {
         cluster.ok(VERSION, &["certificate", "approve", "ada"]),
         "certificatesigningrequest.certificates.k8s.io/ada approved"
     );
-    cluster.until("the certificate is issued", |c| {
-        state(c, "ada") == "Approved,Issued"
+    wait_until("the certificate is issued", || {
+        state(&cluster, "ada") == "Approved,Issued"
     });
     let since = "jsonpath={.status.conditions[0].lastTransitionTime}";
     assert!(
@@ -84,7 +85,7 @@ fn an_approved_request_becomes_a_user() {
         VERSION,
         &["create", "rolebinding", "see", "--role=see", "--group=ops"],
     );
-    cluster.until("the group's rights are the user's", |_| {
+    wait_until("the group's rights are the user's", || {
         ada(&["get", "pods"]) == "No resources found in default namespace.\n"
     });
     // It is valid for about the hour that was requested.
@@ -100,7 +101,7 @@ fn an_approved_request_becomes_a_user() {
 
 #[test]
 fn unapproved_or_invalid_requests_get_no_certificate() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let file = manifest(&cluster, "eve", "ops", "");
     cluster.ok(VERSION, &["create", "-f", &file]);
     cluster.ok(VERSION, &["certificate", "deny", "eve"]);
@@ -117,8 +118,8 @@ fn unapproved_or_invalid_requests_get_no_certificate() {
     let serving = cluster.write("serving.yaml", &text.replace("client auth", "server auth"));
     cluster.ok(VERSION, &["create", "-f", &serving]);
     cluster.ok(VERSION, &["certificate", "approve", "serving"]);
-    cluster.until("the signer says why it does not sign", |c| {
-        state(c, "serving") == "Approved,Failed"
+    wait_until("the signer says why it does not sign", || {
+        state(&cluster, "serving") == "Approved,Failed"
     });
     let why = "jsonpath={.status.conditions[?(@.type==\"Failed\")].message}";
     assert_eq!(

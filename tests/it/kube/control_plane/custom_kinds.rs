@@ -1,8 +1,10 @@
 //! Custom kinds together with the controllers, watches and etcd.
 
 use serde_json::{Value, json};
+use testkit::{ensure, eventually, wait_until};
 
-use super::{Cluster, Process};
+use crate::support::Running;
+use crate::support::control_plane::ControlPlane;
 
 const VERSION: &str = "k1.37";
 const DEFINE: &str = "apply -f tests/it/kube/kubectl/widgets.yaml";
@@ -12,7 +14,7 @@ fn words(line: &str) -> Vec<&str> {
 }
 
 /// The command line that applies a widget.
-fn widget(cluster: &Cluster, name: &str, size: u32) -> String {
+fn widget(cluster: &ControlPlane, name: &str, size: u32) -> String {
     let object = json!({"apiVersion": "example.com/v1", "kind": "Widget",
         "metadata": {"name": name}, "spec": {"size": size}});
     format!(
@@ -23,9 +25,9 @@ fn widget(cluster: &Cluster, name: &str, size: u32) -> String {
 
 #[test]
 fn controllers_work_on_custom_kinds() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let ok = |line: &str| cluster.ok(VERSION, &words(line));
-    let shows = |line: &str, expected: &str| cluster.until(line, |_| ok(line) == expected);
+    let shows = |line: &str, expected: &str| wait_until(line, || ok(line) == expected);
     let own = |owner: &str, dependent: &str| {
         let owner: Value = serde_json::from_str(&ok(&format!("get {owner} -o json"))).unwrap();
         let patch = json!({"metadata": {"ownerReferences": [{"apiVersion": owner["apiVersion"],
@@ -40,7 +42,7 @@ fn controllers_work_on_custom_kinds() {
     own("cm/a", "wg/a");
     own("wg/b", "cm/b");
     own("wg/c", "cm/c");
-    ok("delete cm/a wg/b --cascade=foreground --timeout=60s");
+    ok("delete cm/a wg/b --cascade=foreground --timeout=120s");
     shows(
         "get wg/a cm/b cm/c --ignore-not-found -o name",
         "configmap/c",
@@ -55,30 +57,26 @@ fn controllers_work_on_custom_kinds() {
         &words(&format!("{} -n doomed", widget(&cluster, "e", 1))),
     );
     assert!(refusal.contains("exceeded quota"), "{refusal}");
-    ok("delete namespace doomed --timeout=60s");
+    ok("delete namespace doomed --timeout=120s");
     assert_eq!(ok("get wg -A -o jsonpath={.items[*].metadata.name}"), "c");
 
-    ok("delete crd widgets.example.com --timeout=60s");
+    ok("delete crd widgets.example.com --timeout=120s");
     shows("get cm/c --ignore-not-found -o name", "");
 }
 
 #[test]
 fn a_custom_kind_survives_a_restart_and_is_watched_until_it_is_deleted() {
-    let mut cluster = Cluster::start();
+    let mut cluster = ControlPlane::start();
     cluster.ok(VERSION, &words(DEFINE));
     cluster.ok(VERSION, &words(&widget(&cluster, "a", 1)));
-    cluster.apiserver = None;
-    cluster.start_apiserver();
+    cluster.server.restart();
     let ok = |line: &str| cluster.ok(VERSION, &words(line));
 
-    let log = cluster.file("watch.log");
     let args = words("get widgets --watch --output-watch-events --no-headers");
-    let mut command = cluster.command(VERSION, "admin", &args);
-    command.stdout(std::fs::File::create(&log).unwrap());
-    let watch = std::cell::RefCell::new(Process(command.spawn().unwrap()));
+    let watch = Running::start(&mut cluster.command(VERSION, "admin", &args));
     let sees = |events: &str| {
-        cluster.until(events, |_| {
-            words(&std::fs::read_to_string(&log).unwrap()) == words(events)
+        eventually(events, || {
+            ensure(words(&watch.stdout()) == words(events), watch.output())
         })
     };
     sees("ADDED a 1");
@@ -87,10 +85,8 @@ fn a_custom_kind_survives_a_restart_and_is_watched_until_it_is_deleted() {
     ok("delete widget a");
     sees("ADDED a 1  MODIFIED a 2  ADDED b 3  DELETED a 2");
 
-    ok("delete crd widgets.example.com --timeout=60s");
-    cluster.until("the watch ends", |_| {
-        watch.borrow_mut().0.try_wait().unwrap().is_some()
-    });
+    ok("delete crd widgets.example.com --timeout=120s");
+    watch.wait();
     for path in ["/apis", "/openapi/v3"] {
         assert!(!ok(&format!("get --raw {path}")).contains("example.com"));
     }

@@ -1,6 +1,6 @@
 //! Immutable fields, and the errors that kubectl shows for them.
 
-use super::Cluster;
+use crate::support::control_plane::ControlPlane;
 
 const SHOP: &str = "
 apiVersion: apps/v1
@@ -21,7 +21,7 @@ spec:
 
 #[test]
 fn immutable_fields_cannot_be_changed() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let ok = |args: &[&str]| cluster.ok("k1.37", args);
     let shop = cluster.write("shop.yaml", SHOP);
     assert_eq!(ok(&["apply", "-f", &shop]), "statefulset.apps/shop created");
@@ -55,7 +55,7 @@ fn immutable_fields_cannot_be_changed() {
     ] {
         assert!(found.contains(said), "{found}");
     }
-    // A type takes along what only it needs.
+    // Changing the type drops the fields that only the old type uses.
     for kind in ["ClusterIP", "LoadBalancer", "NodePort", "ClusterIP"] {
         let patch = format!(r#"{{"spec":{{"type":"{kind}"}}}}"#);
         ok(&["patch", "svc", "s", "-p", &patch]);

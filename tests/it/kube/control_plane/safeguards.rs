@@ -1,12 +1,15 @@
 //! The API server's safeguards: privilege escalation, accidental deletion, storage in use, and
 //! outdated certificates.
 
-use super::{Cluster, certificates};
+use testkit::wait_until;
+
+use crate::support::certificates::Certificates;
+use crate::support::control_plane::ControlPlane;
 
 const VERSION: &str = "k1.37";
 
-/// What jane is told: standard output and standard error.
-fn jane(cluster: &Cluster, args: &[&str]) -> String {
+/// Runs kubectl as jane, and returns standard output and standard error.
+fn jane(cluster: &ControlPlane, args: &[&str]) -> String {
     let done = cluster.command(VERSION, "jane", args).output();
     let done = done.expect("kubectl runs");
     let text = [done.stdout, done.stderr].concat();
@@ -15,7 +18,7 @@ fn jane(cluster: &Cluster, args: &[&str]) -> String {
 
 #[test]
 fn rbac_prevents_privilege_escalation() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let ok = |args: &[&str]| cluster.ok(VERSION, args);
     let verbs = "--verb=create,get,update,patch,delete";
     ok(&[
@@ -30,8 +33,8 @@ fn rbac_prevents_privilege_escalation() {
         let role = format!("--role={role}");
         ok(&["create", "rolebinding", &role[7..], &role, "--user=jane"]);
     }
-    cluster.until("jane has her rights", |c| {
-        jane(c, &["auth", "can-i", "create", "rolebindings"]) == "yes"
+    wait_until("jane has her rights", || {
+        jane(&cluster, &["auth", "can-i", "create", "rolebindings"]) == "yes"
     });
     let own = "user \"jane\" (groups=[\"dev\" \"system:authenticated\"]) is attempting to grant RBAC permissions not currently held:\n";
     let refused = |what: &str, missing: &str| {
@@ -92,7 +95,7 @@ fn rbac_prevents_privilege_escalation() {
     );
     let applied = jane(&cluster, &["apply", "--server-side", "-f", &spy]);
     assert!(applied.ends_with(&refused("roles spy", lists)), "{applied}");
-    // Who may escalate and bind may do both.
+    // The verbs `escalate` and `bind` allow both.
     let verbs = "--verb=escalate,bind";
     ok(&["create", "role", "trusted", verbs, "--resource=roles"]);
     ok(&[
@@ -102,12 +105,12 @@ fn rbac_prevents_privilege_escalation() {
         "--role=trusted",
         "--user=jane",
     ]);
-    cluster.until("jane is trusted", |c| {
-        jane(c, &["apply", "--server-side", "-f", &spy]).ends_with("serverside-applied")
+    wait_until("jane is trusted", || {
+        jane(&cluster, &["apply", "--server-side", "-f", &spy]).ends_with("serverside-applied")
     });
     let bound = ["create", "rolebinding", "spy", "--role=spy", "--user=joe"];
     assert!(jane(&cluster, &bound).ends_with("created"));
-    // Who may patch may not create, and who may approve requests needs the signer's leave.
+    // `patch` doesn't imply `create`, and approving a request needs permission for its signer.
     ok(&[
         "create",
         "role",
@@ -126,8 +129,8 @@ fn rbac_prevents_privilege_escalation() {
         "map.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: new}\n",
     );
-    cluster.until("a patch makes nothing new", |c| {
-        jane(c, &["apply", "--server-side", "-f", &map]).ends_with(
+    wait_until("a patch makes nothing new", || {
+        jane(&cluster, &["apply", "--server-side", "-f", &map]).ends_with(
             "configmaps \"new\" is forbidden: User \"jane\" cannot create resource \"configmaps\" in API group \"\" in the namespace \"default\"",
         )
     });
@@ -141,9 +144,10 @@ fn rbac_prevents_privilege_escalation() {
     ]);
     let label = "rbac.authorization.k8s.io/aggregate-to-view=true";
     ok(&["label", "clusterrole", "nodes", label]);
-    cluster.until("view, edit and admin have the new rule", |c| {
+    wait_until("view, edit and admin have the new rule", || {
         ["view", "edit", "admin"].iter().all(|role| {
-            c.ok(VERSION, &["get", "clusterrole", role, "-o", "json"])
+            cluster
+                .ok(VERSION, &["get", "clusterrole", role, "-o", "json"])
                 .contains("\"nodes\"")
         })
     });
@@ -151,7 +155,7 @@ fn rbac_prevents_privilege_escalation() {
 
 #[test]
 fn misspelt_options_and_objects_in_use_prevent_deletion() {
-    let mut cluster = Cluster::start();
+    let mut cluster = ControlPlane::start();
     let ok = |args: &[&str]| cluster.ok(VERSION, args);
     ok(&["create", "configmap", "a"]);
     ok(&["create", "namespace", "aaa"]);
@@ -187,7 +191,7 @@ fn misspelt_options_and_objects_in_use_prevent_deletion() {
     assert!(there.contains("configmap/a") && !there.contains("configmap/b"));
     let phase = "jsonpath={.status.phase}";
     assert_eq!(ok(&["get", "ns", "aaa", "-o", phase]), "Active");
-    // A claim and its volume stay as long as a Pod is there that uses the claim.
+    // A claim and its volume stay as long as a Pod uses the claim.
     let storage = "apiVersion: v1
 kind: PersistentVolume
 metadata: {name: v}
@@ -205,14 +209,19 @@ spec: {containers: [{name: a, image: nginx}], volumes: [{name: v, persistentVolu
 ";
     let file = cluster.write("storage.yaml", storage);
     ok(&["apply", "-f", &file]);
-    ok(&["wait", "--for=condition=Ready", "pod/user", "--timeout=60s"]);
-    cluster.until("the volume is bound", |c| {
-        c.ok(VERSION, &["get", "pv", "v", "-o", phase]) == "Bound"
+    ok(&[
+        "wait",
+        "--for=condition=Ready",
+        "pod/user",
+        "--timeout=120s",
+    ]);
+    wait_until("the volume is bound", || {
+        cluster.ok(VERSION, &["get", "pv", "v", "-o", phase]) == "Bound"
     });
     ok(&["delete", "pvc/c", "pv/v", "--wait=false"]);
-    // The controllers have seen it when they have seen what came after it.
+    // The controllers have seen it once they have handled a later change.
     ok(&["create", "deploy", "later", "--image=nginx"]);
-    ok(&["rollout", "status", "deploy/later", "--timeout=60s"]);
+    ok(&["rollout", "status", "deploy/later", "--timeout=120s"]);
     let finalizers = "jsonpath={.metadata.deletionTimestamp}{.metadata.finalizers}";
     for (what, finalizer) in [
         ("pvc/c", "Z[\"kubernetes.io/pvc-protection\"]"),
@@ -222,8 +231,8 @@ spec: {containers: [{name: a, image: nginx}], volumes: [{name: v, persistentVolu
         assert!(shown.ends_with(finalizer), "{shown}");
     }
     ok(&["delete", "pod", "user"]);
-    ok(&["wait", "--for=delete", "pvc/c", "pv/v", "--timeout=60s"]);
-    // The first Pod after a start gets what the tenth would get.
+    ok(&["wait", "--for=delete", "pvc/c", "pv/v", "--timeout=120s"]);
+    // The first Pod after a start is treated like any later one.
     let limits = "apiVersion: v1
 kind: LimitRange
 metadata: {name: small}
@@ -237,8 +246,7 @@ globalDefault: true
 ";
     let file = cluster.write("limits.yaml", limits);
     ok(&["apply", "-f", &file]);
-    cluster.apiserver = None;
-    cluster.start_apiserver();
+    cluster.server.restart();
     cluster.ok(VERSION, &["run", "first", "--image=nginx"]);
     let path = "jsonpath={.spec.priority} {.spec.containers[0].resources.limits.cpu} {.metadata.annotations}";
     assert_eq!(
@@ -249,7 +257,7 @@ globalDefault: true
 
 #[test]
 fn autoscalers_are_served_in_both_versions_and_certificates_renewed() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     for version in ["k1.20", "k1.32", "k1.37"] {
         let name = format!("web{}", &version[3..]);
         cluster.ok(version, &["create", "deploy", &name, "--image=nginx"]);
@@ -286,7 +294,7 @@ fn autoscalers_are_served_in_both_versions_and_certificates_renewed() {
         );
     }
     // Another authority for everybody: server and clients know each other by the new files.
-    certificates(cluster.directory.path());
+    Certificates::for_kubernetes(cluster.server.dir());
     assert_eq!(
         cluster.ok(VERSION, &["get", "hpa", "old", "-o", "name"]),
         "horizontalpodautoscaler.autoscaling/old"

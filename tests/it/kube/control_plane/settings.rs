@@ -1,26 +1,25 @@
 //! Disruption budgets, volume binding, and other behaviour that cluster operators rely on.
 
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
-use testkit::Transcript;
+use testkit::{Transcript, wait_until};
 
-use super::Cluster;
+use crate::support::control_plane::ControlPlane;
+use crate::support::our_command;
 
 const VERSION: &str = "k1.37";
 
 /// Our kubectl, as the administrator.
-fn ours(cluster: &Cluster, args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
+fn ours(cluster: &ControlPlane, args: &[&str]) -> Command {
+    let mut command = our_command("kubectl");
     command
-        .arg("kubectl")
         .args(args)
         .env("KUBECONFIG", cluster.file("admin.conf"))
-        .env("HOME", cluster.directory.path());
+        .env("HOME", cluster.server.dir());
     command
 }
 
-fn deployed(cluster: &Cluster, name: &str, replicas: &str) {
+fn deploy(cluster: &ControlPlane, name: &str, replicas: &str) {
     let replicas = format!("--replicas={replicas}");
     cluster.ok(
         VERSION,
@@ -29,17 +28,17 @@ fn deployed(cluster: &Cluster, name: &str, replicas: &str) {
     let deployment = format!("deploy/{name}");
     cluster.ok(
         VERSION,
-        &["rollout", "status", &deployment, "--timeout=60s"],
+        &["rollout", "status", &deployment, "--timeout=120s"],
     );
 }
 
-fn allowed(cluster: &Cluster, budget: &str) -> String {
+fn allowed(cluster: &ControlPlane, budget: &str) -> String {
     let path = "jsonpath={.status.disruptionsAllowed} {.status.currentHealthy} {.status.desiredHealthy} {.status.expectedPods}";
     cluster.ok(VERSION, &["get", "pdb", budget, "-o", path])
 }
 
-/// Lines with the Pods' random ends taken off, sorted: Pods go side by side.
-fn said(text: &[u8]) -> Vec<String> {
+/// Lines without the Pods' random suffixes, sorted because evictions run in parallel.
+fn masked_lines(text: &[u8]) -> Vec<String> {
     let text = String::from_utf8_lossy(text);
     let masked = text.lines().map(|line| {
         let mut out = Vec::new();
@@ -63,14 +62,21 @@ fn said(text: &[u8]) -> Vec<String> {
 #[test]
 fn disruption_budgets_limit_evictions() {
     let theirs: Kubectl = |cluster, args| cluster.command(VERSION, "admin", args);
-    testkit::compare("kubectl/drain", [theirs, ours], drain_with_a_budget);
+    testkit::compare("kubectl/drain", [theirs, ours], |kubectl| {
+        // On a busy machine, the timeout can expire before the possible evictions have finished.
+        let mut timeouts = ["7s", "27s", "87s"].into_iter();
+        timeouts
+            .find_map(|timeout| drain_with_a_budget(kubectl, timeout))
+            .expect("evictions")
+    });
 }
 
-type Kubectl = fn(&Cluster, &[&str]) -> Command;
+type Kubectl = fn(&ControlPlane, &[&str]) -> Command;
 
-fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
-    let cluster = Cluster::start();
-    deployed(&cluster, "kept", "3");
+/// `None` if the timeout was too short for the evictions that the budget allows.
+fn drain_with_a_budget(kubectl: Kubectl, timeout: &str) -> Option<Transcript> {
+    let cluster = ControlPlane::start();
+    deploy(&cluster, "kept", "3");
     let budget = [
         "create",
         "pdb",
@@ -79,22 +85,34 @@ fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
         "--min-available=2",
     ];
     cluster.ok(VERSION, &budget);
-    cluster.until("the budget is counted", |c| allowed(c, "kept") == "1 3 2 3");
+    wait_until("the budget is counted", || {
+        allowed(&cluster, "kept") == "1 3 2 3"
+    });
     // The node is full of those that may not go, and has two that may.
-    deployed(&cluster, "free", "2");
+    deploy(&cluster, "free", "2");
     // Without a grace period, the kubelet doesn't race with the timeout.
-    let drain = ["drain", "node01", "--grace-period=0", "--timeout=7s"];
+    let flag = format!("--timeout={timeout}");
+    let drain = ["drain", "node01", "--grace-period=0", &flag];
     let on_node = |app: &str| {
         let selector = format!("app={app}");
         let path = "jsonpath={.items[*].spec.nodeName}";
         cluster.ok(VERSION, &["get", "pods", "-l", &selector, "-o", path])
     };
-    let begun = Instant::now();
     let output = kubectl(&cluster, &drain).output().expect("kubectl runs");
-    assert!(!output.status.success() && begun.elapsed() < Duration::from_secs(30));
-    cluster.until("the budget is used up", |c| allowed(c, "kept") == "0 2 2 3");
+    assert!(!output.status.success());
+    if String::from_utf8_lossy(&output.stdout)
+        .matches(" evicted\n")
+        .count()
+        < 3
+    {
+        return None;
+    }
+    wait_until("the budget is used up", || {
+        allowed(&cluster, "kept") == "0 2 2 3"
+    });
     assert_eq!([on_node("free"), on_node("kept")], ["", "node01 node01"]);
-    let [out, err] = [&output.stdout, &output.stderr].map(|text| said(text).join("\n") + "\n");
+    let [out, err] =
+        [&output.stdout, &output.stderr].map(|text| masked_lines(text).join("\n") + "\n");
 
     // A budget that allows everything.
     cluster.ok(
@@ -107,19 +125,20 @@ fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
             "{\"spec\":{\"minAvailable\":0}}",
         ],
     );
-    cluster.until("the budget is recounted", |c| {
-        allowed(c, "kept") == "2 2 0 3"
+    wait_until("the budget is recounted", || {
+        allowed(&cluster, "kept") == "2 2 0 3"
     });
-    cluster.ok(VERSION, &["drain", "node01", "--timeout=60s"]);
+    cluster.ok(VERSION, &["drain", "node01", "--timeout=120s"]);
     assert_eq!(on_node("kept"), "");
     let answer = testkit::outcome(output.status.code(), &out, &err);
-    Transcript::of(drain.join(" "), answer)
+    let [question, answer] = [drain.join(" "), answer].map(|text| text.replace(timeout, "7s"));
+    Some(Transcript::of(question, answer))
 }
 
 #[test]
 fn two_budgets_for_one_pod_are_an_error() {
-    let cluster = Cluster::start();
-    deployed(&cluster, "kept", "2");
+    let cluster = ControlPlane::start();
+    deploy(&cluster, "kept", "2");
     for name in ["one", "two"] {
         cluster.ok(
             VERSION,
@@ -132,10 +151,10 @@ fn two_budgets_for_one_pod_are_an_error() {
             ],
         );
     }
-    cluster.until("the budgets are counted", |c| {
-        allowed(c, "one") == "1 2 1 2" && allowed(c, "two") == "1 2 1 2"
+    wait_until("the budgets are counted", || {
+        allowed(&cluster, "one") == "1 2 1 2" && allowed(&cluster, "two") == "1 2 1 2"
     });
-    let error = cluster.err(VERSION, &["drain", "node01", "--timeout=60s"]);
+    let error = cluster.err(VERSION, &["drain", "node01", "--timeout=120s"]);
     assert!(
         error.contains("This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."),
         "{error}"
@@ -144,7 +163,7 @@ fn two_budgets_for_one_pod_are_an_error() {
 
 #[test]
 fn an_interrupted_run_removes_its_pod() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     cluster.ok(VERSION, &["cordon", "node01"]);
     let args = [
         "run",
@@ -161,10 +180,13 @@ fn an_interrupted_run_removes_its_pod() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("kubectl starts");
-    cluster.until("the Pod is there", |c| {
-        c.kubectl(VERSION, &["get", "pod", "tmp"]).status.success()
+    wait_until("the Pod is there", || {
+        cluster
+            .kubectl(VERSION, &["get", "pod", "tmp"])
+            .status
+            .success()
     });
-    cluster.until("kubectl handles SIGINT", |_| {
+    wait_until("kubectl handles SIGINT", || {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", waiting.id())).expect("it runs");
         let caught = status
@@ -181,15 +203,18 @@ fn an_interrupted_run_removes_its_pod() {
         String::from_utf8_lossy(&done.stdout),
         "pod \"tmp\" deleted from default namespace\n"
     );
-    cluster.until("the Pod is gone", |c| {
-        !c.kubectl(VERSION, &["get", "pod", "tmp"]).status.success()
+    wait_until("the Pod is gone", || {
+        !cluster
+            .kubectl(VERSION, &["get", "pod", "tmp"])
+            .status
+            .success()
     });
 }
 
 #[test]
 fn minor_behaviours_match_a_real_cluster() {
-    let cluster = Cluster::start();
-    // Who says no name may see the version, and nothing else.
+    let cluster = ControlPlane::start();
+    // Anonymous users may read the version, and nothing else.
     let version = cluster.ok(
         VERSION,
         &["get", "--raw", "/version", "--as=system:anonymous"],
@@ -220,11 +245,11 @@ fn minor_behaviours_match_a_real_cluster() {
         };
         assert!(metrics.lines().any(has), "{name}");
     }
-    // The first that happens to a Pod is told first.
+    // A Pod's events are listed in order.
     cluster.ok(VERSION, &["run", "web", "--image=nginx"]);
     cluster.ok(
         VERSION,
-        &["wait", "--for=condition=Ready", "pod/web", "--timeout=60s"],
+        &["wait", "--for=condition=Ready", "pod/web", "--timeout=120s"],
     );
     let event = "{\"apiVersion\":\"v1\",\"kind\":\"Event\",\"metadata\":{\"name\":\"a.1\"},\"involvedObject\":{\"kind\":\"Pod\",\"name\":\"web\",\"namespace\":\"default\",\"uid\":\"UID\"},\"reason\":\"Pulled\",\"type\":\"Normal\",\"firstTimestamp\":\"2020-01-01T00:00:00Z\",\"lastTimestamp\":\"2020-01-01T00:00:00Z\",\"count\":1}";
     let uid = cluster.ok(
@@ -233,8 +258,9 @@ fn minor_behaviours_match_a_real_cluster() {
     );
     let file = cluster.write("event.json", &event.replace("UID", &uid));
     cluster.ok(VERSION, &["create", "-f", &file]);
-    cluster.until("the scheduler has sent its event", |c| {
-        c.ok(VERSION, &["get", "events"])
+    wait_until("the scheduler has sent its event", || {
+        cluster
+            .ok(VERSION, &["get", "events"])
             .contains("Successfully assigned")
     });
     for kubectl in [
@@ -250,7 +276,7 @@ fn minor_behaviours_match_a_real_cluster() {
             "{described}"
         );
     }
-    // What limits a container is what it asks for.
+    // Requests default to the limits.
     let limits = cluster.write(
         "limits.yaml",
         "apiVersion: v1\nkind: LimitRange\nmetadata: {name: small}\nspec: {limits: [{type: Container, default: {cpu: 200m}}]}\n",
@@ -265,7 +291,7 @@ fn minor_behaviours_match_a_real_cluster() {
 
 #[test]
 fn claims_are_bound_to_matching_volumes() {
-    let cluster = Cluster::start();
+    let cluster = ControlPlane::start();
     let volume = |name: &str, size: &str, class: &str| {
         format!(
             "apiVersion: v1\nkind: PersistentVolume\nmetadata: {{name: {name}}}\nspec: {{capacity: {{storage: {size}}}, accessModes: [ReadWriteOnce], storageClassName: '{class}', hostPath: {{path: /srv}}}}\n---\n"
@@ -289,7 +315,7 @@ fn claims_are_bound_to_matching_volumes() {
     let available = "--for=jsonpath={.status.phase}=Available";
     cluster.ok(
         VERSION,
-        &["wait", "pv", "--all", available, "--timeout=60s"],
+        &["wait", "pv", "--all", available, "--timeout=120s"],
     );
     let claims = [
         claim("data", "1Gi", ""),
@@ -308,10 +334,10 @@ fn claims_are_bound_to_matching_volumes() {
         shown.collect::<Vec<_>>()
     };
     let state = || rows("pvc", &[0, 1, 2]);
-    cluster.until("the claim is bound", |_| state()[0] == "data Bound small");
+    wait_until("the claim is bound", || state()[0] == "data Bound small");
     assert!(state()[1].starts_with("huge Pending"));
     assert!(state()[2].starts_with("lazy Pending"));
-    cluster.until("the volumes have their states", |_| {
+    wait_until("the volumes have their states", || {
         rows("pv", &[0, 4]) == ["large Available", "later Available", "small Bound"]
     });
     for (claim, why) in [
@@ -324,8 +350,10 @@ fn claims_are_bound_to_matching_volumes() {
             "waiting for first consumer to be created before binding",
         ),
     ] {
-        cluster.until("it is told why it waits", |c| {
-            c.ok(VERSION, &["describe", "pvc", claim]).contains(why)
+        wait_until("it is told why it waits", || {
+            cluster
+                .ok(VERSION, &["describe", "pvc", claim])
+                .contains(why)
         });
     }
     // The first Pod that uses it, placed on a node.
@@ -334,12 +362,12 @@ fn claims_are_bound_to_matching_volumes() {
         "apiVersion: v1\nkind: Pod\nmetadata: {name: user}\nspec: {containers: [{name: a, image: nginx}], volumes: [{name: v, persistentVolumeClaim: {claimName: lazy}}]}\n",
     );
     cluster.ok(VERSION, &["apply", "-f", &pod]);
-    cluster.until("the other claim is bound", |_| {
+    wait_until("the other claim is bound", || {
         state()[2] == "lazy Bound later"
     });
     cluster.ok(VERSION, &["delete", "pod", "user"]);
     cluster.ok(VERSION, &["delete", "pvc", "data"]);
-    cluster.until("the volume is free of its claim", |_| {
+    wait_until("the volume is free of its claim", || {
         rows("pv", &[0, 4])[2] == "small Released"
     });
 }

@@ -4,7 +4,8 @@ use std::process::Command;
 
 use testkit::reference;
 
-use super::{DATA, Server, Side, server_with_files};
+use super::{DATA, Session, server_with_files};
+use crate::support::side::Side;
 
 /// A command line, its exit status, and a part of its output. Our kubectl runs those with `get`.
 type Step = (&'static str, i32, &'static str);
@@ -36,7 +37,7 @@ const HELM: &[Step] = &[
 ];
 
 /// Runs the steps in a namespace of their own.
-fn follow(server: &Server, program: &str, steps: &[Step]) {
+fn follow(server: &Session, program: &str, steps: &[Step]) {
     let namespace = program.replace(['.', '/'], "-");
     server.raw(Side::Ours, &format!("create ns {namespace}"), None);
     for (step, status, expected) in steps {
@@ -66,9 +67,9 @@ fn kubectl_applies_diffs_and_autoscales() {
 #[test]
 #[ignore = "needs Helm"]
 fn helm_installs_upgrades_rolls_back_and_uninstalls() {
-    let server = Server::start();
+    let server = Session::start();
     let chart = std::path::absolute(DATA).expect("a path").join("chart");
-    std::os::unix::fs::symlink(chart, server.dir.path().join("chart")).expect("a link");
+    std::os::unix::fs::symlink(chart, server.dir().join("chart")).expect("a link");
     for program in ["helm3/helm", "helm4/helm"] {
         follow(&server, program, HELM);
     }

@@ -3,7 +3,8 @@
 use kube_api::resources::Registry;
 use testkit::Transcript;
 
-use super::{Side, kubectl, read};
+use super::{kubectl, read};
+use crate::support::side::Side;
 
 /// The commands that have subcommands.
 const GROUPS: &str = ",apply,auth,certificate,cluster-info,config,create,create secret,create service,kuberc,plugin,rollout,set,top";

@@ -6,18 +6,19 @@ use std::fs;
 
 use testkit::Transcript;
 
-use super::{SIDES, Server, Side, is_age, mask_dates, mask_word, read};
+use super::{Session, is_age, mask_dates, mask_word, read};
+use crate::support::side::{SIDES, Side};
 
 /// A server with all objects, their states and their events.
-fn populated() -> Server {
-    let server = Server::start();
+fn populated() -> Session {
+    let server = Session::start();
     let ours = |line: &str| {
         let (out, err, code) = server.raw(Side::Ours, line, None);
         assert_eq!(code, Some(0), "{line}: {err}");
         out
     };
     let write = |name: &str, text: &str| {
-        fs::write(server.dir.path().join(name), text).expect("written");
+        fs::write(server.dir().join(name), text).expect("written");
     };
     for name in ["full.yaml", "volumes.yaml", "workloads.yaml", "bare.yaml"] {
         write(name, &read(&format!("describe/{name}")));
@@ -45,7 +46,7 @@ fn populated() -> Server {
 }
 
 /// The lines of a description, without ages.
-fn described(server: &Server, side: Side, row: &str) -> String {
+fn described(server: &Session, side: Side, row: &str) -> String {
     let (out, err, code) = server.raw(side, &format!("describe {row}"), None);
     let ageless = |line: &str| {
         let words = line.split_inclusive([' ', ')']).map(|word| {

@@ -116,11 +116,11 @@ pub fn mask(text: &str) -> String {
         }
         // Versions grow.
         if masked.contains("resourceVersion") || masked.contains("Resource Version:") {
-            masked = digits_gone(&masked);
+            masked = without_digits(&masked);
         }
         out.push_str(&masked);
     }
-    // Addresses are longer or shorter, and so is what pads them.
+    // Addresses vary in length, and so does their padding.
     if out.contains("IP ") || out.contains("PORT") {
         let lines = out
             .lines()
@@ -149,7 +149,7 @@ pub fn mask_dates(text: &str) -> String {
     parts.collect()
 }
 
-fn digits_gone(line: &str) -> String {
+fn without_digits(line: &str) -> String {
     let mut out = String::new();
     for c in line.chars() {
         if c.is_ascii_digit() {

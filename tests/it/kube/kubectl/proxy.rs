@@ -1,13 +1,13 @@
 //! `kubectl proxy`: what it forwards and what it refuses.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::Stdio;
-use std::time::Duration;
 
-use testkit::Transcript;
+use testkit::{TIMEOUT, Transcript};
 
-use super::{SIDES, Server, kubectl};
+use super::{Session, kubectl};
+use crate::support::Running;
+use crate::support::side::SIDES;
 
 /// The request line, the host and the body.
 const REQUESTS: [(&str, &str, &str); 8] = [
@@ -27,26 +27,15 @@ const REQUESTS: [(&str, &str, &str); 8] = [
 
 #[test]
 fn requests_are_filtered_and_forwarded() {
-    let mut server = Server::start();
+    let server = Session::start();
     testkit::compare("kubectl/proxy", SIDES, |side| {
         let mut command = server.prepare(
             kubectl(side),
             "proxy -p 0 --api-prefix=/k --reject-methods=DELETE",
         );
-        server.processes.push(
-            command
-                .stdout(Stdio::piped())
-                .spawn()
-                .expect("kubectl runs"),
-        );
-        let stdout = server
-            .processes
-            .last_mut()
-            .and_then(|proxy| proxy.stdout.as_mut());
-        let mut line = String::new();
-        BufReader::new(stdout.expect("a pipe"))
-            .read_line(&mut line)
-            .expect("a line");
+        let mut proxy = Running::start(&mut command);
+        proxy.await_text("\n");
+        let line = proxy.stdout();
         let address = line
             .trim()
             .strip_prefix("Starting to serve on ")
@@ -54,9 +43,7 @@ fn requests_are_filtered_and_forwarded() {
         let mut answers = Transcript::default();
         for (request, host, body) in REQUESTS {
             let mut stream = TcpStream::connect(address).expect("the proxy listens");
-            stream
-                .set_read_timeout(Some(Duration::from_secs(60)))
-                .expect("a socket");
+            stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
             let length = body.len();
             let text = format!(
                 "{request} HTTP/1.0\r\nHost: {host}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}"

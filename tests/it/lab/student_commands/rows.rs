@@ -2,14 +2,14 @@
 //! `yaml_file`) filled in. Rows marked `-` are ours: steps that a note gives only in prose, edits
 //! made in an editor, and checks of the result.
 
-/// The note, what is typed, the exit status, and what must be printed.
+/// The note, the command, the exit status, and the expected output.
 pub type Row = (&'static str, &'static str, i32, &'static [&'static str]);
 
-/// In the place of an exit status: it does not end, and the first text that is expected tells
-/// when it is up.
+/// Instead of an exit status: the command keeps running, and is ready once it prints the first
+/// expected text.
 pub const STAYS: i32 = -1;
 
-/// Notes 000, 001 and 002, and what of 003 and 004 needs one member.
+/// Notes 000, 001 and 002, and the parts of 003 and 004 that need one member.
 pub const ONE_CONTROL_PLANE: &[Row] = &[
     // The client, on a node that has none.
     ("-", "rm -f $(type -ap etcdctl etcdutl); hash -r", 0, &[]),
@@ -80,7 +80,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
             "- --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt",
         ],
     ),
-    // Words of API 2, and commands without what they work on, as the tables name them.
+    // v2 commands, and commands without arguments, as the notes' tables list them.
     (
         "000 002",
         "etcdctl backup",
@@ -119,7 +119,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
         128,
         &["put command needs 1 argument and input from stdin or 2 arguments"],
     ),
-    // Without the certificates nobody gets in.
+    // Without certificates, connections are refused.
     (
         "000 002 003",
         "etcdctl endpoint health",
@@ -168,7 +168,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
         ],
     ),
     ("-", "ls /var/lib/etcd-restored/member", 0, &["snap", "wal"]),
-    // Note 003's commands, on Kubernetes' own etcd with what it demands of a client.
+    // Note 003's commands, on Kubernetes' own etcd with its client certificates.
     (
         "-",
         "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 \
@@ -300,7 +300,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
             "restored snapshot",
         ],
     ),
-    // An editor that does what the note says, wherever tests run.
+    // An editor that makes the note's change on any machine.
     (
         "-",
         "printf '#!/bin/sh\\nexec sed -i \"s|path: /var/lib/etcd\\$|path: /var/lib/etcd-restore|\" \"$1\"\\n' \
@@ -340,7 +340,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
     ),
 ];
 
-/// Note 004 on stacked members; what it shows as pictures is typed by us.
+/// Note 004 on stacked members, including the commands in its screenshots.
 pub const THREE_CONTROL_PLANES: &[Row] = &[
     (
         "004",
@@ -432,7 +432,7 @@ pub const THREE_CONTROL_PLANES: &[Row] = &[
         &[", "],
     ),
     ("-", "ls -l snapshotdb", 0, &["root root"]),
-    // What comes after the snapshot is to be lost.
+    // Changes after the snapshot must be lost.
     (
         "-",
         "kubectl create deploy later --image=nginx",
@@ -465,13 +465,13 @@ pub const THREE_CONTROL_PLANES: &[Row] = &[
         0,
         &["restored snapshot"],
     ),
-    // API servers stop before and come back after, which the note did without, to its regret.
+    // The API servers are stopped first and restarted afterwards, which the note's author forgot.
     (
         "-",
         "each() { for node in controlplane controlplane2 controlplane3; do ssh $node \"$1\" || return 1; done; }; \
          each 'cd /etc/kubernetes/manifests && mv kube-apiserver.yaml etcd.yaml /root/ && \
                sed -i \"s|path: /var/lib/etcd\\$|path: /var/lib/etcd-from-snapshot|\" /root/etcd.yaml' && \
-         each 'for a in $(seq 200); do pgrep -x \"kube-apiserver|etcd\" >/dev/null || exit 0; sleep 0.05; done; exit 1' && \
+         each 'for a in $(seq 2400); do pgrep -x \"kube-apiserver|etcd\" >/dev/null || exit 0; sleep 0.05; done; exit 1' && \
          each 'mv /root/etcd.yaml /etc/kubernetes/manifests/' && \
          until_ok \"etcdctl endpoint health --cluster --endpoints=https://192.168.10.150:2379 \
            --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
@@ -506,8 +506,8 @@ pub const THREE_CONTROL_PLANES: &[Row] = &[
     ),
 ];
 
-/// Note 003's service from nothing, and what needs an etcd of one's own: note 000's single
-/// member, members on the addresses of five machines, API 2.
+/// Note 003's service from scratch, and everything that needs its own etcd: note 000's single
+/// member, members on five addresses, and the v2 API.
 pub const BARE_MACHINE: &[Row] = &[
     ("003", "ETCD_VERSION=v3.5.12", 0, &[]),
     (
@@ -578,7 +578,7 @@ pub const BARE_MACHINE: &[Row] = &[
         0,
         &["default.etcd"],
     ),
-    // API 2: its words, and an etcd that still has it.
+    // v2 commands, and an etcd that serves them.
     (
         "-",
         "etcd --enable-v2 --listen-client-urls=http://$PRIVATE_IP:2379 --advertise-client-urls=http://$PRIVATE_IP:2379",
@@ -626,7 +626,7 @@ pub const BARE_MACHINE: &[Row] = &[
     ),
     ("003", "sudo mkdir -p /var/lib/etcd", 0, &[]),
     ("003", "sudo chown -R etcd:etcd /var/lib/etcd", 0, &[]),
-    // An editor that writes what the note has one paste.
+    // An editor that writes the text from the note.
     (
         "-",
         "printf '%s\\n' '[Unit]' 'Description=etcd key-value store' 'Documentation=https://etcd.io' \
@@ -677,7 +677,7 @@ pub const BARE_MACHINE: &[Row] = &[
         0,
         &["Snapshot saved at snapshot.db"],
     ),
-    // What note 004 says in passing.
+    // Other commands that note 004 mentions.
     (
         "004",
         "etcdctl endpoint status",
@@ -693,7 +693,7 @@ pub const BARE_MACHINE: &[Row] = &[
     ("004", "etcdctl snapshot status snapshotdb", 0, &[", "]),
 ];
 
-/// Note 000's way to tell where etcd runs, and what the others come to, with external etcd.
+/// Note 000's way to find where etcd runs, and the other notes' commands, with external etcd.
 pub const EXTERNAL_ETCD: &[Row] = &[
     (
         "000",

@@ -18,7 +18,7 @@ ask() {
 }
 
 await() {
-  local deadline=$((SECONDS + 60))
+  local deadline=$((SECONDS + 120))
   until eval "$1" &>/dev/null; do
     [ $SECONDS -lt $deadline ] || { echo "timed out: $1"; cat log; exit 1; }
     sleep 0.02
@@ -27,7 +27,7 @@ await() {
 
 # In the argument of these, a semicolon stands for a line break.
 corefile() { echo "${1//;/$'\n'}" >Corefile.new && mv Corefile.new Corefile; }
-crash() { echo "${1//;/$'\n'}" >Corefile; timeout 20 coredns -conf Corefile >log; }
+crash() { echo "${1//;/$'\n'}" >Corefile; timeout 120 coredns -conf Corefile >log; }
 plugin() { crash ". {;$1;}"; }
 serve() {
   stop

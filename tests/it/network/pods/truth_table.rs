@@ -5,31 +5,27 @@
 //! namespaces. No timeout decides that a packet was dropped: the thread is pinned to one CPU, whose
 //! packet queue is first in, first out, so a probe that later traffic has overtaken is gone.
 
-use std::{
-    env,
-    fs::File,
-    io::{ErrorKind, Read as _, Write as _},
-    net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket},
-    os::unix::net::UnixStream,
-    process::Command,
-    time::{Duration, Instant},
-};
+use std::env;
+use std::fs::File;
+use std::io::{ErrorKind, Read as _, Write as _};
+use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
+use std::os::unix::net::UnixStream;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
 use kube_api::resources::{NAMESPACES, NETWORK_POLICIES, PODS};
 use kube_client::Client;
 use nix::sched::{CloneFlags, CpuSet, sched_getcpu, sched_setaffinity, setns};
 use sandbox::{NodeProcess, Sandbox};
 use serde_json::{Value, json};
+use testkit::TIMEOUT;
 
-use super::{
-    Lab,
-    policies::Generator,
-    specification::{Connection, Pod},
-};
+use super::policies::Generator;
+use super::specification::{Connection, Pod};
+use crate::support::lab::Lab;
 
 /// Set in the inner run, to the sandbox's directory.
 const SANDBOX: &str = "KUBEDRILL_TEST_SANDBOX";
-const PATIENCE: Duration = Duration::from_secs(60);
 const NODES: [&str; 2] = ["controlplane", "node01"];
 const TCP_PORTS: [u16; 3] = [80, 81, 256];
 const UDP_PORT: u16 = 80;
@@ -86,7 +82,7 @@ async fn run_cases(sandbox: &Sandbox) {
         pods: &pods,
     };
     cases.extend((0..random).map(|_| generator.case()));
-    let mut cluster = Cluster {
+    let mut cluster = Model {
         client,
         pods,
         policies: Vec::new(),
@@ -110,7 +106,7 @@ fn yaml(text: &str) -> Value {
 }
 
 async fn pause(began: Instant, what: &dyn std::fmt::Display) {
-    assert!(began.elapsed() < PATIENCE, "timed out: {what}");
+    assert!(began.elapsed() < TIMEOUT, "timed out: {what}");
     tokio::time::sleep(Duration::from_millis(30)).await;
 }
 
@@ -165,14 +161,14 @@ async fn create_pods(client: &Client) -> Vec<Pod> {
 }
 
 /// The API, and what has been written to it.
-struct Cluster {
+struct Model {
     client: Client,
     pods: Vec<Pod>,
     policies: Vec<Value>,
     created: usize,
 }
 
-impl Cluster {
+impl Model {
     async fn apply(&mut self, case: &str) {
         while !case.starts_with("label ")
             && let Some(policy) = self.policies.pop()
@@ -274,7 +270,7 @@ impl Wires {
         enter(&namespaces[0]);
         let listener = TcpListener::bind((pods[0].address, 9)).expect("a port");
         enter(&namespaces[1]);
-        let client = TcpStream::connect_timeout(&(pods[0].address, 9).into(), PATIENCE)
+        let client = TcpStream::connect_timeout(&(pods[0].address, 9).into(), TIMEOUT)
             .expect("a connection");
         let fence = [client, listener.accept().expect("a connection").0];
         enter(&router);
@@ -300,7 +296,7 @@ impl Wires {
         for (from, to) in [(0, 1), (1, 0), (0, 1), (1, 0)] {
             self.fence[from].write_all(b".").expect("a connection");
             self.fence[to]
-                .set_read_timeout(Some(PATIENCE))
+                .set_read_timeout(Some(TIMEOUT))
                 .expect("a socket");
             self.fence[to]
                 .read_exact(&mut [0])
@@ -309,7 +305,7 @@ impl Wires {
     }
 
     /// Returns the number of dropped probes.
-    fn check(&mut self, cluster: &Cluster, case: &str) -> usize {
+    fn check(&mut self, cluster: &Model, case: &str) -> usize {
         self.await_rules();
         let mut dropped = 0;
         for (source, from) in cluster.pods.iter().enumerate() {
@@ -371,7 +367,7 @@ impl Wires {
                 } = connection;
                 // An allowed packet may be waiting for ARP.
                 while has_arrived() != is_allowed {
-                    let can_wait = is_allowed && began.elapsed() < PATIENCE;
+                    let can_wait = is_allowed && began.elapsed() < TIMEOUT;
                     assert!(
                         can_wait,
                         "{} to {} {port}/{protocol}: expected allowed = {is_allowed} under\n{case}",

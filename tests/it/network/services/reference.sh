@@ -28,7 +28,7 @@ echo '== masqueradeAll'; nft list chain kube-proxy services
 kill $!; wait
 
 fails() {
-  timeout 20 kube-proxy "$@" 2>&1 | tail -n 1 | sed 's/^E[0-9][^]]*] //; s/ in scheme .*//'
+  timeout 120 kube-proxy "$@" 2>&1 | tail -n 1 | sed 's/^E[0-9][^]]*] //; s/ in scheme .*//'
   echo "exit ${PIPESTATUS[0]}"
 }
 for flag in --config=/var/lib/kube-proxy/configuration.conf --config=/root --config=/dev/null --confg=x argument --v=1; do

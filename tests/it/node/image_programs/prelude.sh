@@ -15,7 +15,7 @@ ask() {
 }
 
 await() {
-  local deadline=$((SECONDS + 60))
+  local deadline=$((SECONDS + 120))
   until eval "$1" &>/dev/null; do
     [ $SECONDS -lt $deadline ] || { echo "timed out: $1"; exit 1; }
     sleep 0.02

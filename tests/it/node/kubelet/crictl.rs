@@ -1,9 +1,10 @@
 //! `crictl`'s commands, filters and output formats.
 
-use super::{on_control_plane, section};
+use super::on_control_plane;
+use crate::support::lab::section;
 
-/// What is typed at `crictl` beside running control-plane containers, and what is printed
-/// somewhere. `@etcd` and `@pod` are the ids of etcd's container and Pod.
+/// `crictl` commands on a running control plane, and a part of their output. `@etcd` and `@pod` are
+/// the IDs of etcd's container and Pod.
 const CRICTL: [(&str, &[&str]); 44] = [
     ("crictl ps -q | wc -l", &["4"]),
     ("crictl ps --name etcd -q", &["@etcd"]),

@@ -1,55 +1,10 @@
-//! Pods as the API describes them, and the runtime under them, as tables of commands.
-//!
-//! - `+ COMMAND` prints manifests. All of a table's are created first, so that Pods run in parallel.
-//! - `COMMAND → OUTPUT` is repeated until it prints that. Runs of white space count as one space,
-//!   and `…` matches anything.
-//! - Any other line runs once, and must succeed.
-//! - A line that ends in `≠ REASON → OUTPUT` prints that on a real node. With only `≠ REASON`, it
-//!   is left out there. `book/src/testing.md` lists the reasons.
-//!
-//! `pods.sh` has the functions that the rows use. `built_references` runs the tables on a real node.
+//! Pods as the API describes them, and the runtime under them, as tables of commands in the format of
+//! [`crate::support::lab`]. `built_references` runs the tables on a real node.
 
-use super::{on_cluster, section};
-
-fn quote(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
-
-/// A script that runs a table, and prints the rows that fail.
-pub fn script(table: &str) -> String {
-    let (mut manifests, mut rows) = (String::new(), String::new());
-    for line in table
-        .lines()
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
-    {
-        let line = line.split_once(" ≠ ").map_or(line, |(ours, _)| ours);
-        if let Some(command) = line.strip_prefix("+ ") {
-            manifests += &format!("{command}\n");
-        } else if let Some((command, output)) = line.split_once(" → ") {
-            rows += &format!(
-                "row {} {}\n",
-                quote(command),
-                quote(&quote(output).replace('…', "'*'"))
-            );
-        } else {
-            rows += &format!("step {}\n", quote(line));
-        }
-    }
-    let functions = include_str!("pods.sh");
-    if !manifests.is_empty() {
-        manifests = format!("{{\n{manifests}}} | kubectl create -f - >/dev/null\n");
-    }
-    format!("{functions}\necho '== rows'\n{manifests}{rows}echo done; echo '== end'\n")
-}
+use crate::support::lab::run_on;
 
 fn run(table: &str) {
     run_on("workers = 1", table);
-}
-
-/// Runs a table on a new cluster; `shape` is the contents of its `[cluster]`.
-pub fn run_on(shape: &str, table: &str) {
-    let text = on_cluster(shape, &script(table));
-    assert!(section(&text, "rows") == "done\n", "{text}");
 }
 
 #[test]
@@ -90,7 +45,7 @@ fn pods_are_admitted_limited_and_confined() {
 mod built_references {
     use std::process::Command;
 
-    use crate::support::{UNTIL_OK, program};
+    use crate::support::{SHELL_WAITS, program};
 
     /// A line as it holds on a real node, if it applies there.
     fn real(line: &str) -> Option<String> {
@@ -102,7 +57,8 @@ mod built_references {
     }
 
     fn run(table: &str) {
-        let script = super::script(&table.lines().filter_map(real).collect::<String>());
+        let script =
+            crate::support::lab::script(&table.lines().filter_map(real).collect::<String>());
         let mut command = Command::new("bash");
         command
             .args(["-c", include_str!("real.sh"), "real.sh"])
@@ -110,7 +66,7 @@ mod built_references {
             .arg(program());
         let ended = assert_cmd::Command::from_std(command)
             .write_stdin(format!(
-                "patience=240 later_patience=60 pause=1\n{UNTIL_OK}{script}"
+                "timeout_s=240 later_timeout_s=60 pause=1\n{SHELL_WAITS}{script}"
             ))
             .output()
             .expect("bash starts");

@@ -1,8 +1,9 @@
 //! Failing probes and their effect on containers.
 
-use super::{on_control_plane, section};
+use super::on_control_plane;
+use crate::support::lab::section;
 
-/// Pods whose programs run for real, with probes that look at a file or a port.
+/// Pods with probes that check a file or a port.
 const PROBED: &str = r#"
 cat > /root/probed.yaml <<'END'
 apiVersion: v1
@@ -26,8 +27,8 @@ spec:
     $3
 END
 }
-pod alive alive 'livenessProbe: {exec: {command: [cat, /tmp/fine]}, periodSeconds: 1, failureThreshold: 2}'
-pod ready web 'readinessProbe: {exec: {command: [cat, /tmp/fine]}, periodSeconds: 1, failureThreshold: 1}'
+pod alive alive 'livenessProbe: {exec: {command: [cat, /tmp/fine]}, periodSeconds: 1, timeoutSeconds: 60, failureThreshold: 2}'
+pod ready web 'readinessProbe: {exec: {command: [cat, /tmp/fine]}, periodSeconds: 1, timeoutSeconds: 60, failureThreshold: 1}'
 pod other web ''
 pod port port 'livenessProbe: {tcpSocket: {port: 81}, periodSeconds: 1, failureThreshold: 1}'
 pod http http 'livenessProbe: {httpGet: {port: 82, path: /healthz}, periodSeconds: 1, failureThreshold: 1}'
@@ -95,7 +96,7 @@ fn failing_probes_restart_containers_and_take_them_out_of_endpoints() {
             "\"exitCode\":137",
             "\"reason\":\"Error\"",
             "Liveness probe failed: cat: /tmp/fine: No such file or directory",
-            // Each failure is told, not only the one that decides.
+            // Every failure is reported, not only the one that reaches the threshold.
             "seen again",
             "Container c failed liveness probe, will be restarted",
         ],

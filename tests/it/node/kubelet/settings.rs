@@ -1,7 +1,8 @@
 //! Valid and invalid settings for the kubelet and the control plane: flags, the kubelet's
 //! configuration file, and kubeadm's files.
 
-use super::{on_control_plane, section};
+use super::on_control_plane;
+use crate::support::lab::section;
 
 #[test]
 fn a_misconfigured_kubelet_logs_the_cause() {

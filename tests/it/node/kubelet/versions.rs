@@ -1,6 +1,6 @@
 //! A lab's Kubernetes version, image tags, the kubelet's admission, and events of nodes.
 
-use super::{on_cluster, section};
+use crate::support::lab::{on_cluster, section};
 
 const SCRIPT: &str = r#"
 echo "== lab"; kubectl version; kubelet --version; kubeadm version -o short; crictl --version

@@ -9,6 +9,7 @@ use cri::method::*;
 use cri::v1::*;
 
 use super::node::*;
+use crate::support::{PROGRAM, program};
 
 type Adjust = fn(&mut ContainerConfig);
 
@@ -152,7 +153,7 @@ fn settings_apply_to_the_main_process_and_to_exec() {
             );
             adjust(&mut config);
             let id = cri.run(&pod, config);
-            eventually("true", &|| cri.log(&id).ends_with('\n').to_string());
+            await_output("true", &|| cri.log(&id).ends_with('\n').to_string());
             assert_eq!(cri.log(&id).trim(), *expected, "{script}");
             assert_eq!(cri.exec(&id, &script).trim(), *expected, "{script}");
         }
@@ -176,9 +177,9 @@ fn shared_pid_namespaces_lose_only_the_processes_of_a_removed_container() {
             let [a, b] = ["a", "b"].map(|name| cri.run(&pod, container(name, "sleep 600 & wait")));
             assert_eq!(cri.exec(&b, "cat /proc/1/comm"), first);
             let sleepers = || cri.exec(&b, "grep -hsx sleep /proc/[0-9]*/comm");
-            eventually("sleep\nsleep\n", &sleepers);
+            await_output("sleep\nsleep\n", &sleepers);
             cri.call(REMOVE_CONTAINER, &a);
-            eventually("sleep\n", &sleepers);
+            await_output("sleep\n", &sleepers);
             cri.call(REMOVE_POD_SANDBOX, &pod);
         }
         let pod = cri.run_pod("debugged");
@@ -210,7 +211,7 @@ fn memory_is_measured_and_limited() {
             cri.run(&pod, config)
         });
         assert_eq!(cri.exit(&small), "OOMKilled 137");
-        eventually("1", &|| {
+        await_output("1", &|| {
             let memory = cri
                 .call(CONTAINER_STATS, &large)
                 .stats

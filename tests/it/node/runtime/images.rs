@@ -86,7 +86,7 @@ fn servers_answer_and_stop_on_their_signal() {
         let pod = cri.run_pod("web");
         for (line, script, expected) in SERVERS {
             let id = start(cri, &pod, line, &[]);
-            eventually(
+            await_output(
                 expected,
                 &|| match cri.exec(&id, &format!("{GET}; {script}")) {
                     output if output.contains(expected) => (*expected).into(),

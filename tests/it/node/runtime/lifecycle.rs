@@ -24,7 +24,7 @@ fn a_container_is_logged_stopped_and_announced() {
                 .expect_err("taken")
                 .contains("is reserved for")
         );
-        eventually("hi\n", &|| cri.log(&id));
+        await_output("hi\n", &|| cri.log(&id));
 
         // The image's files stay as long as a container needs them.
         cri.call(
@@ -41,7 +41,7 @@ fn a_container_is_logged_stopped_and_announced() {
             let error = cri.try_exec(&id, &argv, timeout).expect_err(expected);
             assert!(error.contains(expected), "{error}");
         }
-        eventually("sleep\n", &|| {
+        await_output("sleep\n", &|| {
             cri.exec(&id, "grep -hsx sleep /proc/[0-9]*/comm")
         });
 
@@ -82,9 +82,9 @@ fn containers_outlive_the_daemon() {
             &pod,
             container("exits", "mkfifo /dev/shm/go; echo; cat /dev/shm/go; exit 7"),
         );
-        eventually("\n\n", &|| cri.log(&stays) + &cri.log(&exits));
+        await_output("\n\n", &|| cri.log(&stays) + &cri.log(&exits));
         bash("kill -9 $(systemctl show -p MainPID --value containerd)");
-        eventually("failed\n", &|| {
+        await_output("failed\n", &|| {
             bash("systemctl is-active containerd || true")
         });
         bash("echo unattended >/run/containerd/*/sandboxes/*/shm/go");
@@ -108,7 +108,7 @@ fn containers_outlive_the_daemon() {
         let shims = "grep -lsx containerd-shim /proc/[0-9]*/comm | cut -d/ -f3";
         bash(&format!("kill -9 $({shims})"));
         assert_eq!(cri.exit(&stays), "Error 137");
-        eventually("", &|| {
+        await_output("", &|| {
             bash("grep -hs '(containerd-shim) [^Z]' /proc/[0-9]*/stat || true")
         });
         assert_eq!(
@@ -280,7 +280,7 @@ fn pods_start_in_parallel() {
         done | awk -v name=$name '{ kib += $2 } END { print name, kib, "KiB" }'
     done"#;
     println!("{}", bash(costs));
-    eventually(&"sleep\n".repeat(count), &|| {
+    await_output(&"sleep\n".repeat(count), &|| {
         bash("grep -hsx sleep /proc/[0-9]*/comm || true")
     });
     Cri::clean_up();

@@ -1,19 +1,17 @@
 //! A node with the runtime as a unit, and a blocking client for it.
 
 use std::fs;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 use cri::method::*;
 use cri::v1::*;
 use prost::Message;
 use sandbox::{Exec, File, NodeSpec, Sandbox, SandboxSpec};
+use testkit::{TIMEOUT, ensure};
 
-pub const PATIENCE: Duration = Duration::from_secs(60);
+use crate::support::program;
+
 pub const SOCKET: &str = "/run/containerd/containerd.sock";
-/// Where the program is when the tests run as another user.
-pub const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
 
 const UNIT: &str =
     "[Service]\nType=notify\nExecStart=/usr/local/bin/containerd\nKillMode=process\n";
@@ -24,10 +22,6 @@ echo "$CNI_COMMAND $CNI_IFNAME $(stat -fc %t "$CNI_NETNS") $(cat)" >>/run/cni-ca
 case $CNI_ARGS in *K8S_POD_NAME=full*) echo '{"code":11,"msg":"no addresses"}'; exit 1; esac
 echo '{"ips":[{"address":"10.244.0.7/24"}]}'
 "#;
-
-pub fn program() -> PathBuf {
-    std::env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
-}
 
 /// A node, seen from the host.
 pub struct Node {
@@ -129,17 +123,13 @@ pub fn bash(script: &str) -> String {
     text(&output.stdout)
 }
 
+/// Waits until `probe` returns `expected`.
 #[track_caller]
-pub fn eventually(expected: &str, probe: &dyn Fn() -> String) {
-    let start = Instant::now();
-    loop {
+pub fn await_output(expected: &str, probe: &dyn Fn() -> String) {
+    testkit::eventually(&format!("{expected:?}"), || {
         let found = probe();
-        if found == expected {
-            return;
-        }
-        assert!(start.elapsed() < PATIENCE, "{found:?} is not {expected:?}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+        ensure(found == expected, format!("{found:?}"))
+    });
 }
 
 pub fn image(name: &str) -> Option<ImageSpec> {
@@ -213,7 +203,7 @@ impl Cri {
             Box::pin(async { output = Some(future.await) });
         let _context = self.executor.enter();
         self.executor
-            .block_on(tokio::time::timeout(PATIENCE, future))
+            .block_on(tokio::time::timeout(TIMEOUT, future))
             .expect("in time");
         output.expect("finished")
     }
@@ -275,7 +265,7 @@ impl Cri {
     /// Waits for the exit, and returns its reason and code.
     #[track_caller]
     pub fn exit(&self, id: &Id) -> String {
-        eventually("CONTAINER_EXITED", &|| {
+        await_output("CONTAINER_EXITED", &|| {
             self.status(id).state().as_str_name().into()
         });
         let status = self.status(id);
@@ -316,6 +306,6 @@ impl Cri {
         let leftovers = "grep -E 'containerd|netns' /proc/mounts || true
             find /run /var/lib/containerd/io.* | grep -E '[0-9a-f]{32}' || true
             grep -hsxE 'containerd.*|sleep|pause|nginx' /proc/[0-9]*/comm || true";
-        eventually("", &|| bash(leftovers));
+        await_output("", &|| bash(leftovers));
     }
 }

@@ -155,9 +155,9 @@ fn exec_and_port_forward_work_over_websocket() {
 
         let link = exec("sleep 600", "v4.channel.k8s.io");
         let sleepers = || cri.exec(&id, "grep -hsx sleep /proc/[0-9]*/comm");
-        eventually("sleep\n", &sleepers);
+        await_output("sleep\n", &sleepers);
         drop(link);
-        eventually("", &sleepers);
+        await_output("", &sleepers);
 
         let get = |port| {
             let link = upgrade(
@@ -174,7 +174,7 @@ fn exec_and_port_forward_work_over_websocket() {
             cri.wait(data.writer.send(b"GET / HTTP/1.0\r\n\r\n"));
             read_all(cri, data) + &read_all(cri, errors)
         };
-        eventually("true", &|| {
+        await_output("true", &|| {
             get("80").contains("Welcome to nginx!").to_string()
         });
         assert!(get("81").ends_with("connect: connection refused"));

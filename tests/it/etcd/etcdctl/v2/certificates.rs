@@ -1,17 +1,16 @@
 //! Client certificate authentication in the v2 API.
 
-use std::fs;
-
 use rustls::pki_types::ServerName;
 use serde_json::Value;
 use testkit::Transcript;
 
-use super::super::{Member, SIDES, Side};
 use super::{Answer, connect, exchange};
-use crate::support::etcd::Certificates;
+use crate::support::certificates::Certificates;
+use crate::support::member::Member;
+use crate::support::side::{SIDES, Side};
 
-/// The first word is the name in the certificate; the rest is a row as elsewhere. There are
-/// users `root` and `al`, and none who is called `eve`.
+/// The first word is the certificate's name, and the rest is an ordinary row. The users `root` and
+/// `al` exist, but `eve` doesn't.
 const ROWS: &str = r#"
 eve PUT /v2/keys/d/a form value=1
 eve PUT /v2/keys/d/b/c form value=1
@@ -63,13 +62,14 @@ al @root:pw DELETE /v2/auth/enable
 eve GET /v2/keys/d/a
 "#;
 
-struct Secured {
+/// A client for a member that requires certificates.
+struct TlsClient {
     member: Member,
     certificates: Certificates,
     _dir: tempfile::TempDir,
 }
 
-impl Secured {
+impl TlsClient {
     fn start(side: Side) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let certificates = Certificates::new(dir.path());
@@ -109,9 +109,9 @@ impl Secured {
         answer
     }
 
-    /// What the log says of those who were refused.
+    /// The log records about refused clients.
     fn warnings(&self) -> Vec<String> {
-        let log = fs::read_to_string(self.member.dir.path().join("log")).expect("a log");
+        let log = self.member.log();
         let lines = log.lines().filter_map(|line| {
             let mut line: Value = serde_json::from_str(line).ok()?;
             let caller = line["caller"].as_str()?;
@@ -126,7 +126,7 @@ impl Secured {
 #[test]
 fn client_certificates_identify_v2_users() {
     testkit::compare("etcd/v2-certificates", SIDES, |side| {
-        let member = Secured::start(side);
+        let member = TlsClient::start(side);
         let mut seen = Transcript::default();
         for line in ROWS.lines().filter(|line| !line.is_empty()) {
             let (name, row) = line.split_once(' ').expect("a name and a row");

@@ -1,8 +1,7 @@
 //! Tables of v2 requests and command lines, one per scenario.
 
-/// Requests to a member with `--enable-v2`: the method, the path, and what the body is
-/// (`form` or `json`). `@name:password` before it is a basic authorization, and a bare
-/// `@` one that makes no sense.
+/// Requests to a member with `--enable-v2`: the method, the path, and the body's type (`form` or
+/// `json`). A leading `@name:password` adds basic authorization, and a bare `@` an invalid one.
 pub const HTTP: &str = r##"
 GET /v2/keys
 GET /v2/keys/
@@ -459,7 +458,7 @@ ETCDCTL_API=2 etcdctl --debug get a
 ETCDCTL_API=2 etcdctl --no-sync get a
 "##;
 
-/// What both sides do to a directory before the other one takes it over.
+/// The requests that fill a directory before the other implementation opens it.
 pub const HISTORY: &[&str] = &[
     "PUT /v2/keys/a form value=1",
     "PUT /v2/keys/dir/b form value=2",

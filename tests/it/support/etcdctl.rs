@@ -1,67 +1,14 @@
-//! Runs a command line on one side and normalises the result for comparison.
+//! Runs tables of `etcdctl` and `etcdutl` command lines, and normalises the results for comparison.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 
-use etcd_version::Minor;
+use testkit::Transcript;
 
-#[derive(Clone, Copy, PartialEq)]
-pub enum Side {
-    Theirs,
-    Ours,
-    /// Upstream's program of 3.6 or 3.7.
-    TheirsAt(Minor),
-    OursAt(Minor),
-}
-
-/// The sides of a comparison, in the order that [`testkit::compare`] takes them.
-pub const SIDES: [Side; 2] = [Side::Theirs, Side::Ours];
-
-impl Side {
-    /// For a program that is not under test: upstream's in live mode, ours otherwise.
-    pub fn peer() -> Self {
-        if testkit::is_live() {
-            Self::Theirs
-        } else {
-            Self::Ours
-        }
-    }
-
-    /// Both sides in live mode, only ours otherwise.
-    pub fn available() -> impl Iterator<Item = Self> {
-        SIDES
-            .into_iter()
-            .filter(|side| *side == Self::Ours || testkit::is_live())
-    }
-
-    /// The program with its name as the command line has it.
-    pub fn program(self, name: &str) -> Command {
-        let mut command = match self {
-            Side::Theirs => Command::new(testkit::reference(&format!("3.5/{name}"))),
-            Side::TheirsAt(minor) => Command::new(testkit::built::reference(&format!(
-                "{}/{name}",
-                minor.name()
-            ))),
-            Side::OursAt(minor) => {
-                let mut command = Side::Ours.program(name);
-                command.env(etcd_version::VARIABLE, minor.name());
-                command
-            }
-            Side::Ours => {
-                let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
-                command.arg(name);
-                command
-            }
-        };
-        for (variable, _) in std::env::vars_os() {
-            if variable.to_string_lossy().starts_with("ETCDCTL_") {
-                command.env_remove(variable);
-            }
-        }
-        command
-    }
-}
+use crate::support::free_port;
+use crate::support::member::Member;
+use crate::support::side::Side;
 
 /// A line of a table.
 pub struct Row {
@@ -126,15 +73,15 @@ fn split(line: &str) -> Vec<String> {
     words
 }
 
-/// What a command line came to, masked.
+/// The masked result of a command line.
 #[derive(Debug, PartialEq)]
-pub struct Seen {
+pub struct Outcome {
     pub status: Option<i32>,
     pub stdout: String,
     pub stderr: String,
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Outcome {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&testkit::outcome(self.status, &self.stdout, &self.stderr))
     }
@@ -155,7 +102,7 @@ pub fn portable(text: &str) -> String {
     text
 }
 
-/// What is put into command lines, and taken out of what they print.
+/// Substitutions for command lines, and masks for their output.
 pub struct Context {
     pub dir: PathBuf,
     /// In the order of replacing.
@@ -176,13 +123,13 @@ impl Context {
         }
     }
 
-    /// Lets rows write a port as `NAME`, and masks it as `:NAME`, which is what `mask` is.
+    /// Lets rows write a port as `NAME`, and masks it in the output. `mask` is `:NAME`.
     pub fn name_port(&mut self, mask: &'static str, port: u16) {
         self.words.push((&mask[1..], port.to_string()));
         self.masks.push((format!(":{port}"), mask));
     }
 
-    pub fn run(&self, side: Side, row: &Row, before: &[&str]) -> Seen {
+    pub fn run(&self, side: Side, row: &Row, before: &[&str]) -> Outcome {
         let fill = |word: &String| {
             self.words.iter().fold(word.clone(), |word, (name, value)| {
                 word.replace(name, value)
@@ -203,14 +150,14 @@ impl Context {
         self.seen(&output.expect("the program runs"))
     }
 
-    pub fn seen(&self, output: &Output) -> Seen {
-        let mut seen = Seen {
+    pub fn seen(&self, output: &Output) -> Outcome {
+        let mut seen = Outcome {
             status: output.status.code(),
             stdout: self.mask(&output.stdout),
             stderr: self.mask(&output.stderr),
         };
         if seen.stderr.contains("Completion ended with directive") {
-            seen.stdout = undescribed(&seen.stdout);
+            seen.stdout = without_descriptions(&seen.stdout);
         }
         seen
     }
@@ -236,13 +183,12 @@ impl Context {
         // The reference has a program for the terminal, which does not like a pipe.
         let text = text.replace(STTY, "");
         let text = mask_durations(&text);
-        skeleton(&fetching_first(&mask_console_times(&text)))
+        skeleton(&sort_snapshot_log(&mask_console_times(&text)))
     }
 }
 
-/// Who waits for a snapshot logs beside who receives it: the waiter's first line is put
-/// before the receiver's second.
-fn fetching_first(text: &str) -> String {
+/// Two goroutines log while a snapshot is fetched; this puts their lines in a fixed order.
+fn sort_snapshot_log(text: &str) -> String {
     const OPENED: &str = "\"opened snapshot stream; downloading\"";
     const FETCHING: &str = "\"fetching snapshot\"";
     let mut lines: Vec<&str> = text.split_inclusive('\n').collect();
@@ -257,8 +203,8 @@ fn fetching_first(text: &str) -> String {
 
 const STTY: &str = "stty: 'standard input': Inappropriate ioctl for device\n";
 
-/// Candidates of a completion without what they mean.
-fn undescribed(text: &str) -> String {
+/// Completion candidates without their descriptions.
+fn without_descriptions(text: &str) -> String {
     let lines = text.lines().map(|line| match line.split_once('\t') {
         Some((word, about)) => {
             assert!(!about.is_empty(), "{line}");
@@ -337,7 +283,7 @@ fn mask_seconds_left(text: &str) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Go's stack traces on lines of level error and above are not ours to have.
+/// Removes the Go stack traces that the reference logs at level error and above.
 fn mask_stack(text: &str) -> String {
     let lines = text
         .split('\n')
@@ -348,7 +294,7 @@ fn mask_stack(text: &str) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// `1.139603ms`, `2µs`, `1.000434914s` after the words that say a wait.
+/// Masks durations such as `1.139603ms`, `2µs` and `1.000434914s`.
 fn mask_durations(text: &str) -> String {
     let number = |c: char| c.is_ascii_digit() || c == '.';
     let mut text = text.to_owned();
@@ -450,4 +396,50 @@ fn skeleton(text: &str) -> String {
         }
     }
     lines.join("\n")
+}
+
+/// Runs a row, and repeats it if the connection broke before the server's error was read. A client
+/// that is rejected while it still writes sometimes sees only the failed write.
+pub fn run_retrying_resets(context: &Context, side: Side, row: &Row, before: &[&str]) -> Outcome {
+    let mut seen = context.run(side, row, before);
+    for _ in 0..20 {
+        if !seen.stderr.contains(": broken pipe") && !seen.stderr.contains("reset by peer") {
+            break;
+        }
+        seen = context.run(side, row, before);
+    }
+    seen
+}
+
+/// Runs all rows of a table with one side's programs; `before` are flags for `etcdctl`.
+pub fn run_table(table: &str, context: &Context, side: Side, before: &[&str]) -> Transcript {
+    let lines = table.lines().filter(|line| !line.trim().is_empty());
+    lines
+        .map(|line| {
+            (
+                line,
+                run_retrying_resets(context, side, &Row::parse(line), before),
+            )
+        })
+        .collect()
+}
+
+/// A context for rows that talk to `member`.
+pub fn context_for(member: &Member) -> Context {
+    let mut context = Context::new(member.dir.path());
+    context.words.push(("CLIENT", member.client.to_string()));
+    context.name_port(":CLOSED", free_port());
+    context.masks.extend(member.masks());
+    context
+}
+
+pub fn run(side: Side, program: &str, words: &[&str]) -> Output {
+    side.program(program)
+        .args(words)
+        .output()
+        .expect("the program runs")
+}
+
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
 }

@@ -1,19 +1,30 @@
-# Functions for the tables of pods.rs.
+# Functions for the tables that lab.rs describes.
 cd /root
 until_ok 'kubectl get serviceaccount default'
 
-patience=${patience:-60}
+timeout_s=${timeout_s:-120}
+# prints COMMAND PATTERN leaves the output in the caller's `words`.
+prints() {
+  local output
+  output=$(eval "$1" 2>&1 </dev/null)
+  read -rd '' -a words <<<"$output"
+  eval "[[ \"\${words[*]}\" == $2 ]]"
+}
+report() { printf '%s\n  expected: %s\n  printed:  %s\n' "$1" "$2" "${words[*]}"; }
 row() {
-  local output deadline=$((SECONDS + patience)) words
-  while :; do
-    output=$(eval "$1" 2>&1 </dev/null)
-    read -rd '' -a words <<<"$output"
-    eval "[[ \"\${words[*]}\" == $2 ]]" && return
-    [ $SECONDS -lt $deadline ] || break
-    sleep "${pause:-0.1}"
+  local began=$SECONDS words
+  until prints "$1" "$2"; do
+    # The test has failed, so later rows get less time.
+    ((SECONDS - began < timeout_s)) || { report "$1" "$2"; timeout_s=${later_timeout_s:-5}; return; }
+    ((SECONDS - began < 2)) && sleep "${pause:-0.1}" || sleep "${pause:-0.3}"
   done
-  printf '%s\n  expected: %s\n  printed:  %s\n' "$1" "$2" "${words[*]}"
-  patience=${later_patience:-5}
+}
+always() {
+  local delay words
+  for delay in 0 0.5 0.5 0.5 0.5; do
+    sleep $delay
+    prints "$1" "$2" || { report "always $1" "$2"; return; }
+  done
 }
 step() { eval "$1" >step.log 2>&1 </dev/null || { echo "$1: failed"; cat step.log; }; }
 

@@ -2,17 +2,21 @@
 
 use std::collections::HashMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 
 use net::http::{Body, Channel, Incoming, Keepalive};
 use net::tls::{self, Trust};
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use regex_lite::Regex;
 use serde_json::Value;
+use testkit::{TIMEOUT, ensure, eventually};
 
-use crate::support::{PATIENCE, Running, free_port, program};
+use crate::support::certificates::Certificates;
+use crate::support::endpoint::url;
+use crate::support::member::Member;
+use crate::support::side::Side;
+use crate::support::{Running, free_port, our_command};
 
 /// The default user of a [`Request`].
 pub const ADMIN: &str = "admin system:masters";
@@ -31,12 +35,6 @@ const FLAGS: &[&str] = &[
     "--tls-cert-file=apiserver.crt",
     "--tls-private-key-file=apiserver.key",
 ];
-
-#[derive(Clone, Copy, PartialEq)]
-pub enum Side {
-    Theirs,
-    Ours,
-}
 
 /// How a server differs from kubeadm's.
 #[derive(Default)]
@@ -81,7 +79,7 @@ impl Request {
         }
     }
 
-    fn to_http(&self) -> http::Request<Body> {
+    pub fn to_http(&self) -> http::Request<Body> {
         let request = http::Request::builder().method(self.method.as_str());
         let request = request.uri(&self.path).body(self.body.clone().into());
         let mut request = request.unwrap_or_else(|error| panic!("{}: {error}", self.path));
@@ -117,83 +115,44 @@ pub struct Server {
     pub runtime: tokio::runtime::Runtime,
     channels: Mutex<HashMap<String, Arc<Channel>>>,
     side: Side,
-    cluster: Arc<Cluster>,
+    command: Command,
+    shared: Arc<Shared>,
 }
 
 /// What the API servers of one cluster share.
-struct Cluster {
-    _etcd: Running,
-    etcd_url: String,
-    issuer: Issuer<'static, KeyPair>,
+struct Shared {
+    etcd: Mutex<Member>,
+    certificates: Certificates,
     directory: tempfile::TempDir,
 }
 
-impl Cluster {
-    fn start() -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
-        let [etcd_url, peer] = [(); 2].map(|()| format!("http://127.0.0.1:{}", free_port()));
-        let mut etcd = Command::new(program());
-        etcd.current_dir(&directory)
-            .args(["etcd", "--log-level=error", "--unsafe-no-fsync"])
-            .args(["--listen-client-urls", &etcd_url])
-            .args(["--advertise-client-urls", &etcd_url])
-            .args(["--listen-peer-urls", &peer]);
-        let [key, accounts] = [(); 2].map(|()| KeyPair::generate().expect("a key"));
-        let mut params = subject("kubernetes");
-        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let write = |name, text| fs::write(directory.path().join(name), text).expect("a file");
-        write("ca.crt", params.self_signed(&key).expect("a CA").pem());
-        write("ca.key", key.serialize_pem());
-        write("sa.key", accounts.serialize_pem());
-        write("sa.pub", accounts.public_key_pem());
-        let issuer = Issuer::new(params, key);
-        let [certificate, key] = issue(&issuer, "kube-apiserver");
-        write("apiserver.crt", certificate);
-        write("apiserver.key", key);
-        Self {
-            _etcd: Running::start(&mut etcd),
-            etcd_url,
-            issuer,
-            directory,
-        }
-    }
-}
-
-fn subject(user: &str) -> CertificateParams {
-    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("an address");
-    let fields = [DnType::CommonName, DnType::OrganizationName];
-    for (field, value) in fields.into_iter().zip(user.split(' ')) {
-        params.distinguished_name.push(field, value);
-    }
-    params
-}
-
-/// A certificate and its key, in PEM.
-fn issue(issuer: &Issuer<'_, KeyPair>, user: &str) -> [String; 2] {
-    let key = KeyPair::generate().expect("a key");
-    let certificate = subject(user).signed_by(&key, issuer).expect("a signature");
-    [certificate.pem(), key.serialize_pem()]
-}
-
 impl Server {
-    /// Starts etcd and an API server, and waits until that is ready.
+    /// Starts our etcd and an API server, and waits until that is ready.
     pub fn start(side: Side, setup: &Setup<'_>) -> Self {
-        Self::join(Arc::new(Cluster::start()), side, setup)
+        Self::start_on(Side::Ours, side, setup)
+    }
+
+    /// Like [`Self::start`], with a choice of etcd.
+    pub fn start_on(etcd: Side, side: Side, setup: &Setup<'_>) -> Self {
+        let directory = tempfile::tempdir().expect("a directory");
+        let shared = Shared {
+            etcd: Mutex::new(Member::start_once(etcd, &["--unsafe-no-fsync"])),
+            certificates: Certificates::for_kubernetes(directory.path()),
+            directory,
+        };
+        Self::join(Arc::new(shared), side, setup)
     }
 
     /// Starts another API server on the same etcd.
     pub fn another(&self, setup: &Setup<'_>) -> Self {
-        Self::join(Arc::clone(&self.cluster), self.side, setup)
+        Self::join(Arc::clone(&self.shared), self.side, setup)
     }
 
-    fn join(cluster: Arc<Cluster>, side: Side, setup: &Setup<'_>) -> Self {
+    fn join(shared: Arc<Shared>, side: Side, setup: &Setup<'_>) -> Self {
         for (name, text) in setup.files {
-            fs::write(cluster.directory.path().join(name), text).expect("a file");
+            fs::write(shared.directory.path().join(name), text).expect("a file");
         }
-        let mut command = Command::new(match side {
-            Side::Theirs => testkit::built::reference("k1.37/kube-apiserver"),
-            Side::Ours => program(),
-        });
+        let mut command = command(side);
         let replaced = |default: &str| {
             let name = default.split('=').next();
             setup
@@ -208,9 +167,11 @@ impl Server {
         };
         let port = free_port();
         command
-            .current_dir(&cluster.directory)
-            .args((side == Side::Ours).then_some("kube-apiserver"))
-            .arg(format!("--etcd-servers={}", cluster.etcd_url))
+            .current_dir(&shared.directory)
+            .arg(format!(
+                "--etcd-servers={}",
+                url(shared.etcd.lock().expect("no panic while held").client)
+            ))
             .arg(format!("--secure-port={port}"))
             .args(FLAGS.iter().filter(|flag| !replaced(flag)))
             .args(
@@ -227,42 +188,57 @@ impl Server {
             runtime: runtime.expect("a runtime"),
             channels: Mutex::default(),
             side,
-            cluster,
+            command,
+            shared,
         };
-        server.process.await_text("Serving securely on");
-        for path in ["/readyz", "/api/v1/namespaces/default/services/kubernetes"] {
-            server.until(&Request::new("GET", path, ""), &|got| got.status == 200);
-        }
+        server.await_ready();
         server
     }
 
-    /// A file in the server's working directory.
-    pub fn file(&self, name: &str) -> PathBuf {
-        self.cluster.directory.path().join(name)
+    fn await_ready(&mut self) {
+        self.process.await_text("Serving securely on");
+        for path in ["/readyz", "/api/v1/namespaces/default/services/kubernetes"] {
+            self.until(&Request::new("GET", path, ""), &|got| got.status == 200);
+        }
+    }
+
+    /// Kills the API server, and starts it again on the same port.
+    pub fn restart(&mut self) {
+        self.process.kill();
+        self.channels = Mutex::default();
+        self.process = Running::start(&mut self.command);
+        self.await_ready();
+    }
+
+    pub fn certificates(&self) -> &Certificates {
+        &self.shared.certificates
+    }
+
+    pub fn etcd(&self) -> MutexGuard<'_, Member> {
+        self.shared.etcd.lock().expect("no panic while held")
     }
 
     /// The keys in etcd that start with `prefix`, as etcdctl prints them.
     pub fn keys(&self, prefix: &str) -> String {
-        let mut etcdctl = assert_cmd::Command::new(program());
-        etcdctl.args([
-            "etcdctl",
-            "--endpoints",
-            &self.cluster.etcd_url,
-            "--command-timeout=60s",
-            "--dial-timeout=60s",
-        ]);
-        let done = etcdctl
-            .args(["get", prefix, "--prefix", "--keys-only"])
-            .assert()
-            .success();
-        String::from_utf8_lossy(&done.get_output().stdout).into()
+        self.etcd()
+            .etcdctl(&["get", prefix, "--prefix", "--keys-only"])
+    }
+
+    /// The server's working directory, with the files of [`Certificates::for_kubernetes`].
+    pub fn dir(&self) -> &Path {
+        self.shared.directory.path()
+    }
+
+    /// A file in the server's working directory.
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.shared.directory.path().join(name)
     }
 
     /// Writes a kubeconfig for a [`Request::user`], and returns its path.
     pub fn kubeconfig(&self, user: &str) -> PathBuf {
         let name = user.replace([' ', ':'], "-");
         let [pem, path] = ["pem", "conf"].map(|ending| self.file(&format!("{name}.{ending}")));
-        fs::write(&pem, issue(&self.cluster.issuer, user).concat()).expect("a file");
+        fs::write(&pem, self.shared.certificates.sign(user).concat()).expect("a file");
         let url = format!("https://127.0.0.1:{}", self.port);
         let config = serde_json::json!({
             "apiVersion": "v1", "kind": "Config", "current-context": "c",
@@ -277,14 +253,14 @@ impl Server {
     /// A new HTTP/2 connection for a [`Request::user`].
     pub fn connect(&self, user: &str) -> Channel {
         let identity = (!user.is_empty()).then(|| {
-            let [certificate, key] = issue(&self.cluster.issuer, user);
+            let [certificate, key] = self.shared.certificates.sign(user);
             tls::key_pair(certificate.as_bytes(), key.as_bytes()).expect("a key pair")
         });
         let tls = tls::client(Trust::Any, identity);
         let dialer = net::Dialer::tcp(&format!("127.0.0.1:{}", self.port), Some(tls));
         let keepalive = Keepalive {
-            interval: PATIENCE,
-            timeout: PATIENCE,
+            interval: TIMEOUT,
+            timeout: TIMEOUT,
         };
         Channel::new(Box::new(move || dialer.clone()), keepalive)
     }
@@ -292,11 +268,11 @@ impl Server {
     /// Runs a network operation; a failure or a timeout fails the test and shows the log.
     #[track_caller]
     pub fn wait<T>(&self, what: &str, work: impl Future<Output = net::Result<T>>) -> T {
-        let limited = async { tokio::time::timeout(PATIENCE, work).await };
+        let limited = async { tokio::time::timeout(TIMEOUT, work).await };
         match self.runtime.block_on(limited) {
             Ok(Ok(value)) => value,
-            Ok(Err(error)) => panic!("{what}: {error}\n{}", self.process.so_far()),
-            Err(_) => panic!("{what}: timed out\n{}", self.process.so_far()),
+            Ok(Err(error)) => panic!("{what}: {error}\n{}", self.process.output()),
+            Err(_) => panic!("{what}: timed out\n{}", self.process.output()),
         }
     }
 
@@ -339,15 +315,38 @@ impl Server {
     /// Repeats a request until its response is the expected one.
     #[track_caller]
     pub fn until(&self, request: &Request, expected: &dyn Fn(&Response) -> bool) -> Response {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        eventually(&request.path, || {
             let response = self.send(request);
-            if expected(&response) {
-                return response;
-            }
-            let body = String::from_utf8_lossy(&response.body);
-            assert!(Instant::now() < deadline, "{}: {body}", request.path);
-            std::thread::sleep(Duration::from_millis(50));
+            ensure(expected(&response), String::from_utf8_lossy(&response.body)).map(|()| response)
+        })
+    }
+}
+
+/// `kube-apiserver`, without arguments.
+pub fn command(side: Side) -> Command {
+    match side {
+        Side::Theirs => Command::new(testkit::built::reference("k1.37/kube-apiserver")),
+        _ => our_command("kube-apiserver"),
+    }
+}
+
+/// Replaces what varies between runs. Times before 2021 are kept, so that rows can use them.
+pub fn mask(text: &str) -> String {
+    static MASKS: LazyLock<[(&str, Regex, &str); 4]> = LazyLock::new(|| {
+        [
+            ("-4", r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
+            ("Z", r"20(2[1-9]|[3-9]\d)-\d\d-\d\dT[\d:.]+Z", "TIME"),
+            ("resourceV", r#"(resourceVersion\\*"?: ?\\*")\d+"#, "${1}RV"),
+            ("continue", r#"(continue"?: ?"?)ey[\w-]+"#, "${1}TOKEN"),
+        ]
+        .map(|(hint, pattern, word)| (hint, Regex::new(pattern).expect("a pattern"), word))
+    });
+    let mut text = text.to_owned();
+    for (hint, pattern, word) in MASKS.iter() {
+        // Searching for the hint is much faster than matching.
+        if text.contains(hint) {
+            text = pattern.replace_all(&text, *word).into();
         }
     }
+    text
 }
