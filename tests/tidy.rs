@@ -7,6 +7,8 @@ mod cycles;
 mod kube;
 #[path = "tidy/labs.rs"]
 mod labs;
+#[path = "tidy/timeouts.rs"]
+mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -1134,8 +1136,10 @@ fn fixtures_are_small_and_name_the_test_that_records_them() {
             None => contents.lines().nth(1),
         };
         let test = line.and_then(|line| line.split_once(".ci/record ")?.1.rsplit("::").next());
-        let test = test.map(|test| format!("fn {}()", test.trim_end_matches(['`', ' ', '|'])));
-        if !test.is_some_and(|test| code.contains(&test)) {
+        let test = test.map(|test| test.trim_end_matches(['`', ' ', '|']));
+        // A test is a function, or a line in a macro's list of scenarios.
+        let forms = test.map(|test| [format!("fn {test}()"), format!("\n    {test}\n")]);
+        if !forms.is_some_and(|forms| forms.iter().any(|form| code.contains(form))) {
             found.push(format!("{name}: no existing test is named to record it"));
         }
         if fs::metadata(root().join(name)).expect(name).len() > 1 << 20 {
