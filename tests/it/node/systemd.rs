@@ -498,9 +498,10 @@ fn the_journal_is_searched_and_followed() {
             ),
             // It exits when its reader closes the pipe.
             (
-                // It may start following late, so `two` is restarted until an entry arrives.
-                "touch /run/looks; (while [ -e /run/looks ]; do systemctl start two; sleep 0.2; done) & \
-                 timeout 120 journalctl -fn0 -u two -o cat | { grep -m1 Starting; rm /run/looks; }; wait; echo ended",
+                // It may start late, and notices the closed pipe only when it writes, so keep logging.
+                "touch /run/looks; (while [ -e /run/looks ]; do systemctl start two 2>/dev/null; sleep 0.2; done) & \
+                 timeout 120 journalctl -fn0 -u two -o cat | grep -m1 Starting; \
+                 [ ${PIPESTATUS[0]} != 124 ] && echo ended; rm /run/looks; wait",
                 "Starting two.service - two.service...\nended\n",
             ),
         ],

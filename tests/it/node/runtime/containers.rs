@@ -256,7 +256,7 @@ fn tests_pass_with_a_single_mapped_user() {
     command.arg("--map-root-user").arg(tests).args([
         "node::runtime::containers::",
         "--skip",
-        "one_mapped_user",
+        "single_mapped_user",
     ]);
     let output = command
         .current_dir(&dir)
