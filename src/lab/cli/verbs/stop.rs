@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// How long to wait for the lab's process to release the session.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn run(args: &Which) -> Result<u8, Error> {
     let session = match &args.lab {
