@@ -83,7 +83,7 @@ mod tests {
     async fn a_failed_wait_uses_up_the_budget() {
         let budget = RetryBudget(Mutex::new(Duration::from_millis(250)));
         failed_attempts(&budget).await;
-        assert!(budget.left() < PAUSE);
+        assert!(budget.remaining() < FIRST_RETRY_DELAY);
         assert_eq!(failed_attempts(&budget).await, 1);
     }
 
@@ -96,6 +96,6 @@ mod tests {
             if attempts < 3 { Err(()) } else { Ok(attempts) }
         });
         assert_eq!(result.await, Ok(3));
-        assert_eq!(budget.left(), FOREVER);
+        assert_eq!(budget.remaining(), FOREVER);
     }
 }

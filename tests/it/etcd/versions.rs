@@ -16,7 +16,7 @@ use crate::support::load::{expect_all, write};
 use crate::support::side::Side;
 use crate::support::{Home, LAB, copy_tree, labs, run};
 
-/// Side program of each minor release to run.
+/// Chooses the implementation for each minor release.
 type Maker = fn(Minor) -> Side;
 
 const OURS: Maker = Side::OursAt;
@@ -192,14 +192,12 @@ fn refusal(cluster: &mut Cluster, side: Side) -> String {
     let log = cluster.log(0);
     let mut lines = log
         .lines()
-        .filter_map(|minor| serde_json::from_str::<serde_json::Value>(minor).ok());
-    let minor = lines
-        .find(|minor| minor["level"] == "fatal" || minor["level"] == "panic")
+        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let line = lines
+        .find(|line| line["level"] == "fatal" || line["level"] == "panic")
         .expect(&log);
-    let error = minor["error"]
-        .as_str()
-        .filter(|_| minor["level"] == "fatal");
-    format!("{status:?} {} {} {error:?}", minor["level"], minor["msg"])
+    let error = line["error"].as_str().filter(|_| line["level"] == "fatal");
+    format!("{status:?} {} {} {error:?}", line["level"], line["msg"])
 }
 
 /// Puts a member's data directory (`data`) and a snapshot of it (`s.db`) into `dir`.
