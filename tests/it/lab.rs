@@ -17,3 +17,4 @@ mod restarts;
 mod standalone;
 mod student_commands;
 mod submissions;
+mod templates;
