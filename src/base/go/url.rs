@@ -1,11 +1,15 @@
 //! Go's `net/url`. The crate `url` follows the WHATWG standard, which normalises and rejects other
 //! things than Go does.
 
+mod member;
+
 use std::fmt;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
 
 use crate::quote;
+
+pub use member::{check_member_urls, parse_member_url};
 
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')

@@ -1,5 +1,7 @@
 //! Loads keys from PEM files, like etcd's `server/auth/options.go`.
 
+mod ecdsa;
+
 use ring::{
     hmac,
     rand::SystemRandom,
@@ -11,12 +13,12 @@ use x509_parser::{
     prelude::{FromDer, SubjectPublicKeyInfo, X509Certificate},
 };
 
-use super::ecdsa::{self, Curve};
+use ecdsa::Curve;
 
 const MISSING: &str = "auth: missing key data";
 const MISMATCH: &str = "auth: public and private keys don't match";
-pub(super) const VERIFY_ONLY: &str = "auth: token signing attempted with verify-only key";
-pub(super) const NOT_SIGNED: &str = "auth: the token could not be signed";
+const VERIFY_ONLY: &str = "auth: token signing attempted with verify-only key";
+const NOT_SIGNED: &str = "auth: the token could not be signed";
 
 /// A signing method, such as `RS256`.
 #[derive(Clone, Copy)]
@@ -145,12 +147,12 @@ impl Key {
     }
 }
 
-pub(super) fn non_empty(pem: &[u8]) -> Option<&[u8]> {
+fn non_empty(pem: &[u8]) -> Option<&[u8]> {
     (!pem.is_empty()).then_some(pem)
 }
 
 /// The public key for verification. If both keys are given, they must match.
-pub(super) fn matching_public_key<T: PartialEq>(
+fn matching_public_key<T: PartialEq>(
     of_private: Option<T>,
     public: Option<T>,
 ) -> Result<T, String> {
@@ -162,7 +164,7 @@ pub(super) fn matching_public_key<T: PartialEq>(
 }
 
 /// The first section of a PEM file that is of one of the kinds.
-pub(super) fn section(pem: &[u8], kinds: &[SectionKind]) -> Result<(SectionKind, Vec<u8>), String> {
+fn section(pem: &[u8], kinds: &[SectionKind]) -> Result<(SectionKind, Vec<u8>), String> {
     <(SectionKind, Vec<u8>)>::pem_slice_iter(pem)
         .filter_map(Result::ok)
         .find(|(kind, _)| kinds.contains(kind))
@@ -189,10 +191,7 @@ fn rsa_public(pem: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// Reads the key in a public key file, which may be a certificate.
-pub(super) fn public_key<T>(
-    pem: &[u8],
-    read: impl Fn(&SubjectPublicKeyInfo<'_>) -> T,
-) -> Result<T, String> {
+fn public_key<T>(pem: &[u8], read: impl Fn(&SubjectPublicKeyInfo<'_>) -> T) -> Result<T, String> {
     let kinds = [SectionKind::PublicKey, SectionKind::Certificate];
     let (kind, der) = section(pem, &kinds)?;
     let unreadable =

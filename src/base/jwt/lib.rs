@@ -4,7 +4,6 @@
 //! Libraries do the cryptography. Error messages are those of etcd and golang-jwt 4.4.
 #![forbid(unsafe_code)]
 
-mod ecdsa;
 mod keys;
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD as BASE64};

@@ -63,8 +63,8 @@ pub use kv_hash::{KvHash, hash_db};
 pub use lease::{Renewed, min_lease_ttl};
 pub use lock::Block;
 pub use membership::{
-    ConfChanged, Context, Downgrade, Member, Membership, check_member_urls, cluster_id,
-    member_from_json, member_id, member_to_json, parse_member_url,
+    ConfChanged, Context, Downgrade, Member, Membership, cluster_id, member_from_json, member_id,
+    member_to_json,
 };
 pub use open::consistent_index;
 pub use quota::{DEFAULT_QUOTA, is_read_only, is_serializable, request_cost};

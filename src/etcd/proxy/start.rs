@@ -54,7 +54,7 @@ pub(crate) async fn run(flags: &FlagSet) -> Result<(), String> {
         info!("etcdmain/grpc_proxy.go:504", "gRPC proxy enabled pprof", "path" => pprof::PATH);
     }
     if !flags.text("metrics-addr").is_empty() {
-        let url = etcd_server::flags::url::parse_member_url(flags.text("metrics-addr"))?;
+        let url = go::url::parse_member_url(flags.text("metrics-addr"))?;
         let tls = url.is_secure().then(|| tls.unwrap_or_default());
         let router =
             Router::new().fallback(move |request: Request| Arc::clone(&proxy).monitoring(request));

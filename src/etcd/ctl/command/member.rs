@@ -47,7 +47,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
     let (typed, peer_ur_ls) = peer_urls(invocation)?;
     let is_learner = invocation.flag("learner");
     let session = Session::open(invocation)?;
-    mvcc::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
+    go::url::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
     block_on(async {
         let request = pb::MemberAddRequest {
             peer_ur_ls,
@@ -135,7 +135,7 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
     let id = member_id(invocation)?;
     let (_, peer_ur_ls) = peer_urls(invocation)?;
     let session = Session::open(invocation)?;
-    mvcc::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
+    go::url::check_member_urls(&peer_ur_ls).map_err(Exit::error)?;
     block_on(async {
         let request = pb::MemberUpdateRequest { id, peer_ur_ls };
         let response: pb::MemberUpdateResponse = session

@@ -38,7 +38,7 @@ impl NewCluster {
         token: &str,
         advertised: &[String],
     ) -> Result<Self, SnapshotError> {
-        let advertised = mvcc::check_member_urls(advertised).map_err(SnapshotError::Url)?;
+        let advertised = go::url::check_member_urls(advertised).map_err(SnapshotError::Url)?;
         let by_name = parse(cluster)?;
         let own = by_name
             .get(name)
@@ -88,7 +88,7 @@ fn parse(text: &str) -> Result<UrlsByName, SnapshotError> {
         .map(|(name, list)| {
             Ok((
                 name,
-                mvcc::check_member_urls(&list).map_err(SnapshotError::Url)?,
+                go::url::check_member_urls(&list).map_err(SnapshotError::Url)?,
             ))
         })
         .collect()

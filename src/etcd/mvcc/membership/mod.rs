@@ -3,7 +3,6 @@
 mod ids;
 mod json;
 mod state;
-mod urls;
 
 #[cfg(test)]
 mod tests;
@@ -12,4 +11,3 @@ pub use ids::{cluster_id, member_id};
 pub(crate) use json::{Attributes, conf_state_from_json, conf_state_to_json, member_to_parts};
 pub use json::{Context, member_from_json, member_to_json};
 pub use state::{ConfChanged, Downgrade, Member, Membership};
-pub use urls::{check_member_urls, parse_member_url};

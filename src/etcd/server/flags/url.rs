@@ -3,8 +3,7 @@
 
 use std::net::IpAddr;
 
-use go::url::{Url, split_host_port};
-pub use mvcc::parse_member_url;
+use go::url::{Url, parse_member_url, split_host_port};
 
 /// Parses a comma-separated list, deduplicated and sorted as in etcd.
 ///

@@ -117,7 +117,7 @@ async fn add_nodes(
 ) -> Result<(), String> {
     let mut own = Vec::new();
     for url in &config.peer_urls {
-        let url = mvcc::parse_member_url(url)?;
+        let url = go::url::parse_member_url(url)?;
         own.push((address(&url.host).await?, url));
     }
     let (before, mut error) = (nodes.len(), String::new());

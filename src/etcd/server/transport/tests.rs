@@ -94,7 +94,7 @@ async fn member(id: u64, cluster_id: u64) -> Member {
 }
 
 async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -> Member {
-    let any = mvcc::parse_member_url("http://127.0.0.1:0").expect("a good URL");
+    let any = go::url::parse_member_url("http://127.0.0.1:0").expect("a good URL");
     let listener = bind(&any, Default::default()).await.expect("a free port");
     let url = format!("http://{}", listener.address());
     let network = PeerNetwork::new(Settings {

@@ -56,7 +56,7 @@ fn with_urls(method: &'static str, path: String, urls: &[String]) -> Result<Requ
         #[serde(rename = "peerURLs")]
         peer_urls: Vec<String>,
     }
-    let peer_urls = mvcc::check_member_urls(urls).map_err(Failure::Other)?;
+    let peer_urls = go::url::check_member_urls(urls).map_err(Failure::Other)?;
     Ok(Request {
         method,
         path,

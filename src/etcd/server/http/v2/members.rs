@@ -224,7 +224,7 @@ async fn peer_urls(request: Request) -> Result<Vec<String>, Response> {
         .to_bytes();
     let asked: PeerUrlsBody =
         serde_json::from_slice(&body).map_err(|error| bad(go_message(&body, &error)))?;
-    mvcc::check_member_urls(&asked.peer_urls.unwrap_or_default()).map_err(bad)
+    go::url::check_member_urls(&asked.peer_urls.unwrap_or_default()).map_err(bad)
 }
 
 /// Go's message for truncated JSON; our own for other errors.

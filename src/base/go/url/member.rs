@@ -1,6 +1,6 @@
-//! Validates member URLs like etcd's `client/pkg/types`, with the same error messages.
+//! Validates the URLs of etcd's members like its `client/pkg/types`, with the same error messages.
 
-use go::url::{Url, split_host_port};
+use super::{Url, split_host_port};
 
 /// Parses `http[s]://host:port` or the URL of a Unix socket, ignoring surrounding space.
 pub fn parse_member_url(text: &str) -> Result<Url, String> {

@@ -16,7 +16,7 @@ use x509_parser::{
     x509::SubjectPublicKeyInfo,
 };
 
-use super::keys::{NOT_SIGNED, VERIFY_ONLY, matching_public_key, non_empty, public_key, section};
+use super::{NOT_SIGNED, VERIFY_ONLY, matching_public_key, non_empty, public_key, section};
 
 /// golang-jwt's error message.
 const NOT_PRIVATE: &str = "key is not a valid ECDSA private key";
