@@ -7,7 +7,7 @@ use kube_api::resources::{CONFIG_MAPS, Resource, SECRETS, SERVICE_ACCOUNTS};
 use kube_client::Change;
 use net::BoxFuture;
 use serde_json::{Value, json};
-use tokio::{sync::Notify, task::JoinSet, time::sleep};
+use tokio::{sync::{Notify, Semaphore}, task::JoinSet, time::sleep};
 
 use super::{
     files::{self, Files},
@@ -158,15 +158,21 @@ fn changed(context: &Context, kind: &Resource, known: &Value) -> BoxFuture<'stat
     let path = kind.path(object::namespace(known), "") + "?fieldSelector=metadata.name%3D" + name;
     let version = object::resource_version(known).to_owned();
     Box::pin(async move {
+        // The API server allows 250 streams on the kubelet's connection, which also carries its
+        // heartbeats. Any further objects are polled.
+        static WATCHES: Semaphore = Semaphore::const_new(100);
+        let Ok(_permit) = WATCHES.try_acquire() else {
+            return;
+        };
         let changed = Notify::new();
         let report = |change| match change {
             Change::Listed(all) if all.first().map(object::resource_version) == Some(&version) => {}
             _ => changed.notify_one(),
         };
         tokio::select! {
-        _ = client.list_and_watch(&path, &report) => {}
-        () = changed.notified() => {}
-        () = sleep(MAX_WATCH) => {}
+            _ = client.list_and_watch(&path, &report) => {}
+            () = changed.notified() => {}
+            () = sleep(MAX_WATCH) => {}
         }
     })
 }
