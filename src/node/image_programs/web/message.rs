@@ -122,8 +122,10 @@ impl Read for Framed<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.left_bytes == 0 && self.has_more_chunks {
             let line = read_line(&mut self.from)? + "\r\n";
+            // httparse takes a missing size for 0.
+            let has_size = line.starts_with(|first: char| first.is_ascii_hexdigit());
             self.left_bytes = match httparse::parse_chunk_size(line.as_bytes()) {
-                Ok(httparse::Status::Complete((_, size))) if line != "\r\n" => size,
+                Ok(httparse::Status::Complete((_, size))) if has_size => size,
                 _ => return Err(io::Error::other("invalid chunk size")),
             };
             if self.left_bytes == 0 {
