@@ -264,6 +264,8 @@ async fn members_are_added_and_removed() {
         .member_promote(&Caller::nobody(), pb::MemberPromoteRequest { id })
         .await
         .unwrap();
+    // A member can answer before it publishes its applied index. A linearizable read waits for that.
+    get(&servers[1], "a").await;
     caught_up(&servers).await;
     assert!(!servers[2].is_learner());
     let update = pb::MemberUpdateRequest {
