@@ -265,7 +265,8 @@ fn snapshots_are_saved_and_the_newest_good_one_is_loaded() {
     assert_eq!(snapshotter.load().unwrap(), snapshot(7));
     let newest = home.path().join("0000000000000002-0000000000000007.snap");
     let mut bytes = fs::read(&newest).unwrap();
-    bytes[40] ^= 1;
+    let data = bytes.windows(2).position(|pair| pair == b"{}").unwrap();
+    bytes[data] ^= 1;
     fs::write(&newest, bytes).unwrap();
     assert_eq!(snapshotter.load().unwrap(), snapshot(6));
     assert!(newest.with_extension("snap.broken").exists());
