@@ -256,7 +256,7 @@ fn run_step(
             status: status.to_string(),
             output,
         },
-        None => Error::Endless {
+        None => Error::SetupTimeout {
             step,
             node,
             seconds,

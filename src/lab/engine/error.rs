@@ -61,7 +61,7 @@ pub enum Error {
         "{step} timed out on {node} after {seconds} s. Its output so far:\n{}",
         if output.is_empty() { "(nothing)" } else { output.as_str() }
     )]
-    Endless {
+    SetupTimeout {
         step: String,
         node: String,
         seconds: u32,

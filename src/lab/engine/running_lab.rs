@@ -273,16 +273,33 @@ impl RunningLab {
         let (session, record) = (self.session.clone(), self.session.load()?);
         let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         // The lab's author may have edited it meanwhile.
-        let template = self
-            .template
-            .take()
-            .filter(|_| lab.sha256 == self.lab.sha256);
+        let can_copy =
+            self.template.is_some() && lab.sha256 == self.lab.sha256 && self.can_be_copied();
+        let template = self.template.take().filter(|_| can_copy);
         drop(self);
+        let start = |source| {
+            let overrides = record.overrides.clone();
+            Self::prepare_from(source, lab.clone(), session.clone(), overrides, on_event)
+        };
         let source = template.as_ref().and_then(Template::session_if_ready);
-        let mut next =
-            Self::prepare_from(source, lab, session, record.overrides.clone(), on_event)?;
-        next.template = template.or_else(|| Template::spawn(&next.lab, &record.overrides));
+        let (mut next, template) = match start(source) {
+            Err(error) if source.is_some() => {
+                tracing::warn!(%error, "could not boot a copy; starting from scratch");
+                (start(None)?, None)
+            }
+            started => (started?, template),
+        };
+        if lab.reuse_setup && next.can_be_copied() {
+            next.template = template.or_else(|| Template::spawn(&lab, &record.overrides));
+        }
         Ok(next)
+    }
+
+    /// Whether a copy would equal this run. A template lacks the user's own images, and on some
+    /// file systems a copy loses what the setup wrote to `/usr`.
+    fn can_be_copied(&self) -> bool {
+        let images = image::Store::new(self.session.images_dir()).list();
+        images.is_ok_and(|images| images.is_empty()) && self.sandbox.keeps_usr()
     }
 }
 

@@ -116,7 +116,7 @@ pub enum Error {
         "could not create {}: {source}; labs need a writable directory, so \
          set KUBEDRILL_HOME to one", path.display()
     )]
-    NotMade { path: PathBuf, source: io::Error },
+    Create { path: PathBuf, source: io::Error },
     #[error(
         "labs are kept in {}, which this user can't read: set KUBEDRILL_HOME to another directory",
         home.display()
@@ -151,7 +151,7 @@ pub enum Error {
 
 fn create_error(path: &Path) -> impl FnOnce(io::Error) -> Error {
     let path = path.to_owned();
-    move |source| Error::NotMade { path, source }
+    move |source| Error::Create { path, source }
 }
 
 fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {

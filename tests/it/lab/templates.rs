@@ -171,6 +171,13 @@ fn later_resets_boot_a_copy() {
         ensure(is_copy || !can_copy(&home) && starts > 2, token)
     });
     await_start(terminal, starts + 1);
+
+    // Someone cleans the temporary directory: the next reset starts from scratch.
+    for dir in fs::read_dir(&temporary).expect("a directory").flatten() {
+        let _ = fs::remove_file(dir.path().join("sessions/shared/session.json"));
+    }
+    run(&mut home.kubedrill(["reset", "shared"]), "").expect(0);
+    await_start(terminal, starts + 2);
     terminal.send("exit\n");
     await_empty(&temporary);
 }

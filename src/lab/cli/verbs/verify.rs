@@ -19,11 +19,11 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         }
         ProofEvent::Finished(proof) => show(proof, args.format),
         ProofEvent::RepeatDiffers(proof) => {
-            eprintln!("FAIL  {}  {}: {}", proof.lab, proof.scenario, proof.why);
+            eprintln!("FAIL  {}  {}: {}", proof.lab, proof.scenario, proof.reason);
         }
     };
     let Proofs { results, optional } = proof::run(&request, &on_event)?;
-    let failed = results.iter().filter(|proof| !proof.holds).count();
+    let failed = results.iter().filter(|proof| !proof.passed).count();
     if args.format == Format::Json {
         print!("{}", render::json(&results)?);
     } else {
@@ -60,7 +60,7 @@ fn request(args: &Verify) -> Result<ProofRequest, Error> {
 }
 
 fn show(proof: &CaseResult, format: Format) {
-    let verdict = if proof.holds { "ok  " } else { "FAIL" };
+    let verdict = if proof.passed { "ok  " } else { "FAIL" };
     let line = format!(
         "{verdict}  {}  {} ({} points, {:.1} s)",
         proof.lab, proof.scenario, proof.score, proof.seconds
@@ -70,8 +70,8 @@ fn show(proof: &CaseResult, format: Format) {
     } else {
         println!("{line}");
     }
-    if !proof.holds {
-        eprintln!("      seed {}: {}", proof.seed, proof.why);
+    if !proof.passed {
+        eprintln!("      seed {}: {}", proof.seed, proof.reason);
         for line in proof.transcript.trim().lines() {
             eprintln!("      | {line}");
         }
@@ -87,7 +87,7 @@ fn print_incomplete(proofs: &[CaseResult], optional: &[Optional]) {
     if tried.is_empty() && optional.is_empty() {
         return;
     }
-    let noticed = tried.iter().filter(|proof| proof.holds).count();
+    let noticed = tried.iter().filter(|proof| proof.passed).count();
     let list = match optional.len() {
         0 => "",
         _ => ":",

@@ -77,11 +77,11 @@ fn prove_case(
             let reports = run.report.items.iter();
             let reports = reports.filter_map(|item| item.report.as_ref());
             proof.verdicts = reports.map(verdicts).collect();
-            proof.why = mismatch(&run.report, percent);
-            proof.holds = proof.why.is_empty();
+            proof.reason = mismatch(&run.report, percent);
+            proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
         }
-        Err(error) => proof.why = error.to_string(),
+        Err(error) => proof.reason = error.to_string(),
     }
     proof
 }

@@ -250,11 +250,11 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
                 run.report.points
             );
             proof.verdicts = verdicts(&run.report);
-            proof.why = mismatch(scenario, &run.report);
-            proof.holds = proof.why.is_empty();
+            proof.reason = mismatch(scenario, &run.report);
+            proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
         }
-        Err(error) => proof.why = error.to_string(),
+        Err(error) => proof.reason = error.to_string(),
     }
     proof
 }
@@ -327,10 +327,10 @@ fn compare_repeats(proofs: &mut [CaseResult], on_event: OnProofEvent<'_>) {
         let own = verdicts(&proofs[at]);
         let proof = &mut proofs[at];
         if let Some(first) = first.filter(|first| *first != own)
-            && proof.holds
+            && proof.passed
         {
-            proof.holds = false;
-            proof.why = format!("verdicts differ between repeats: {first}, {own}");
+            proof.passed = false;
+            proof.reason = format!("verdicts differ between repeats: {first}, {own}");
             on_event(ProofEvent::RepeatDiffers(proof));
         }
     }

@@ -13,9 +13,9 @@ pub struct CaseResult {
     pub scenario: String,
     pub repeat: u32,
     pub seed: u64,
-    pub holds: bool,
+    pub passed: bool,
     /// Why the case failed; empty if it passed.
-    pub why: String,
+    pub reason: String,
     pub score: String,
     pub seconds: f64,
     /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
@@ -39,8 +39,8 @@ impl CaseResult {
             scenario: scenario.to_owned(),
             repeat,
             seed,
-            holds: false,
-            why: String::new(),
+            passed: false,
+            reason: String::new(),
             score: "no".into(),
             seconds: 0.0,
             verdicts: String::new(),

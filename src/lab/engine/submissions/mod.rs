@@ -300,7 +300,15 @@ impl Batch<'_> {
             let session = template.as_ref()?.session();
             session.inspect_err(|error| tracing::warn!(%error)).ok()?
         });
-        match isolated_run::run(lab, template, script, &graded.limits, overrides) {
+        let run = |template| isolated_run::run(lab, template, script, &graded.limits, overrides);
+        let outcome = match run(template) {
+            Err(error) if template.is_some() => {
+                tracing::warn!(%error, "a copy gave no grade; starting from scratch");
+                run(None)
+            }
+            outcome => outcome,
+        };
+        match outcome {
             Ok(run) if run.report.provenance.sha256 != lab.sha256 => {
                 graded.error = "the lab changed while submissions were being graded".into();
             }

@@ -7,7 +7,11 @@ use kube_api::resources::{CONFIG_MAPS, Resource, SECRETS, SERVICE_ACCOUNTS};
 use kube_client::Change;
 use net::BoxFuture;
 use serde_json::{Value, json};
-use tokio::{sync::{Notify, Semaphore}, task::JoinSet, time::sleep};
+use tokio::{
+    sync::{Notify, Semaphore},
+    task::JoinSet,
+    time::sleep,
+};
 
 use super::{
     files::{self, Files},
