@@ -139,13 +139,7 @@ pub fn run_program<T: DeserializeOwned>(
     script: &[u8],
     overrides: &BinaryOverrides,
 ) -> Result<Run<T>, Error> {
-    let io = |what: &'static str| {
-        move |source: io::Error| Error::Io {
-            what,
-            path: "a run of the lab".into(),
-            source,
-        }
-    };
+    let io = |what| Error::io(what, "a run of the lab");
     let begun = Instant::now();
     let home = TemporaryHome::new()?;
     let mut input = tempfile::tempfile().map_err(io("write the script of"))?;

@@ -320,11 +320,8 @@ pub fn record_attempt(kind: Kind, source: &Path, attempt: Attempt) -> Result<(),
     if std::env::var_os(PARENT).is_some() {
         return Ok(());
     }
-    progress::keep(&host::home()?, kind, source, attempt).map_err(|error| Error::Io {
-        what: "save the result of",
-        path: source.into(),
-        source: error,
-    })
+    progress::keep(&host::home()?, kind, source, attempt)
+        .map_err(Error::io("save the result of", source))
 }
 
 fn progress(record: &Record) -> Progress {

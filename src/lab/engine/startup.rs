@@ -108,11 +108,8 @@ pub fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
     let path = session.images_dir();
     image::Store::new(&path)
         .create()
-        .map_err(|error| Error::Io {
-            what: "create",
-            path,
-            source: std::io::Error::other(error),
-        })?;
+        .map_err(std::io::Error::other)
+        .map_err(Error::io("create", &path))?;
     Ok(Sandbox::start(spec)?)
 }
 
@@ -138,19 +135,12 @@ pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
 
 pub fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
     let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
-    fs::write(path, text).map_err(|source| Error::Io {
-        what: "write",
-        path: path.into(),
-        source,
-    })
+    fs::write(path, text).map_err(Error::io("write", path))
 }
 
 pub fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
-    let text = state_file::read(path, state_file::MAX_STATE_BYTES).map_err(|source| Error::Io {
-        what: "read",
-        path: path.into(),
-        source,
-    })?;
+    let text =
+        state_file::read(path, state_file::MAX_STATE_BYTES).map_err(Error::io("read", path))?;
     serde_json::from_slice(&text)
         .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
 }

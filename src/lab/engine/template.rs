@@ -100,11 +100,7 @@ fn own_child(
     outcome: &OnceLock<Outcome>,
     dropped: &mpsc::Receiver<()>,
 ) -> Result<(), Error> {
-    let io_error = |source| Error::Io {
-        what: "prepare a copy of",
-        path: lab.dir.clone(),
-        source,
-    };
+    let io_error = Error::io("prepare a copy of", &lab.dir);
     let home = TemporaryHome::new()?;
     let session = Session::at(home.path(), &lab.id);
     let log = tempfile::tempfile().map_err(io_error)?;
@@ -195,11 +191,7 @@ pub(crate) fn copy(
     for name in grade::runner::CERTIFICATE_FILES {
         let path = template.grader_dir().join(name);
         let copied = fs::copy(&path, session.grader_dir().join(name));
-        copied.map_err(|source| Error::Io {
-            what: "copy",
-            path,
-            source,
-        })?;
+        copied.map_err(Error::io("copy", &path))?;
     }
     sandbox::copy_session(&template.sandbox_dir(), &session.sandbox_dir())?;
     let mut spec = load(&template.spec_path())?;

@@ -435,11 +435,7 @@ fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
 }
 
 fn wait_error(source: io::Error) -> Error {
-    Error::Io {
-        what: "wait for",
-        path: "the shell".into(),
-        source,
-    }
+    Error::io("wait for", "the shell")(source)
 }
 
 /// Waits until the student leaves the lab or time runs out.

@@ -82,10 +82,7 @@ pub fn saved_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
                 "there is no report for the exam `{pack}`: you haven't finished it yet"
             )));
         }
-        Err(source) => {
-            let what = "read";
-            return Err(Error::Io { what, path, source });
-        }
+        Err(source) => return Err(Error::io("read", &path)(source)),
     };
     serde_json::from_slice(&text)
         .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
@@ -123,10 +120,7 @@ impl ExamState {
         let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(source) => {
-                let what = "read";
-                return Err(Error::Io { what, path, source });
-            }
+            Err(source) => return Err(Error::io("read", &path)(source)),
         };
         serde_json::from_slice(&text)
             .map(Some)

@@ -139,7 +139,7 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<Vec<Gra
         on_event,
     };
     for (name, path) in &request.overrides.binaries {
-        let program = fs::read(path).map_err(io("read", path))?;
+        let program = fs::read(path).map_err(Error::io("read", path))?;
         batch
             .programs
             .insert(name.clone(), standard::sha256(&program));
@@ -147,7 +147,7 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<Vec<Gra
     let submissions = request.submissions.iter().map(|path| read(path));
     let submissions = submissions.collect::<Result<Vec<_>, _>>()?;
     if let Some(results) = &request.results {
-        fs::create_dir_all(results).map_err(io("create", results))?;
+        fs::create_dir_all(results).map_err(Error::io("create", results))?;
     }
     batch.grade_all(&submissions)
 }
@@ -157,14 +157,6 @@ fn default_seed(lab: &Lab) -> u64 {
     let digits = lab.sha256.get(..15).unwrap_or_default();
     // Short enough to be typed again.
     u64::from_str_radix(digits, 16).unwrap_or_default() % 1_000_000
-}
-
-fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Error + use<'a> {
-    move |source| Error::Io {
-        what,
-        path: path.to_owned(),
-        source,
-    }
 }
 
 /// Reads a submission. A link could lead to a solution or to a private file, so none is followed.
@@ -257,7 +249,7 @@ impl Batch<'_> {
         if let Some(file) = file {
             let text = serde_json::to_vec_pretty(&graded).map_err(io::Error::from);
             text.and_then(|text| state_file::replace(&file, &text))
-                .map_err(io("write", &file))?;
+                .map_err(Error::io("write", &file))?;
         }
         Ok(graded)
     }
