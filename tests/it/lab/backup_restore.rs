@@ -331,6 +331,7 @@ fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
 }
 
 #[test]
+#[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     // Upstream programs may lie where only root reads.
     rerun_as_an_ordinary_user(module_path!(), &["upstream"]);

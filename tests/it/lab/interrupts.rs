@@ -330,6 +330,7 @@ fn missing_user_namespaces_are_reported() {
 }
 
 #[test]
+#[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     rerun_as_an_ordinary_user(module_path!(), &[]);
 }

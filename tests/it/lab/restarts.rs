@@ -165,6 +165,7 @@ fn a_script_is_graded_after_its_reboot() {
 }
 
 #[test]
+#[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     rerun_as_an_ordinary_user(module_path!(), &[]);
 }

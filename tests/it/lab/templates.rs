@@ -183,6 +183,7 @@ fn later_resets_boot_a_copy() {
 }
 
 #[test]
+#[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     rerun_as_an_ordinary_user(module_path!(), &[]);
 }
