@@ -323,13 +323,14 @@ etcdctl get b -wjson --hex=true
 "#;
 
 /// Unreachable and wrong endpoints.
+/// `endpoint status` comes before `endpoint health`, which raises the raft index on every attempt.
 pub const UNREACHABLE: &str = r#"
 etcdctl --endpoints 127.0.0.1:CLOSED get a
 etcdctl --endpoints 127.0.0.1:CLOSED put a b
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint health
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint health -w json
-etcdctl --endpoints 127.0.0.1:CLOSED,127.0.0.1:CLIENT endpoint health
 etcdctl --endpoints 127.0.0.1:CLOSED,127.0.0.1:CLIENT endpoint status
+etcdctl --endpoints 127.0.0.1:CLOSED,127.0.0.1:CLIENT endpoint health
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint status
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint status -w table
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint status -w json
