@@ -14,6 +14,7 @@ mod mistakes;
 mod preflight;
 mod progress;
 mod restarts;
+mod solution;
 mod standalone;
 mod student_commands;
 mod submissions;

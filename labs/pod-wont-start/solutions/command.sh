@@ -1,9 +1,9 @@
+# task: diagnose
 # The container starts and exits, so there is a log.
-for attempt in $(seq 240); do
-  kubectl -n canteen logs menu -c web | grep 'ngnix: not found' && echo command > /root/cause && break
-  sleep 0.5
-done
+eventually "kubectl -n canteen logs menu -c web | grep 'ngnix: not found'"
+echo command > /root/cause
 
+# task: repair
 # Correct the command, and recreate the Pod.
 sed -i 's/ngnix/nginx/' /root/menu.yaml
 kubectl replace --force -f /root/menu.yaml

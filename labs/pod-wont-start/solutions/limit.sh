@@ -1,9 +1,9 @@
+# task: diagnose
 # The cache keeps restarting, and its last state says why.
-for attempt in $(seq 240); do
-  kubectl -n canteen describe pod menu | grep 'OOMKilled' && echo limit > /root/cause && break
-  sleep 0.5
-done
+eventually "kubectl -n canteen describe pod menu | grep 'OOMKilled'"
+echo limit > /root/cause
 
+# task: repair
 # Allow more than the 32M that it allocates, and recreate the Pod.
 sed -i 's/16Mi/128Mi/' /root/menu.yaml
 kubectl replace --force -f /root/menu.yaml

@@ -1,9 +1,9 @@
+# task: diagnose
 # The events name a key that the Secret doesn't have.
-for attempt in $(seq 240); do
-  kubectl -n canteen describe pod menu | grep 'find key' && echo variable > /root/cause && break
-  sleep 0.5
-done
+eventually "kubectl -n canteen describe pod menu | grep 'find key'"
+echo variable > /root/cause
 
+# task: repair
 # Use the key that it does have, and recreate the Pod.
 sed -i 's/key: code/key: voucher/' /root/menu.yaml
 kubectl replace --force -f /root/menu.yaml

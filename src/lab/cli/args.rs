@@ -41,6 +41,8 @@ pub enum Verb {
     Check(Check),
     /// Show the next hint for a task
     Hint(Hint),
+    /// Show how to solve a running lab, or one of its tasks
+    Solution(Solution),
     /// Start a running lab over, with the same values
     Reset(Which),
     /// Stop a lab and delete its files
@@ -311,6 +313,15 @@ pub struct Hint {
 }
 
 #[derive(Debug, Group)]
+pub struct Solution {
+    /// The task's id or number; omit it for the whole solution
+    pub task: Option<String>,
+    /// The lab; optional if only one is running
+    #[arg(long)]
+    pub lab: Option<String>,
+}
+
+#[derive(Debug, Group)]
 pub struct List {
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
@@ -321,9 +332,9 @@ pub struct List {
 pub struct Play {
     /// Name or directory of the lab
     pub lab: String,
-    /// Number of the solution, starting at 1
-    #[arg(long, default_value_t = 1)]
-    pub solution: usize,
+    /// Number of the solution, starting at 1 [default: the first for the drawn values]
+    #[arg(long)]
+    pub solution: Option<usize>,
     /// Don't simulate typing, and don't pause
     #[arg(long)]
     pub fast: bool,

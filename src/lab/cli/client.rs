@@ -2,7 +2,7 @@
 
 use std::{
     ffi::OsString,
-    io::{self, IsTerminal},
+    io,
     path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
@@ -35,15 +35,12 @@ fn send_request(socket: &Path, request: &Request, as_json: bool) -> io::Result<u
             control::send(socket, request, on_event)
         })?,
     };
-    if let (Response::Confirm(question), Request::Leave { command, .. }) =
-        (&reply.response, request)
-    {
+    if let (Response::Confirm(question), Some(confirmed)) = (&reply.response, request.confirmed()) {
         if !prompt::confirm(question) {
             eprintln!("Nothing was changed.");
             return Ok(status::NOT_SOLVED);
         }
-        let (command, can_ask) = (command.clone(), false);
-        return send_request(socket, &Request::Leave { command, can_ask }, as_json);
+        return send_request(socket, &confirmed, as_json);
     }
     let mut page = Page::for_stdout();
     page.paint.on &= !reply.no_color;
@@ -76,17 +73,21 @@ pub fn send_to_session(session: &Session, request: &Request, as_json: bool) -> R
 
 /// The request for the lab command `name`; `None` if there is no such command.
 fn request(name: &str, argument: Option<String>) -> Option<Request> {
+    let can_ask = prompt::can_ask();
     let command = match name {
         "check" => return Some(Request::Check(argument)),
         "task" => return Some(Request::Task(argument)),
         "hint" => return Some(Request::Hint(argument)),
+        "solution" => {
+            let task = argument;
+            return Some(Request::Solution { task, can_ask });
+        }
         "next" => ExamCommand::Next,
         "skip" => ExamCommand::Skip,
         "goto" => ExamCommand::Goto(argument),
         "finish" => ExamCommand::Finish,
         _ => return None,
     };
-    let can_ask = io::stdin().is_terminal() && io::stderr().is_terminal();
     Some(Request::Leave { command, can_ask })
 }
 
@@ -130,7 +131,9 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
 }
 
 /// All lab commands.
-const LAB_COMMANDS: &[&str] = &["task", "hint", "check", "next", "skip", "goto", "finish"];
+const LAB_COMMANDS: &[&str] = &[
+    "task", "hint", "solution", "check", "next", "skip", "goto", "finish",
+];
 
 fn node_socket() -> PathBuf {
     Path::new(LAB_DIR).join("lab.sock")
@@ -148,7 +151,10 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let json = word == "check" && take_json_flag(&mut rest);
-    let most = usize::from(matches!(word.as_str(), "hint" | "goto" | "task" | "check"));
+    let most = usize::from(matches!(
+        word.as_str(),
+        "hint" | "solution" | "goto" | "task" | "check"
+    ));
     if rest.len() > most || rest.iter().any(|arg| arg.starts_with('-')) {
         eprintln!(
             "kubedrill: invalid arguments for `{word}`: `{}`\n{}",
@@ -195,9 +201,18 @@ fn usage(word: &str) -> &'static str {
              Grades the lab: shows one line per task, and what is wrong with the first\n\
              unsolved one. Given a task's id or number, shows all checks of that task."
         }
-        "hint" => "usage: hint [TASK]\n\nShows the next hint for the task with this id or number.",
+        "hint" => {
+            "usage: hint [TASK]\n\n\
+             Shows the next hint for the task with this id or number, or for the only task."
+        }
+        "solution" => {
+            "usage: solution [TASK]\n\n\
+             Shows how to solve this run of the lab, or the task with this id or number.\n\
+             The attempt is then marked as helped, unless you have already solved the lab."
+        }
         "next" => {
             "usage: next\n\n\
+             Grades this lab and leaves it, as `exit` does, and starts the following one.\n\
              In an exam: finishes this lab for good. To come back to it later, use `skip`."
         }
         "skip" => "usage: skip\n\nIn an exam: postpones this lab until you have seen the others.",
@@ -211,7 +226,7 @@ fn usage(word: &str) -> &'static str {
             "usage: task [TASK | all | review]\n\n\
              Shows one line per task, and in an exam also the other labs and the clock.\n\
              Given a task's id or number, shows that task in full. `all` shows everything;\n\
-             `review` explains the lab once you have solved it."
+             `review` explains the lab once you have solved it or seen its solution."
         }
     }
 }

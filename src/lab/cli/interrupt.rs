@@ -11,7 +11,10 @@ use std::{
     os::unix::process::CommandExt,
     path::Path,
     process,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     thread,
     time::{Duration, Instant},
 };
@@ -51,8 +54,15 @@ const CHILDREN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Whether a signal is ending the program.
 static IS_TERMINATING: AtomicBool = AtomicBool::new(false);
 
+/// A session, and what says how to resume it.
+type Watched = (Session, Box<dyn Fn() -> Option<String> + Send>);
+
+/// The session that a signal ends; `None` until the handlers are installed.
+static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
+
 /// Installs handlers that exit cleanly on SIGHUP, SIGINT and SIGTERM. `kept` returns instructions
-/// for resuming the session, or `None` to have it deleted.
+/// for resuming the session, or `None` to have it deleted. A later call makes the handlers watch
+/// another session.
 ///
 /// # Errors
 /// The handlers can't be installed.
@@ -60,15 +70,24 @@ pub fn install_handlers(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
+    let watched = || WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
+    if watched()
+        .replace((session.clone(), Box::new(kept)))
+        .is_some()
+    {
+        return Ok(());
+    }
     let mut signals = Signals::new([SIGHUP, SIGINT, SIGTERM])
         .map_err(|error| Error::Failed(format!("could not install signal handlers: {error}")))?;
-    let session = session.clone();
     let parent = env::var(PARENT).ok();
     let has_parent = parent.is_some();
     // A node's shell puts the terminal in raw mode, and is killed before it can restore it.
     let terminal = tcgetattr(io::stdin()).ok();
     thread::spawn(move || {
-        if let Some(signal) = signals.forever().next() {
+        // The lock is never released, so no other session starts meanwhile.
+        if let Some(signal) = signals.forever().next()
+            && let Some((session, kept)) = &*watched()
+        {
             IS_TERMINATING.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
                 // In a background job, `tcsetattr` would otherwise suspend us.

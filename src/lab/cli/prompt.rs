@@ -1,12 +1,17 @@
 //! Interactive prompts. Unrecognised input was probably meant for another program, so it repeats
 //! the question instead of selecting the default.
 
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufRead, IsTerminal, Write};
 
 use crate::page::Page;
 
 /// A possible answer: its letter and its full text.
 pub type Choice = (char, &'static str);
+
+/// Whether someone is there to see and answer a question.
+pub fn can_ask() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
 
 /// Asks until the user picks one of `choices`; an empty line picks the first. Returns its index, or
 /// `None` at the end of input.

@@ -21,6 +21,9 @@ use crate::{
 
 const RETRY: &str = include_str!("bootstrap/retry.sh");
 
+/// Writes standard input to the file `$1`.
+const COPY: &str = r#"mkdir -p "${1%/*}/" && cat >"$1""#;
+
 /// A lab's nodes while they start.
 pub struct Starting<'a> {
     pub sandbox: &'a Sandbox,
@@ -170,11 +173,22 @@ pub fn run_setup(
     step: &str,
     env: Vec<(String, String)>,
 ) -> Result<(), Error> {
-    let exec = Exec {
-        env,
-        ..Exec::bash(&setup.run)
+    let exec = match (&setup.apply, &setup.copy) {
+        (Some(_), _) => Exec::bash(include_str!("bootstrap/apply.sh")),
+        (_, Some(_)) => Exec::new(["bash", "-c", COPY, "bash", &setup.to]),
+        _ => Exec {
+            env,
+            ..Exec::bash(&setup.run)
+        },
     };
-    run_step(sandbox, &setup.node, step, &exec, "", setup.seconds)?;
+    run_step(
+        sandbox,
+        &setup.node,
+        step,
+        &exec,
+        &setup.contents,
+        setup.seconds,
+    )?;
     if let Some(until) = &setup.until {
         let wait = Exec::new([
             "kubectl",

@@ -8,6 +8,7 @@ mod bootstrap;
 pub mod control;
 pub mod error;
 mod event;
+mod eventually;
 pub mod exam;
 mod faults;
 pub mod host;
@@ -25,6 +26,7 @@ pub mod submissions;
 pub mod template;
 pub mod tools;
 pub mod view;
+pub mod walkthrough;
 
 pub use error::Error;
 pub use event::{Event, NodeChange, OnEvent, StartStep};

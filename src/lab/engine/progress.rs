@@ -56,14 +56,28 @@ pub struct Attempt {
     pub seed: u64,
     /// For a lab, excluding breaks.
     pub worked_seconds: u64,
+    /// The tasks whose solution was shown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub helped: Vec<String>,
     #[serde(flatten)]
     pub result: Best,
+}
+
+impl Attempt {
+    /// What the attempt counts as among the best results: nothing, if it was helped.
+    fn unaided(&self) -> Best {
+        let mut result = self.result.clone();
+        if !self.helped.is_empty() {
+            (result.earned_hundredths, result.solved) = (0, false);
+        }
+        result
+    }
 }
 
 /// All results of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
-    /// The best of all grades, including those in the middle of a run.
+    /// The best of all unaided grades, including those in the middle of a run.
     #[serde(flatten)]
     pub best: Best,
     /// Oldest first.
@@ -122,10 +136,10 @@ pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Res
     // The lock is released when the file is closed, even after a crash.
     lock.lock()?;
     let mut history = read(&path).unwrap_or_else(|| History {
-        best: attempt.result.clone(),
+        best: attempt.unaided(),
         attempts: Vec::new(),
     });
-    history.best = history.best.with(attempt.result.clone());
+    history.best = history.best.with(attempt.unaided());
     history
         .attempts
         .retain(|other| other.started_at != attempt.started_at);
@@ -168,6 +182,7 @@ mod tests {
             started_at: at.clone(),
             seed: 1,
             worked_seconds: 60,
+            helped: Vec::new(),
             result: Best {
                 points,
                 earned_hundredths,

@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use crate::{
     Error, Event, OnEvent, StartStep,
     bootstrap::await_api,
-    faults,
+    eventually, faults,
     host::{self, Home, PARENT},
     progress::{self, Attempt, Best, Kind},
     provision,
@@ -198,6 +198,7 @@ impl RunningLab {
             report.remark =
                 format!("another version of the lab (sha256 {before:.12}) set this run up");
         }
+        report.helped = record.helped;
         tracing::debug!(report.earned_hundredths, lost = ?report.unsolved(), "graded");
         Ok(report)
     }
@@ -234,6 +235,7 @@ impl RunningLab {
             started_at: record.started_at.clone(),
             seed: record.seed,
             worked_seconds: record.worked_seconds,
+            helped: record.helped.clone(),
             result: best,
         };
         record_attempt(Kind::Lab, &self.lab.dir, attempt)?;
@@ -257,10 +259,13 @@ impl RunningLab {
         })
     }
 
-    /// A shell that reads a script from its standard input, with the lab's variables.
+    /// A shell that reads a script from its standard input, with the lab's variables and the
+    /// function `eventually`.
     pub fn script_shell(&self) -> Exec {
+        let mut env = environment(&self.lab);
+        env.push(eventually::definition());
         Exec {
-            env: environment(&self.lab),
+            env,
             ..Exec::new(["bash", "-s"])
         }
     }
@@ -289,6 +294,14 @@ impl RunningLab {
             }
             started => (started?, template),
         };
+        if !record.helped.is_empty() {
+            // The student has seen the solution for these very values.
+            let helped = record.helped.clone();
+            session.save(&Record {
+                helped,
+                ..session.load()?
+            })?;
+        }
         if lab.reuse_setup && next.can_be_copied() {
             next.template = template.or_else(|| Template::spawn(&lab, &record.overrides));
         }

@@ -1,5 +1,7 @@
 //! Splits a lab's script into the commands that a student would type.
 
+use lab_format::task_marker;
+
 /// A comment and the commands that follow it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
@@ -15,13 +17,21 @@ const OPTIONAL: &str = "optional:";
 impl Step {
     /// The reason given in the step's `optional:` comment, if it has one.
     pub fn optional(&self) -> Option<String> {
-        let at = self
-            .words
-            .iter()
-            .position(|line| line.starts_with(OPTIONAL))?;
-        let mut reason = self.words[at..].join(" ");
-        reason.drain(..OPTIONAL.len());
-        Some(reason.trim().to_owned())
+        let lines = self.prose().skip_while(|line| !line.starts_with(OPTIONAL));
+        let reason = lines.collect::<Vec<_>>().join(" ");
+        Some(reason.strip_prefix(OPTIONAL)?.trim().to_owned())
+    }
+
+    /// What the comment tells a student, on one line.
+    pub fn reason(&self) -> String {
+        let lines = self.prose().take_while(|line| !line.starts_with(OPTIONAL));
+        lines.collect::<Vec<_>>().join(" ").trim().to_owned()
+    }
+
+    /// The lines of the comment, without `# task:` and `#!`.
+    fn prose(&self) -> impl Iterator<Item = &str> {
+        let lines = self.words.iter().map(String::as_str);
+        lines.filter(|line| task_marker(line).is_none() && !line.starts_with("!/"))
     }
 }
 
@@ -65,9 +75,20 @@ pub fn steps(script: &str) -> Vec<Step> {
     steps
 }
 
+/// Whether `command` has a loop that sleeps, outside of quotes and here-documents.
+pub fn has_waiting_loop(command: &str) -> bool {
+    scan(command).is_some_and(|scan| scan.sleeps_in_loop)
+}
+
 /// Whether bash would ask for another line: after a backslash, within quotes, a compound
 /// command or a here-document.
 fn is_open(command: &str) -> bool {
+    scan(command)
+        .is_none_or(|scan| scan.continued || scan.joined || scan.quote.is_some() || scan.depth > 0)
+}
+
+/// The state at the end of `command`; `None` if it ends within a here-document.
+fn scan(command: &str) -> Option<Scan> {
     let mut scan = Scan::default();
     let mut lines = command.split('\n');
     while let Some(line) = lines.next() {
@@ -82,17 +103,20 @@ fn is_open(command: &str) -> bool {
                 line == delimiter
             };
             if !lines.by_ref().any(ends) {
-                return true;
+                return None;
             }
         }
     }
-    scan.continued || scan.joined || scan.quote.is_some() || scan.depth > 0
+    Some(scan)
 }
 
 #[derive(Default)]
 struct Scan {
     /// The nesting depth of compound commands.
     depth: usize,
+    /// How many of those are loops.
+    loops: usize,
+    sleeps_in_loop: bool,
     /// The quote that is open.
     quote: Option<char>,
     /// The last line ended with a backslash.
@@ -156,6 +180,12 @@ impl Scan {
     fn word(&mut self, word: &str, begins: bool) -> bool {
         if !begins {
             return false;
+        }
+        match word {
+            "do" => self.loops += 1,
+            "done" => self.loops = self.loops.saturating_sub(1),
+            "sleep" => self.sleeps_in_loop |= self.loops > 0,
+            _ => {}
         }
         match word {
             "do" | "if" | "case" | "{" => self.depth += 1,
@@ -233,6 +263,19 @@ mod tests {
             "a |\n  b &&\nc || # not yet\n  d",
         ] {
             assert_eq!(steps(whole), [step(&[], &[whole])], "{whole}");
+        }
+    }
+
+    #[test]
+    fn loops_that_sleep_are_found() {
+        for (command, waits) in [
+            ("until a; do sleep 1; done", true),
+            ("for i in $(seq 9); do\n  a && break\n  sleep 1\ndone", true),
+            ("for i in a; do b; done; sleep 1", false),
+            ("kubectl run a -- sh -c 'while :; do sleep 1; done'", false),
+            ("cat <<END\nwhile :; do sleep 1; done\nEND", false),
+        ] {
+            assert_eq!(has_waiting_loop(command), waits, "{command}");
         }
     }
 

@@ -61,6 +61,9 @@ pub struct Record {
     pub tasks: Vec<String>,
     /// How many hints of each task were taken.
     pub hints: BTreeMap<String, usize>,
+    /// The tasks whose solution was shown.
+    #[serde(default)]
+    pub helped: Vec<String>,
     /// The latest grade, if any.
     #[serde(default)]
     pub grade: Option<Grade>,
@@ -87,6 +90,7 @@ impl Record {
             ready: false,
             tasks: lab.tasks.iter().map(|task| task.id.clone()).collect(),
             hints: BTreeMap::new(),
+            helped: Vec::new(),
             grade: None,
             worked_seconds: 0,
             solved_after: BTreeMap::new(),

@@ -31,6 +31,8 @@ pub struct TaskView {
     /// The node to work on.
     pub node: String,
     pub text: String,
+    /// Links to documentation.
+    pub docs: Vec<String>,
     /// Whether its checks look at other nodes too.
     pub spans_nodes: bool,
     /// The node of each check. Empty except in a view that comes with a grade.
@@ -44,6 +46,7 @@ impl LabView {
             points: task.points,
             node: task.node.clone(),
             text: task.text.clone(),
+            docs: task.docs.clone(),
             spans_nodes: task.checks.iter().any(|check| check.node != task.node),
             check_nodes: Vec::new(),
         };
@@ -78,7 +81,8 @@ impl LabView {
     }
 }
 
-fn next_lab(lab: &Lab) -> Option<Name> {
+/// The lab that follows `lab` in the `order.toml` of its directory.
+pub(crate) fn next_lab(lab: &Lab) -> Option<Name> {
     let shelf = lab.dir.parent()?;
     // If `order.toml` is invalid, suggest nothing. `list` reports the error.
     let next: Name = Order::load(shelf).ok()?.next_after(&lab.id)?.parse().ok()?;

@@ -105,6 +105,11 @@ impl Diagnostics {
         self.found.last_mut().expect("one was pushed just now")
     }
 
+    /// Adds the errors of another file.
+    pub fn append(&mut self, other: Self) {
+        self.found.extend(other.into_sorted());
+    }
+
     /// The text that the spans point into.
     pub fn text(&self) -> &str {
         &self.source.text
@@ -115,9 +120,13 @@ impl Diagnostics {
         &self.source.file
     }
 
-    /// The first hundred errors, sorted by position.
+    /// The first hundred errors, sorted by position. Those of other files come last.
     pub fn into_sorted(mut self) -> Vec<Diagnostic> {
-        self.found.sort_by_key(|d| (d.span.start, d.span.end));
+        let own = &self.source.file;
+        self.found.sort_by_cached_key(|d| {
+            let other = (d.file() != own).then(|| d.file().to_owned());
+            (other, d.span.start, d.span.end)
+        });
         self.found.truncate(100);
         self.found
     }

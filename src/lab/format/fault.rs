@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-use crate::{defaults, table::Table};
+use crate::{defaults, kube_names, model::Until, table::Table};
 
 /// Something to break before the lab opens. It has these keys, and those of exactly one kind.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -28,7 +28,7 @@ pub struct Fault {
     when: String,
 }
 
-fn always() -> String {
+pub(crate) fn always() -> String {
     "true".into()
 }
 
@@ -138,6 +138,37 @@ pub enum FaultKind {
         #[serde(rename = "exhausted")]
         key: String,
     },
+    /// Patches or deletes a Kubernetes object. It has exactly one of `patch` and `delete`.
+    Object {
+        /// The object, such as `svc/web`.
+        object: String,
+        /// The object's namespace.
+        #[serde(default = "defaults::namespace")]
+        namespace: String,
+        /// A patch in YAML or JSON, as for `kubectl patch`. It must change something.
+        patch: Option<String>,
+        /// How the patch is applied.
+        #[serde(default)]
+        patch_type: PatchType,
+        /// Deletes the object, and waits until it is gone.
+        #[serde(default)]
+        delete: bool,
+        /// A condition to wait for afterwards, such as `Available=False`.
+        until: Option<Until>,
+    },
+}
+
+/// The values of `kubectl patch --type`.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PatchType {
+    /// Merges lists such as `containers` by name. Custom resources don't support it.
+    #[default]
+    Strategic,
+    /// Replaces lists as a whole (RFC 7386).
+    Merge,
+    /// A list of operations (RFC 6902).
+    Json,
 }
 
 impl Fault {
@@ -147,11 +178,7 @@ impl Fault {
     }
 
     pub(crate) fn validate(&self, table: &Table<'_>) {
-        if !self.applies() && !self.when.eq_ignore_ascii_case("false") {
-            let message = format!("`when` is `{}`", self.when);
-            let label = "expected a template that produces true or false";
-            table.error("when", "lab::when", &message, label);
-        }
+        validate_when(table, &self.when);
         let (key, path) = match &self.kind {
             FaultKind::Flag { manifest, .. } => ("manifest", manifest),
             FaultKind::Text { file, .. } | FaultKind::Line { file, .. } => ("file", file),
@@ -162,9 +189,39 @@ impl Fault {
             FaultKind::Lost { directory } => ("lost", directory),
             FaultKind::Damaged { file } => ("damaged", file),
             FaultKind::Taken { address, by } => return validate_relay(table, address, by),
+            FaultKind::Object {
+                object,
+                delete,
+                until,
+                ..
+            } => return validate_object(table, object, *delete, until.as_ref()),
             FaultKind::Killed { .. } | FaultKind::Exhausted { .. } => return,
         };
         table.require_absolute(key, path);
+    }
+}
+
+/// Validates the key `when` of a fault or a setup step.
+pub(crate) fn validate_when(table: &Table<'_>, when: &str) {
+    if !when.eq_ignore_ascii_case("true") && !when.eq_ignore_ascii_case("false") {
+        let message = format!("`when` is `{when}`");
+        let label = "expected a template that produces true or false";
+        table.error("when", "lab::when", &message, label);
+    }
+}
+
+fn validate_object(table: &Table<'_>, object: &str, delete: bool, until: Option<&Until>) {
+    kube_names::require_object(table, "object", object);
+    if table.has("patch") == delete {
+        let message = format!("the fault must either patch or delete `{object}`");
+        let label = "expected exactly one of `patch` and `delete = true`";
+        table.error("object", "lab::fault", &message, label);
+    } else if delete && table.has("patch_type") {
+        let message = "`patch_type` is unused";
+        table.error("patch_type", "lab::fault", message, "expected `patch`");
+    }
+    if let Some(until) = until {
+        until.validate(table);
     }
 }
 

@@ -20,7 +20,8 @@ pub struct Lab {
     /// The lab's name, which is also the name of its directory.
     pub id: Name,
     /// The SHA-256 of `lab.toml`, which holds everything that decides a grade, in hexadecimal.
-    /// Windows line endings are converted first.
+    /// Windows line endings are converted first. If setup steps use files, it is the SHA-256 of
+    /// that hash followed by theirs.
     pub sha256: String,
     /// A one-line title for lists.
     pub title: String,
@@ -67,14 +68,31 @@ impl Lab {
     }
 }
 
-/// A step that prepares the cluster before the lab opens.
+/// A step that prepares the cluster before the lab opens. It has exactly one of `run`, `apply` and
+/// `copy`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Setup {
     /// The node to run it on. Defaults to the first node.
     #[serde(default)]
     pub node: String,
     /// A bash script.
+    #[serde(default)]
     pub run: String,
+    /// A file of manifests, relative to the lab's directory, for `kubectl apply --server-side`. Its
+    /// text is a template, but its path is not.
+    pub apply: Option<String>,
+    /// A file to put on the node, relative to the lab's directory. Its text is a template, but its
+    /// path is not.
+    pub copy: Option<String>,
+    /// The path that `copy` writes. Missing directories are created.
+    #[serde(default)]
+    pub to: String,
+    /// The rendered text of the file in `apply` or `copy`.
+    #[serde(skip)]
+    pub contents: String,
+    /// A template that produces `true` or `false`: whether to take the step in this run.
+    #[serde(default = "crate::fault::always")]
+    pub(crate) when: String,
     /// The script's time limit.
     #[serde(default = "defaults::number::<300>")]
     #[schemars(range(min = 1, max = 3600))]
@@ -111,6 +129,9 @@ pub struct Task {
     pub node: String,
     /// The instructions.
     pub text: String,
+    /// Links to the documentation that a candidate may use, as https URLs.
+    #[serde(default)]
+    pub docs: Vec<String>,
     /// Hints, revealed one at a time.
     #[serde(default)]
     pub hints: Vec<Hint>,

@@ -9,13 +9,13 @@ use serde_json::{Map, Value};
 use crate::{
     Name, defaults,
     diagnostic::LoadError,
+    docs,
     fault::{Fault, FaultKind},
-    kube_names,
     model::{Check, Cluster, Lab, Setup, Task},
     read::Document,
     schema::{self, Shape},
-    scripts::{Solution, WrongTurn},
-    standard,
+    scripts::{self, Solution, WrongTurn},
+    setup, standard,
     table::Table,
     vars,
 };
@@ -176,6 +176,7 @@ impl Format {
         let mut vars = vars::draw_all(seed, id, &document.peek("vars"));
         vars.extend(given.clone());
 
+        let written_setup = document.peek("setup");
         let (file, source) = document.read::<LabFile>(&self.schema, &vars)?;
         let root = source.root();
         vars::validate(&root, &file.vars, given);
@@ -201,8 +202,11 @@ impl Format {
             wrong: Vec::new(),
         };
         self.resolve(&mut lab, &root);
+        setup::load_files(&mut lab, &root, &written_setup);
         for (solution, table) in file.solution.into_iter().zip(root.children("solution")) {
-            lab.solutions.push(solution.load(&table, &lab));
+            let solution = solution.load(&table, &lab);
+            scripts::validate_markers(&solution, &table, &lab);
+            lab.solutions.push(solution);
         }
         for (wrong, table) in file.wrong.into_iter().zip(root.children("wrong")) {
             lab.wrong.push(wrong.load(&table, &lab));
@@ -228,16 +232,14 @@ impl Format {
             };
         for (setup, table) in lab.setup.iter_mut().zip(root.children("setup")) {
             resolve_node(&mut setup.node, &table, &first);
-            if let Some(until) = &setup.until {
-                cluster.require_kubernetes(&table, "until");
-                let table = table.child("until");
-                kube_names::require_object(&table, "object", &until.object);
-                kube_names::require_condition(&table, &until.condition);
-            }
+            setup.validate(&table, cluster);
         }
         for (fault, table) in lab.faults.iter_mut().zip(root.children("fault")) {
             resolve_node(&mut fault.node, &table, &first);
             fault.validate(&table);
+            if table.has("object") {
+                cluster.require_kubernetes(&table, "object");
+            }
         }
         lab.faults.retain(Fault::applies);
         let mut ids = Vec::new();
@@ -247,6 +249,7 @@ impl Format {
                 table.error("id", "lab::duplicate-id", &message, "expected a unique id");
             }
             ids.push(task.id.clone());
+            docs::validate(&task.docs, &table);
             resolve_node(&mut task.node, &table, &first);
             for (check, table) in task.checks.iter_mut().zip(table.children("check")) {
                 resolve_node(&mut check.node, &table, &task.node);

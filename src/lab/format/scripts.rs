@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::{
+    diagnostic::Diagnostics,
     model::{Lab, Script, Wrong},
     read::control_character,
     standard,
@@ -83,7 +84,7 @@ impl Solution {
         }
         Script {
             title: self.title.unwrap_or_else(|| self.script.clone()),
-            text: read(table, &lab.dir, &self.script),
+            text: read(table, "script", "script", &lab.dir, &self.script),
             file: self.script,
             changed: false,
             given,
@@ -137,13 +138,40 @@ impl WrongTurn {
     }
 }
 
-/// The text of a script. Empty after an error.
-fn read(table: &Table<'_>, dir: &Path, file: &str) -> String {
+/// The ids in a comment `# task: ID, ID`, given the text after `#`; `None` for other comments.
+pub fn task_marker(comment: &str) -> Option<Vec<&str>> {
+    let ids = comment.trim().strip_prefix("task:")?;
+    Some(ids.split(',').map(str::trim).collect())
+}
+
+/// Reports the ids in a solution's `# task:` comments that aren't those of tasks.
+pub(crate) fn validate_markers(solution: &Script, table: &Table<'_>, lab: &Lab) {
+    let known: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
+    let file = lab.dir.join(&solution.file);
+    let mut errors = Diagnostics::new(&file.to_string_lossy(), &solution.text);
+    let mut start = 0;
+    for line in solution.text.split_inclusive('\n') {
+        let comment = line.trim_start().strip_prefix('#');
+        let ids = comment.and_then(|comment| task_marker(comment.trim_start_matches('#')));
+        if let Some(id) = ids.into_iter().flatten().find(|id| !known.contains(id)) {
+            let span = start..start + line.trim_end().len();
+            let message = format!("the lab has no task `{id}`");
+            let label = format!("expected one of {}", known.join(", "));
+            errors.add("lab::unknown-task", span, message, label);
+        }
+        start += line.len();
+    }
+    table.include(errors);
+}
+
+/// The text of `file`, the value of `key`. `noun` says what it is. Empty after an error.
+pub(crate) fn read(table: &Table<'_>, key: &str, noun: &str, dir: &Path, file: &str) -> String {
+    let code = format!("lab::{noun}");
     let mut parts = Path::new(file).components();
     if !parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
-        let message = format!("the script `{file}` is outside the lab");
+        let message = format!("the {noun} `{file}` is outside the lab");
         let label = "expected a path inside the lab's directory";
-        table.error("script", "lab::script", &message, label);
+        table.error(key, &code, &message, label);
         return String::new();
     }
     let reason = match standard::read(dir, &dir.join(file)) {
@@ -153,7 +181,7 @@ fn read(table: &Table<'_>, dir: &Path, file: &str) -> String {
         },
         Err(error) => error.to_string(),
     };
-    let message = format!("could not read the script `{file}`");
-    table.error("script", "lab::script", &message, &reason);
+    let message = format!("could not read the {noun} `{file}`");
+    table.error(key, &code, &message, &reason);
     String::new()
 }

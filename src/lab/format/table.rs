@@ -85,6 +85,11 @@ impl Table<'_> {
         diagnostics.add(code, span.cloned().unwrap_or(0..0), message, label);
     }
 
+    /// Reports the errors of a file that this table names.
+    pub(crate) fn include(&self, errors: Diagnostics) {
+        self.source.diagnostics.borrow_mut().append(errors);
+    }
+
     /// Reports `path`, the value of `key`, unless it is absolute.
     pub fn require_absolute(&self, key: &str, path: &str) {
         if !path.starts_with('/') {

@@ -165,6 +165,7 @@ mod tests {
             earned_hundredths,
             tasks: Vec::new(),
             remark: String::new(),
+            helped: Vec::new(),
         })
     }
 

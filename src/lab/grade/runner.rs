@@ -165,6 +165,7 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
         earned_hundredths: tasks.iter().map(|task| task.earned_hundredths).sum(),
         tasks,
         remark: String::new(),
+        helped: Vec::new(),
     }
 }
 

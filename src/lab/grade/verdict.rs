@@ -208,6 +208,9 @@ pub struct Report {
     /// A note on the whole run, such as an exceeded limit. Usually empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub remark: String,
+    /// The ids of the tasks whose solution the student was shown. Left out if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub helped: Vec<String>,
 }
 
 impl Report {
@@ -220,6 +223,7 @@ impl Report {
     pub fn is_equivalent(&self, other: &Self) -> bool {
         self.earned_hundredths == other.earned_hundredths
             && self.remark == other.remark
+            && self.helped == other.helped
             && self.not_passed().eq(other.not_passed())
     }
 
@@ -305,6 +309,7 @@ mod tests {
             earned_hundredths: 0,
             tasks: vec![TaskReport::new("task", 3, 0, outcomes.map(check).into())],
             remark: String::new(),
+            helped: Vec::new(),
         };
         let seen = |found| Outcome::passed(found);
         let missed = |found| Outcome::failed("here", found, "yes");

@@ -229,8 +229,9 @@ fn exam_commands_navigate_in_a_terminal() {
     // These commands exist only in exams.
     assert!(file.pop() && file.pop());
     let mut start = home.kubedrill(["start", "--discard"]);
-    let ended = run(start.arg(file.join("one")), "next\n").expect(1);
+    let ended = run(start.arg(file.join("one")), "skip\nnext\n").expect(1);
     assert!(ended.stderr.contains("works only in an exam"), "{ended:?}");
+    assert!(ended.stderr.contains("is running a script"), "{ended:?}");
 }
 
 #[test]
@@ -278,7 +279,7 @@ fn kubedrill_on_a_node_runs_lab_commands_and_refers_others_to_the_host() {
         "Back up and restore etcd",
         "`hint TASK` shows the next hint",
         "\n2\n",
-        "This is a node of the lab. Here you can use `task`, `hint` and `check`",
+        "This is a node of the lab. Here you can use `task`, `hint`, `solution`, `check` and `next`",
         "graded 1\n",
         "etcdctl version: 3.5",
         "hints 0\n",

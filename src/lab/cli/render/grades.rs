@@ -87,12 +87,19 @@ impl Graded<'_> {
         )
     }
 
-    /// What to do after solving the lab. It starts with `exit`, since nodes can't start labs.
+    /// What to type in the lab after solving it.
     fn next_steps(&self) -> String {
-        match suggest_next_lab(self.report, self.lab, self.page).trim() {
-            "" => String::new(),
-            words => format!("\nLeave this lab with `exit` first.\n{words}\n"),
+        if !self.report.solved() {
+            return String::new();
         }
+        let mut words = match &self.lab.next {
+            Some(next) => format!("`next` starts the lab `{next}`, `exit` leaves."),
+            None => "`exit` leaves the lab.".to_owned(),
+        };
+        if self.lab.has_solution && self.report.helped.is_empty() {
+            words += " To compare your way with the lab's, type `solution`.";
+        }
+        format!("\n{}\n", self.page.wrap_hanging("", "", &words))
     }
 
     /// Why a task other than `shown` could not be checked; empty if all could.
@@ -165,6 +172,9 @@ impl Graded<'_> {
             if task.hint_cost_percent > 0 {
                 let _ = write!(more, "  hints cost {} %", task.hint_cost_percent);
             }
+            if self.report.helped.contains(&task.id) {
+                more += "  helped";
+            }
             let _ = writeln!(
                 text,
                 "{:>2}  {:<ids$}  {:<scores$}  {}{}",
@@ -229,8 +239,13 @@ pub fn score(report: &Report, page: Page) -> String {
         points(report.earned_hundredths),
         report.points
     );
+    let help = if report.helped.is_empty() {
+        ""
+    } else {
+        ", with help"
+    };
     if report.solved() {
-        page.paint.green(&format!("Solved: {score}"))
+        page.paint.green(&format!("Solved: {score}{help}"))
     } else if report.is_inconclusive() {
         let words = format!(
             "{score} so far. Items marked ?? could not be checked and count neither for nor \
@@ -238,7 +253,7 @@ pub fn score(report: &Report, page: Page) -> String {
         );
         page.paint.yellow(&page.wrap_hanging("", "", &words))
     } else {
-        page.paint.bold(&format!("Not yet: {score}"))
+        page.paint.bold(&format!("Not yet: {score}{help}"))
     }
 }
 
@@ -400,6 +415,7 @@ mod tests {
             earned_hundredths: tasks.iter().map(|task| task.earned_hundredths).sum(),
             tasks,
             remark: String::new(),
+            helped: Vec::new(),
         }
     }
 
@@ -470,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_lab_is_started_outside_of_this_one() {
+    fn next_is_suggested_only_inside_the_lab() {
         let lab = load("ha-restore");
         let report = grade(&lab, lab.tasks.len());
         for page in [PLAIN, SMALL] {
@@ -480,10 +496,12 @@ mod tests {
                 progress: &Progress::default(),
                 page,
             };
-            let leave = "\nLeave this lab with `exit` first.\nNext: `kubedrill start ";
+            let next = "\n`next` starts the lab `";
             let text = graded.summary();
-            assert!(text.contains(leave), "{text}");
-            assert!(!graded.exit_summary().contains("Leave this lab"), "{text}");
+            assert!(text.contains(next), "{text}");
+            let text = graded.exit_summary();
+            assert!(!text.contains(next), "{text}");
+            assert!(text.contains("\nNext: `kubedrill start "), "{text}");
         }
     }
 

@@ -36,7 +36,10 @@ fn is_command(text: &str) -> bool {
 /// Renders the hint that was just taken, or says that the task has none.
 pub fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String {
     let Some(hint) = hint else {
-        return format!("The task {} has no hints.\n", status.task);
+        return format!(
+            "The task {0} has no hints. `solution {0}` shows the way.\n",
+            status.task
+        );
     };
     let cost = match hint.cost_percent {
         None => "shown again, at no further cost".to_owned(),
@@ -44,7 +47,10 @@ pub fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String 
         Some(percent) => format!("costs {percent} % of the task's points"),
     };
     let next = match status.next_cost_percent {
-        None => "That was the last hint.".to_owned(),
+        None => format!(
+            "That was the last hint. `solution {}` shows the way.",
+            status.task
+        ),
         Some(0) => "The next one is free.".to_owned(),
         Some(percent) => format!("The next one costs {percent} % of the task's points."),
     };
@@ -61,7 +67,7 @@ pub fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String 
         status.taken,
         status.total,
         status.task,
-        page.paint.dim(&next)
+        page.paint.dim(&page.text("", &next))
     )
 }
 

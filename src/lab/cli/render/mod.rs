@@ -4,11 +4,13 @@ mod exam_report;
 mod grades;
 mod hints;
 mod response;
+mod solution;
 mod tasks;
 
 pub use exam_report::{item, render};
 pub use grades::{Graded, report, score, suggest_next_lab};
 pub use response::response;
+pub use solution::{REPEAT_NOTE, step_comments};
 pub use tasks::LabScreen;
 
 use crate::error::Error;

@@ -6,7 +6,7 @@ use engine::{
 };
 use grade::TaskReport;
 
-use super::{Graded, LabScreen, hints};
+use super::{Graded, LabScreen, hints, solution};
 use crate::page::Page;
 
 /// What a command prints, and how it ends.
@@ -67,13 +67,14 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
                 Selection::Task(at) => lab
                     .tasks
                     .get(at)
-                    .map_or(String::new(), |one| asked.task(one)),
+                    .map_or(String::new(), |one| asked.task_with_docs(one)),
                 Selection::All => asked.full_text(),
             }
         }
         Response::Review(review) => page.text("", &review) + "\n",
         Response::Hints(all) => hints::overview(&all),
         Response::Hint(status, hint) => hints::hint(&status, hint.as_ref(), page),
+        Response::Solution(walkthrough) => solution::solution(&walkthrough, page),
         Response::Mode { is_exam } => node_commands(is_exam, page),
         Response::Resetting => "The lab is starting over.\n".into(),
         Response::Accepted | Response::Confirm(_) => String::new(),
@@ -102,7 +103,7 @@ fn node_commands(is_exam: bool, page: Page) -> String {
         ),
         false => (
             "lab",
-            "`task`, `hint` and `check`; `exit` leaves and grades",
+            "`task`, `hint`, `solution`, `check` and `next`; `exit` leaves and grades",
         ),
     };
     let text = format!(

@@ -55,7 +55,9 @@ impl LabScreen<'_> {
         }
         let rest = self.page.paint.dim("… `task all` shows the rest.");
         let words = match self.clock {
-            None => "`task TASK` shows one in full, `hint TASK` helps, `check` grades.",
+            None => {
+                "`task TASK` shows one with its docs, `hint` and `solution` help, `check` grades."
+            }
             Some(_) => {
                 "`task TASK` shows one in full. `next`, `skip`, `goto NUMBER`, `finish` move you \
                  through the exam."
@@ -81,13 +83,25 @@ impl LabScreen<'_> {
     /// The whole assignment, without the list of commands.
     pub fn assignment(&self) -> String {
         let mut parts = vec![Part::fixed(self.heading()), Part::fixed(self.intro())];
-        let tasks = self.lab.tasks.iter().map(|task| self.task(task));
+        let tasks = self.lab.tasks.iter().map(|task| self.task_with_docs(task));
         parts.extend(tasks.map(Part::fixed));
         parts.push(Part::fixed(self.labs()));
         fit(parts, self.page.unlimited())
     }
 
-    /// One task in full.
+    /// One task in full, with its links. Each has a line of its own, so that it can be opened.
+    pub fn task_with_docs(&self, task: &TaskView) -> String {
+        let mut text = self.task(task);
+        if !task.docs.is_empty() {
+            let _ = writeln!(text, "\n   {}", self.page.paint.dim("Documentation:"));
+        }
+        for url in &task.docs {
+            let _ = writeln!(text, "   {url}");
+        }
+        text
+    }
+
+    /// One task's heading and text.
     pub fn task(&self, task: &TaskView) -> String {
         let paint = self.page.paint;
         let number = self.lab.tasks.iter().position(|one| one.id == task.id);
@@ -170,7 +184,9 @@ impl LabScreen<'_> {
     /// What to type next.
     fn command_hints(&self) -> String {
         let words = match self.clock {
-            None => "`task` lists all tasks, `hint` helps, `check` grades, `exit` leaves.",
+            None => {
+                "`task` lists tasks, `hint` and `solution` help, `check` grades, `exit` leaves."
+            }
             Some(_) => {
                 "`task` shows all tasks and labs. `next` finishes this lab, `skip` and `goto \
                  NUMBER` postpone it, `finish` ends the exam."

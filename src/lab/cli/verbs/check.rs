@@ -1,12 +1,13 @@
-//! `check`, `task`, `hint` and `reset`: forwarded to the process that runs the lab.
+//! `check`, `task`, `hint`, `solution` and `reset`: forwarded to the process that runs the lab.
 
 use engine::control::Request;
 
 use super::which::{resolve, running};
 use crate::{
-    args::{Check, Format, Task},
+    args::{Check, Format, Solution, Task},
     client,
     error::Error,
+    prompt,
 };
 
 pub fn run(args: &Check) -> Result<u8, Error> {
@@ -21,6 +22,11 @@ pub fn run(args: &Check) -> Result<u8, Error> {
 pub fn task(args: &Task) -> Result<u8, Error> {
     let (lab, task) = resolve(args.lab.as_deref(), args.task.as_deref())?;
     send(lab, &Request::Task(task))
+}
+
+pub fn solution(args: &Solution) -> Result<u8, Error> {
+    let (task, can_ask) = (args.task.clone(), prompt::can_ask());
+    send(args.lab.as_deref(), &Request::Solution { task, can_ask })
 }
 
 /// Sends a request to a running lab, and prints the response as text.

@@ -6,8 +6,9 @@ use std::{
     process::{Command, Stdio},
 };
 
+use engine::script;
 use grade::verdict::escape_controls;
-use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, model::Script};
+use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, docs, model::Script};
 use serde::Serialize;
 use serde_json::json;
 use unicode_width::UnicodeWidthStr as _;
@@ -202,6 +203,8 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     }
     lint_variables(lab, found);
     lint_tasks(lab, found);
+    lint_docs(lab, found);
+    lint_waiting(lab, found);
     for wrong in &lab.wrong {
         if wrong.says.is_empty() {
             found.warn(
@@ -293,6 +296,44 @@ fn lint_tasks(lab: &Lab, found: &mut Findings) {
                     task.id
                 ),
             );
+        }
+    }
+}
+
+fn lint_docs(lab: &Lab, found: &mut Findings) {
+    for task in &lab.tasks {
+        if task.docs.is_empty() {
+            let message = format!("the task `{}` has no `docs` to look things up in", task.id);
+            found.warn("no-docs", &format!("id = \"{}\"", task.id), message);
+        }
+        for url in &task.docs {
+            if let Some(host) = docs::host(url).filter(|host| !docs::ALLOWED_HOSTS.contains(host)) {
+                let allowed = docs::ALLOWED_HOSTS.join(", ");
+                let message = format!("a candidate may not use {host}, only {allowed}");
+                found.warn("docs-host", url, message);
+            }
+        }
+    }
+}
+
+/// Warns about the loops in solutions that `eventually` should replace.
+fn lint_waiting(lab: &Lab, found: &mut Findings) {
+    let mut seen = std::collections::BTreeSet::new();
+    for solution in lab.solutions.iter().filter(|one| seen.insert(&one.file)) {
+        let steps = script::steps(&solution.text);
+        let mut lines = (1..).zip(solution.text.lines());
+        for command in steps.iter().flat_map(|step| &step.commands) {
+            let start = lines.find(|(_, line)| Some(*line) == command.lines().next());
+            if script::has_waiting_loop(command) {
+                found.findings.push(Finding {
+                    rule: "waiting-loop".into(),
+                    level: Level::Warning,
+                    file: lab.dir.join(&solution.file).display().to_string(),
+                    line: start.map_or(1, |(number, _)| number),
+                    message: "students would see this loop; wait with `eventually 'COMMAND'`"
+                        .into(),
+                });
+            }
         }
     }
 }

@@ -133,12 +133,26 @@ impl Row {
                 true => format!("{} %", points(best.earned_hundredths)),
                 false => result(best),
             });
+        let best = self.with_help(best);
         let says_more = self.kind == LAB && self.state == "interrupted" && !best.is_empty();
         let state = if says_more { "" } else { self.state };
         let lack = if self.has_users { "" } else { "needs uidmap" };
         let parts = [best.as_str(), state, lack].into_iter();
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
         parts.join(", ")
+    }
+
+    /// Adds to `best` that `solution` was used, until the lab is solved without it.
+    fn with_help(&self, best: String) -> String {
+        let mut helped = self.attempts.iter().filter(|one| !one.helped.is_empty());
+        if helped.clone().next().is_none() || self.best.as_ref().is_some_and(|best| best.solved) {
+            return best;
+        }
+        match (helped.any(|one| one.result.solved), best.is_empty()) {
+            (true, _) => "solved with help".into(),
+            (false, true) => "helped".into(),
+            (false, false) => format!("{best}, helped"),
+        }
     }
 }
 

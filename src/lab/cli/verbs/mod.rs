@@ -39,6 +39,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Task(args) => check::task(&args),
         Verb::Check(args) => check::run(&args),
         Verb::Hint(args) => check::send(args.lab.as_deref(), &Request::Hint(args.task)),
+        Verb::Solution(args) => check::solution(&args),
         Verb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
         Verb::Stop(args) => stop::run(&args),
         Verb::List(args) => list::run(&args),

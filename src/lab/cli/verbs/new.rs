@@ -41,6 +41,7 @@ text = """
 Create a ConfigMap `owner` in the namespace `team`, with the key `name` set to
 `{{ owner }}`.
 """
+docs = ["https://kubernetes.io/docs/concepts/configuration/configmap/"]
 hints = [
   { cost = 0, text = "`kubectl create configmap --help` shows how to set values." },
   { cost = 20, text = "Select the namespace with --namespace or -n." },
@@ -69,7 +70,8 @@ loses = ["config"]
 says = ".data.name is someone"
 "#;
 
-const SOLUTION: &str = "# What a student would type.
+const SOLUTION: &str = "# task: config
+# Students who type `solution` see these commands, and this comment as the reason.
 kubectl create configmap owner -n team --from-literal=name=$owner
 ";
 

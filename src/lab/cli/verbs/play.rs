@@ -10,9 +10,9 @@ use engine::{
     RunningLab,
     error::grade_status,
     host,
-    script::{Step, steps},
     session::{Session, seed_or_random},
     view::{LabView, Progress},
+    walkthrough::{Step, Walkthrough, matching_solution},
 };
 use unicode_width::UnicodeWidthStr as _;
 
@@ -34,16 +34,14 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
     let seed = seed_or_random(args.seed)?;
     let lab = grade::load(&dir, seed)?;
-    let Some(solution) = args
-        .solution
-        .checked_sub(1)
-        .and_then(|at| lab.solutions.get(at))
-    else {
+    let matching = matching_solution(&lab).map_or(1, |at| at + 1);
+    let number = args.solution.unwrap_or(matching);
+    let Some(solution) = number.checked_sub(1).and_then(|at| lab.solutions.get(at)) else {
         let message = format!("--solution must be between 1 and {}", lab.solutions.len());
         return Err(Error::Usage(message));
     };
-    let (title, steps) = (solution.title.clone(), steps(&solution.text));
     let lab = grade::load_with(&dir, seed, &solution.given)?;
+    let Walkthrough { title, steps, .. } = Walkthrough::new(&lab, solution, None);
     let session = Session::at(&host::home()?, &lab.id.for_play());
     if session.load().is_ok_and(|saved| saved.lab == session.name) {
         return Err(Error::Usage(format!(
@@ -65,11 +63,11 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         page: page.unlimited(),
     };
     let mut screen = Pager::new(args.fast);
-    let heading = paint.bold(&format!("Solution {}: {title}", args.solution));
+    let heading = paint.bold(&format!("Solution {number}: {title}"));
     let begin = format!("{}\n{heading}\n\n", asked.assignment());
     let played = screen
         .show(begin.as_bytes())
-        .and_then(|()| run_steps(&running_lab, &steps, &mut screen, paint));
+        .and_then(|()| run_steps(&running_lab, &steps, &mut screen, page));
     played.map_err(Error::io(
         "run the solution on",
         running_lab.lab.home_node(),
@@ -92,8 +90,9 @@ fn run_steps(
     running_lab: &RunningLab,
     steps: &[Step],
     screen: &mut Pager,
-    paint: Paint,
+    page: Page,
 ) -> io::Result<()> {
+    let paint = page.paint;
     let home = running_lab.lab.home_node();
     let mut shell = running_lab
         .sandbox
@@ -109,12 +108,15 @@ fn run_steps(
     input.write_all(b"exec 2>&1\n")?;
     for step in steps {
         screen.pause(paint)?;
-        for words in &step.words {
-            screen.show(format!("{}\n", paint.dim(&format!("# {words}"))).as_bytes())?;
+        for line in render::step_comments(step, page).lines() {
+            screen.show(format!("{}\n", paint.dim(line)).as_bytes())?;
         }
         for command in &step.commands {
-            screen.type_out(&format!("root@{home}:~# "), command)?;
-            run_step(&mut input, &mut output, command, screen)?;
+            if command.repeats {
+                screen.show(format!("{}\n", paint.dim(render::REPEAT_NOTE)).as_bytes())?;
+            }
+            screen.type_out(&format!("root@{home}:~# "), &command.typed)?;
+            run_step(&mut input, &mut output, &command.source, screen)?;
         }
         screen.show(b"\n")?;
     }

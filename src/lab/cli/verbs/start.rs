@@ -10,7 +10,7 @@ use std::{
 
 use engine::{
     RunningLab,
-    control::{LabControl, serving},
+    control::{LabControl, NextLab, serving},
     error::grade_status,
     host,
     limits::{self, Exceeded},
@@ -86,12 +86,44 @@ pub fn run(args: Start) -> Result<u8, Error> {
             eprintln!("\nThis lab was stopped from another terminal.");
             return super::stop::remove(&session);
         }
+        if let Some(next) = control.next.get() {
+            leave(running_lab, &control, next);
+            return run(args_for(next, args));
+        }
         if !control.reset.load(Ordering::SeqCst) {
             break control;
         }
         running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
     };
     grade_on_exit(&running_lab, &control)
+}
+
+/// Saves and shows the grade of a lab that is left with `next`. Its nodes have stopped.
+fn leave(running_lab: RunningLab, control: &LabControl, next: &NextLab) {
+    let (page, report) = (Page::for_stdout(), &next.report);
+    save_grade(&running_lab, report);
+    if report.solved() && !control.was_shown(report) {
+        println!("{}\n", page.text("", &running_lab.lab.review));
+    }
+    println!("{}", render::score(report, page));
+    let words = format!(
+        "`kubedrill start {0}` returns to this lab, `kubedrill stop {0}` deletes it.",
+        running_lab.session.name
+    );
+    eprintln!("{}\n", page.wrap_hanging("", "", &words));
+}
+
+/// The arguments for the next lab, without those that were meant for the previous one.
+fn args_for(next: &NextLab, previous: Start) -> Start {
+    Start {
+        lab: next.dir.to_string_lossy().into_owned(),
+        seed: None,
+        given: Vec::new(),
+        resume: false,
+        again: false,
+        copy_from: None,
+        ..previous
+    }
 }
 
 /// The directory of the saved run `name`, whose lab need not be on the search path.
@@ -214,7 +246,7 @@ fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error
     })
 }
 
-/// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
+/// Waits for the shell to exit, or ends it when the lab is reset, stopped or left with `next`.
 fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<(), Error> {
     let to_error = Error::io("wait for", "the shell");
     loop {

@@ -288,6 +288,7 @@ mod tests {
                 earned_hundredths: 100,
                 tasks,
                 remark: String::new(),
+                helped: Vec::new(),
             }),
             error: String::new(),
             output: String::new(),

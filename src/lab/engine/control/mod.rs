@@ -4,6 +4,7 @@
 //! Each connection carries one [`Request`], any number of events and one [`Reply`], each a line of
 //! JSON. They are data; the client renders them.
 
+mod onward;
 mod server;
 
 use std::{
@@ -14,6 +15,7 @@ use std::{
 };
 
 use grade::Report;
+pub use onward::NextLab;
 use serde::{Deserialize, Serialize};
 pub use server::{LabControl, serving};
 
@@ -21,6 +23,7 @@ use crate::{
     Event, OnEvent,
     exam::{ExamCommand, ExamView},
     view::{HintStatus, HintView, LabView, Progress},
+    walkthrough::Walkthrough,
 };
 
 /// A lab command. A task is given by its id or its number.
@@ -32,6 +35,12 @@ pub enum Request {
     Task(Option<String>),
     /// Takes a task's next hint, or lists how many are left.
     Hint(Option<String>),
+    /// Shows the solution, or its part for a task.
+    Solution {
+        task: Option<String>,
+        /// As for [`Self::Leave`].
+        can_ask: bool,
+    },
     /// Asks whether the lab is part of an exam.
     Mode,
     Reset,
@@ -41,6 +50,18 @@ pub enum Request {
         /// Whether the client can ask the user for confirmation, and hasn't yet.
         can_ask: bool,
     },
+}
+
+impl Request {
+    /// The request to send once the user has confirmed this one; `None` if it can't be confirmed.
+    pub fn confirmed(&self) -> Option<Self> {
+        let mut request = self.clone();
+        match &mut request {
+            Self::Leave { can_ask, .. } | Self::Solution { can_ask, .. } => *can_ask = false,
+            _ => return None,
+        }
+        Some(request)
+    }
 }
 
 /// The result of a request.
@@ -66,6 +87,7 @@ pub enum Response {
     Hints(Vec<HintStatus>),
     /// There is no hint if the task has none.
     Hint(HintStatus, Option<HintView>),
+    Solution(Walkthrough),
     Mode {
         is_exam: bool,
     },

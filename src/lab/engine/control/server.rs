@@ -12,7 +12,7 @@ use std::{
     },
     path::Path,
     sync::{
-        Mutex,
+        Mutex, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -22,10 +22,12 @@ use grade::Report;
 use lab_format::{Lab, model::Task};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use super::{Message, Reply, Request, Response, Selection, with_short_path, write_line};
+use super::{
+    Message, NextLab, Reply, Request, Response, Selection, onward, with_short_path, write_line,
+};
 use crate::{
     Error, OnEvent, RunningLab,
-    exam::{CommandOutcome, ExamHandle},
+    exam::{CommandOutcome, ExamCommand, ExamHandle},
     host::PARENT,
     view::{HintStatus, HintView, LabView},
 };
@@ -38,8 +40,10 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct LabControl {
     pub reset: AtomicBool,
     pub stop: AtomicBool,
+    /// Set by `next`, outside an exam.
+    pub next: OnceLock<NextLab>,
     /// Whether the lab is running a script, which can't start over.
-    is_script: bool,
+    pub(super) is_script: bool,
     /// `None` outside an exam.
     pub clock: Option<ExamHandle>,
     /// The report from the last `check` of the whole lab, if any.
@@ -69,9 +73,11 @@ impl LabControl {
         told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.is_equivalent(report)))
     }
 
-    /// Whether a reset or a stop was requested.
+    /// Whether a reset, a stop or the next lab was requested.
     pub fn any(&self) -> bool {
-        self.reset.load(Ordering::SeqCst) || self.stop.load(Ordering::SeqCst)
+        self.reset.load(Ordering::SeqCst)
+            || self.stop.load(Ordering::SeqCst)
+            || self.next.get().is_some()
     }
 }
 
@@ -165,7 +171,15 @@ fn respond(
         Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
         Request::Task(task) => tasks(task.as_deref(), running_lab, None),
         Request::Hint(task) => hint(task.as_deref(), running_lab),
+        Request::Solution { task, can_ask } => {
+            let task = task.map(|task| find(&running_lab.lab, &task));
+            onward::solution(task.transpose()?, can_ask, running_lab)
+        }
         Request::Mode => Ok(Response::Mode { is_exam: false }),
+        Request::Leave {
+            command: ExamCommand::Next,
+            can_ask,
+        } => onward::next(can_ask, running_lab, control, on_event),
         Request::Leave { command, .. } => refuse(&format!(
             "`{}` works only in an exam; use `exit` to leave and grade this lab",
             command.name()
@@ -188,7 +202,7 @@ fn respond(
     }
 }
 
-/// An exam has no `check` and no `hint`.
+/// An exam has no `check`, `hint` or `solution`.
 fn respond_in_exam(
     request: Request,
     running_lab: &RunningLab,
@@ -205,6 +219,7 @@ fn respond_in_exam(
         }
         Request::Check(_) => "check",
         Request::Hint(_) => "hint",
+        Request::Solution { .. } => "solution",
         Request::Reset => "reset",
         Request::Stop => "stop",
     };
@@ -262,7 +277,8 @@ fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
     })
 }
 
-/// Answers `task`: an overview, one task, `all`, or the `review` of a lab that is solved.
+/// Answers `task`: an overview, one task, `all`, or the `review` of a lab that is solved or
+/// whose solution was shown.
 fn tasks(
     wanted: Option<&str>,
     running_lab: &RunningLab,
@@ -270,6 +286,7 @@ fn tasks(
 ) -> Result<Response, Error> {
     let (lab, progress) = (&running_lab.lab, running_lab.progress()?);
     let is_solved = |task: &Task| progress.solved_after.contains_key(&task.id);
+    let is_helped = !running_lab.session.load()?.helped.is_empty();
     let selection = match wanted.map(|wanted| (wanted, find(lab, wanted))) {
         None => Selection::Overview,
         Some((_, Ok(task))) => Selection::Task(
@@ -279,11 +296,14 @@ fn tasks(
                 .count(),
         ),
         Some(("all", _)) => Selection::All,
-        Some(("review", _)) if clock.is_none() && lab.tasks.iter().all(is_solved) => {
+        Some(("review", _))
+            if clock.is_none() && (is_helped || lab.tasks.iter().all(is_solved)) =>
+        {
             return Ok(Response::Review(lab.review.clone()));
         }
         Some(("review", _)) => {
-            let message = "the review is available once `check` shows that the lab is solved";
+            let message = "the review is available once `check` shows that the lab is solved, \
+                           or after `solution`";
             return Err(Error::Usage(message.into()));
         }
         Some((_, Err(error))) => return Err(error),
@@ -298,7 +318,11 @@ fn tasks(
 
 fn hint(wanted: Option<&str>, running_lab: &RunningLab) -> Result<Response, Error> {
     let mut record = running_lab.session.load()?;
-    let Some(wanted) = wanted else {
+    let only_task = match running_lab.lab.tasks.as_slice() {
+        [task] => Some(task.id.as_str()),
+        _ => None,
+    };
+    let Some(wanted) = wanted.or(only_task) else {
         let status =
             |task: &Task| HintStatus::new(task, record.hints.get(&task.id).copied().unwrap_or(0));
         return Ok(Response::Hints(

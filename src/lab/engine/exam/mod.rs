@@ -199,6 +199,7 @@ impl ExamRun {
             started_at: self.state.started_at.clone(),
             seed: paper.seed,
             worked_seconds: paper.used_seconds,
+            helped: Vec::new(),
             result: Best {
                 points: 100,
                 earned_hundredths: paper.earned_hundredths,

@@ -88,9 +88,10 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
         FaultKind::Taken { address, by } => {
             Ok(whole([relay::dead_end_link(address), relay::unit(by)]))
         }
-        FaultKind::Killed { .. } | FaultKind::Lost { .. } | FaultKind::Exhausted { .. } => {
-            Ok(Vec::new())
-        }
+        FaultKind::Killed { .. }
+        | FaultKind::Lost { .. }
+        | FaultKind::Exhausted { .. }
+        | FaultKind::Object { .. } => Ok(Vec::new()),
     }
 }
 

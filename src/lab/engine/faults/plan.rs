@@ -1,6 +1,6 @@
 //! Which files a fault touches, and which script it runs. Does no IO.
 
-use lab_format::fault::FaultKind;
+use lab_format::fault::{FaultKind, PatchType};
 use pki::certificate;
 
 use super::relay;
@@ -107,7 +107,10 @@ pub fn files(kind: &FaultKind) -> Files {
                 writes: vec![(certificate.clone(), 0o644), (key_path(certificate), 0o600)],
             }
         }
-        FaultKind::Killed { .. } | FaultKind::Lost { .. } | FaultKind::Exhausted { .. } => Files {
+        FaultKind::Killed { .. }
+        | FaultKind::Lost { .. }
+        | FaultKind::Exhausted { .. }
+        | FaultKind::Object { .. } => Files {
             reads: Vec::new(),
             writes: Vec::new(),
         },
@@ -130,6 +133,26 @@ pub fn step(kind: &FaultKind, kills: &str) -> Option<Step> {
             step(relay::SCRIPT, &["peer-link.service", kills, served, cut])
         }
         FaultKind::Taken { by, .. } => step(relay::SCRIPT, &[&format!("{by}.service"), kills, ""]),
+        FaultKind::Object {
+            object,
+            namespace,
+            patch,
+            patch_type,
+            until,
+            ..
+        } => {
+            let patch_type = patch.as_ref().map_or("", |_| match patch_type {
+                PatchType::Strategic => "strategic",
+                PatchType::Merge => "merge",
+                PatchType::Json => "json",
+            });
+            let patch = patch.as_deref().unwrap_or_default();
+            let mut words = vec![namespace.as_str(), object, patch_type, patch];
+            if let Some(until) = until {
+                words.extend([until.namespace.as_str(), &until.object, &until.condition]);
+            }
+            step(include_str!("object.sh"), &words)
+        }
         FaultKind::Flag { .. }
         | FaultKind::Text { .. }
         | FaultKind::Expired { .. }

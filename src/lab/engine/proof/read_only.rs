@@ -53,7 +53,7 @@ const KEYWORDS: &[&str] = &[
 /// Why omitting `command` can't affect the grade: it only looks, or it only waits. `None` if any
 /// part of it may have side effects, including in a loop, in a pipeline or over ssh.
 pub fn read_only_reason(command: &str) -> Option<&'static str> {
-    match classify_parts(command)? {
+    match classify_parts(&crate::eventually::as_loops(command))? {
         Part::Nothing => None,
         Part::Looks => Some(READS),
         Part::Waits => Some(WAITS),
@@ -439,6 +439,9 @@ mod tests {
             ("sed -n 1p a", looks),
             ("sed -i 1d a", None),
             ("mv a b", None),
+            ("eventually 'kubectl get pods | grep \"a > b\"'", waits),
+            ("eventually 'etcdctl member promote 1'", None),
+            ("eventually 'kubectl logs a > /root/log'", None),
         ] {
             assert_eq!(read_only_reason(command), expected, "{command}");
         }

@@ -77,6 +77,7 @@ const PROGRAMS: &[&str] = &[
     "check",
     "task",
     "hint",
+    "solution",
     "next",
     "skip",
     "goto",
@@ -261,7 +262,7 @@ fn profile(lab: &Lab) -> File {
 
 /// The lab's commands take no file names.
 const COMPLETE: &str = r#"if [ -n "$BASH_VERSION" ] && [ -n "$PS1" ]; then
-  complete -W "$TASKS" hint check
+  complete -W "$TASKS" hint solution check
   complete -W "$TASKS all" task
   complete -W '' next skip goto finish
 fi
