@@ -124,7 +124,9 @@ mod tests {
 
     fn lab(fault: &str) -> Lab {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/pod-wont-start");
-        grade::load_with(&dir, 1, &[("fault".into(), fault.into())].into()).unwrap()
+        let mut lab = grade::load(&dir, 1).unwrap();
+        lab.vars.insert("fault".into(), fault.into());
+        lab
     }
 
     #[test]
