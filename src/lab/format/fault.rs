@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{defaults, kube_names, model::Until, table::Table};
+use crate::{defaults, kube_names, table::Table, until::Until};
 
 /// Something to break before the lab opens. It has these keys, and those of exactly one kind.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]

@@ -25,6 +25,7 @@ mod summary;
 mod syntax;
 mod table;
 pub mod template;
+mod until;
 mod vars;
 
 pub use cluster::Cluster;

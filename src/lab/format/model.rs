@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Network, Spare};
+pub use crate::until::Until;
 use crate::{Name, defaults, fault::Fault};
 
 /// A lab with the values of one run.
@@ -99,18 +100,6 @@ pub struct Setup {
     pub seconds: u32,
     /// A condition to wait for before the next step, as with `kubectl wait`.
     pub until: Option<Until>,
-}
-
-/// A condition of an object.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-pub struct Until {
-    /// The object, such as `deploy/web`.
-    pub object: String,
-    /// The object's namespace.
-    #[serde(default = "defaults::namespace")]
-    pub namespace: String,
-    /// The condition, such as `Available` or `Ready`.
-    pub condition: String,
 }
 
 /// One thing that the student is asked to do.

@@ -5,21 +5,11 @@ use serde_json::Value;
 use crate::{
     diagnostic::Diagnostics,
     fault::validate_when,
-    kube_names,
-    model::{Cluster, Lab, Setup, Until},
+    model::{Cluster, Lab, Setup},
     scripts, standard,
     table::Table,
     template::Templates,
 };
-
-impl Until {
-    /// Validates the key `until` of `parent`.
-    pub(crate) fn validate(&self, parent: &Table<'_>) {
-        let table = parent.child("until");
-        kube_names::require_object(&table, "object", &self.object);
-        kube_names::require_condition(&table, &self.condition);
-    }
-}
 
 impl Setup {
     pub(crate) fn validate(&self, table: &Table<'_>, cluster: Cluster) {
