@@ -227,6 +227,9 @@ pub struct Start {
     /// Internal: boot a copy of the template in this home directory
     #[arg(long, hide = true)]
     pub copy_from: Option<PathBuf>,
+    /// Internal: after grading the script, grade mutations of its result
+    #[arg(long, hide = true)]
+    pub mutate: bool,
     #[command(flatten)]
     pub limits: Limits,
     #[command(flatten)]
@@ -360,6 +363,9 @@ pub struct Verify {
     /// Also run each solution without each of its commands; it must then lose points
     #[arg(long)]
     pub incomplete: bool,
+    /// Solve each lab, change one fact at a time, and list the changes that still get full marks
+    #[arg(long, conflicts_with_all = ["incomplete", "quick"])]
+    pub mutate: bool,
     /// Run only the untouched case and the first solution of each lab
     #[arg(long, conflicts_with = "incomplete")]
     pub quick: bool,

@@ -14,6 +14,7 @@ mod faults;
 pub mod host;
 pub mod isolated_run;
 pub mod limits;
+pub mod mutation;
 pub mod progress;
 pub mod proof;
 pub mod provision;

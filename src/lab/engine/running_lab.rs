@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::{Baseline, Report, runner::Topology};
+use grade::{Baseline, Report, Substitutes, runner::Topology};
 use lab_format::Lab;
 use sandbox::{Exec, Sandbox, SandboxSpec};
 use time::OffsetDateTime;
@@ -170,7 +170,20 @@ impl RunningLab {
     /// # Errors
     /// The grader can't run, or the disk is full, which would make the grade misleading.
     pub fn check(&self, on_event: OnEvent<'_>) -> Result<Report, Error> {
+        self.check_with(&Substitutes::default(), on_event)
+    }
+
+    /// Like [`Self::check`], but shows the grader `substitutes` in the place of stored objects.
+    pub(crate) fn check_with(
+        &self,
+        substitutes: &Substitutes,
+        on_event: OnEvent<'_>,
+    ) -> Result<Report, Error> {
         Home::for_sessions()?.check_not_full()?;
+        let topology = Topology {
+            substitutes: substitutes.clone(),
+            ..self.topology.clone()
+        };
         let record = self.session.load()?;
         let costs = self
             .lab
@@ -187,7 +200,7 @@ impl RunningLab {
         let mut report = grade::grade(
             &self.sandbox,
             &self.session.grader_dir(),
-            &self.topology,
+            &topology,
             &self.baseline,
             &self.lab,
             &costs,

@@ -130,6 +130,7 @@ pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
         addresses,
         control_plane: lab.cluster.control_plane_names().into_iter().next(),
         members: lab.cluster.member_names(),
+        substitutes: grade::Substitutes::default(),
     }
 }
 

@@ -8,6 +8,7 @@ pub mod defaults;
 pub mod diagnostic;
 pub mod docs;
 pub mod fault;
+pub mod free;
 pub mod kube_names;
 pub mod model;
 mod name;

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Network, Spare};
 pub use crate::until::Until;
-use crate::{Name, defaults, fault::Fault};
+use crate::{Name, defaults, fault::Fault, free::Free};
 
 /// A lab with the values of one run.
 #[derive(Debug, Clone)]
@@ -55,6 +55,8 @@ pub struct Lab {
     pub solutions: Vec<Script>,
     /// Scripts that must lose points.
     pub wrong: Vec<Wrong>,
+    /// Facts that no check needs to cover.
+    pub free: Vec<Free>,
 }
 
 impl Lab {

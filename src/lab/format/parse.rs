@@ -11,6 +11,7 @@ use crate::{
     diagnostic::LoadError,
     docs,
     fault::{Fault, FaultKind},
+    free::Free,
     model::{Check, Cluster, Lab, Setup, Task},
     read::Document,
     schema::{self, Shape},
@@ -42,6 +43,8 @@ struct LabFile {
     solution: Vec<Solution>,
     #[serde(default)]
     wrong: Vec<WrongTurn>,
+    #[serde(default)]
+    free: Vec<Free>,
 }
 
 /// General information about the lab.
@@ -200,6 +203,7 @@ impl Format {
             tasks: file.task,
             solutions: Vec::new(),
             wrong: Vec::new(),
+            free: file.free,
         };
         self.resolve(&mut lab, &root);
         setup::load_files(&mut lab, &root, &written_setup);
@@ -242,6 +246,9 @@ impl Format {
             }
         }
         lab.faults.retain(Fault::applies);
+        for (free, table) in lab.free.iter().zip(root.children("free")) {
+            free.validate(&table);
+        }
         let mut ids = Vec::new();
         for (task, table) in lab.tasks.iter_mut().zip(root.children("task")) {
             if ids.contains(&task.id) {

@@ -27,6 +27,7 @@ mod worker;
 
 pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_pack, load_with};
+pub use live::Substitutes;
 pub use probes::command::script_of;
 pub use request::{Baseline, GradeRequest};
 pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected};

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
-use crate::{run::CommandOutput, verdict::Outcome};
+use crate::{Substitutes, run::CommandOutput, verdict::Outcome};
 
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
 pub type Certificates = BTreeMap<String, String>;
@@ -48,6 +48,7 @@ pub struct GradeRequest {
     /// `None` asks the process to record them.
     pub baseline: Option<Baseline>,
     pub checks: Vec<Check>,
+    pub substitutes: Substitutes,
     /// The result of each check's command, if it has one, in the order of `checks`.
     pub ran: Vec<Option<CommandOutput>>,
 }

@@ -13,7 +13,7 @@ use lab_format::{Lab, model::Check};
 use sandbox::Sandbox;
 
 use crate::{
-    probes,
+    Substitutes, probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
     run,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
@@ -51,6 +51,8 @@ pub struct Topology {
     pub control_plane: Option<String>,
     /// The nodes that run an etcd member when the lab starts. May be empty.
     pub members: Vec<String>,
+    /// What the grader is shown in the place of stored objects. Empty except in `verify --mutate`.
+    pub substitutes: Substitutes,
 }
 
 /// Records the initial state, before the lab opens.
@@ -190,6 +192,7 @@ fn send(
         control_plane: topology.control_plane.clone(),
         members: topology.members.clone(),
         baseline,
+        substitutes: topology.substitutes.clone(),
         ran: checks
             .iter()
             .map(|check| {

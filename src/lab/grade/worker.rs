@@ -73,7 +73,7 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
         .unwrap_or(Ipv4Addr::LOCALHOST);
     let clients = Etcd::new(&request.certificates)
         .and_then(|etcd| Ok((etcd, Api::new(&request.certificates, control_plane)?)));
-    let (etcd, api) = match clients {
+    let (etcd, mut api) = match clients {
         Ok(clients) => clients,
         Err(reason) => return GraderMessage::Error(reason),
     };
@@ -83,6 +83,7 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
             Err(reason) => GraderMessage::Error(reason),
         };
     };
+    api.substitutes.clone_from(&request.substitutes);
     let mut outcomes = Vec::new();
     let retry_budget = RetryBudget::default();
     for (at, check) in request.checks.iter().enumerate() {

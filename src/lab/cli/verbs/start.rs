@@ -14,7 +14,7 @@ use engine::{
     error::grade_status,
     host,
     limits::{self, Exceeded},
-    reboot,
+    mutation, reboot,
     session::{self, Session, seed_or_random},
     template, tools,
     view::{LabView, Progress},
@@ -329,6 +329,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
     let boots = reboot::boots(&running_lab.sandbox)?;
+    let unsolved = args.mutate.then(|| mutation::State::read(running_lab));
     let control = LabControl::script();
     let is_stopped = || control.stop.load(Ordering::SeqCst);
     let (ended, exceeded) = serving(running_lab, &control, || {
@@ -380,10 +381,13 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         }
     };
     save_grade(running_lab, &report);
-    let text = match args.format {
-        Format::Json => render::json(&report)?,
+    let text = match (args.format, unsolved) {
+        (_, Some(unsolved)) => {
+            render::json(&mutation::run(running_lab, &unsolved?, report.clone())?)?
+        }
+        (Format::Json, None) => render::json(&report)?,
         // Print the full report, since there is no shell in which to ask for more.
-        Format::Text => render::report(
+        (Format::Text, None) => render::report(
             &report,
             Some(&LabView::with_grade(&running_lab.lab, &report)),
             Page::for_stdout(),

@@ -29,6 +29,11 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
     } else {
         println!("{} passed, {failed} failed", results.len() - failed);
         print_incomplete(&results, &optional);
+        if args.mutate {
+            let mutants = results.iter().flat_map(|proof| &proof.mutants);
+            let caught = mutants.clone().filter(|mutant| !mutant.survived).count();
+            println!("{caught} of {} changes lose points", mutants.count());
+        }
     }
     Ok(match failed {
         0 => status::DONE,
@@ -39,6 +44,7 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
 fn request(args: &Verify) -> Result<ProofRequest, Error> {
     let mut request = ProofRequest {
         coverage: match (args.quick, args.incomplete) {
+            _ if args.mutate => Coverage::Mutations,
             (true, _) => Coverage::Quick,
             (_, true) => Coverage::WithIncomplete,
             _ => Coverage::All,
@@ -53,6 +59,11 @@ fn request(args: &Verify) -> Result<ProofRequest, Error> {
     for wanted in &args.labs {
         match find::packs(wanted) {
             packs if packs.is_empty() => request.labs.extend(find::labs(wanted)?),
+            // An exam has no checks of its own.
+            _ if args.mutate => {
+                let message = format!("`{wanted}` is an exam; --mutate works on labs");
+                return Err(Error::Usage(message));
+            }
             packs => request.packs.extend(packs),
         }
     }
@@ -71,7 +82,8 @@ fn show(proof: &CaseResult, format: Format) {
         println!("{line}");
     }
     if !proof.passed {
-        eprintln!("      seed {}: {}", proof.seed, proof.reason);
+        let reason = proof.reason.replace('\n', "\n      ");
+        eprintln!("      seed {}: {reason}", proof.seed);
         for line in proof.transcript.trim().lines() {
             eprintln!("      | {line}");
         }

@@ -33,6 +33,8 @@ pub enum Expectation {
     Loses(Vec<String>),
     /// At least one task is unsolved.
     LosesSomething,
+    /// All tasks are solved, and no undeclared mutation of the result solves them too.
+    CatchesMutants,
 }
 
 /// A command that `--incomplete` doesn't leave out, and why.

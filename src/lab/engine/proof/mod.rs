@@ -2,6 +2,7 @@
 
 mod cases;
 mod exam;
+mod mutants;
 mod read_only;
 mod result;
 
@@ -14,10 +15,9 @@ use std::{
 
 use cases::{Expectation, Scenario, UNTOUCHED};
 pub use cases::{LEFT_OUT, Optional};
-use grade::{Provenance, Report, TaskReport, verdict::points};
+use grade::{Provenance, Report, TaskReport};
 use lab_format::Lab;
 pub use result::CaseResult;
-use result::{seconds, verdicts};
 
 use crate::{
     Error,
@@ -65,6 +65,8 @@ pub enum Coverage {
     All,
     /// Those, and each solution without each of its commands.
     WithIncomplete,
+    /// Only solutions, whose results are then changed one fact at a time.
+    Mutations,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -151,6 +153,7 @@ fn plan(request: &ProofRequest) -> Result<(VecDeque<Job>, Vec<Optional>), Error>
                 Coverage::WithIncomplete if repeat == 1 => {
                     scenarios.extend(cases::incomplete(&lab, &mut optional));
                 }
+                Coverage::Mutations => scenarios = mutants::scenarios(&lab),
                 Coverage::All | Coverage::WithIncomplete => {}
             }
             scenarios.retain(|scenario| scenario.name.contains(&request.only));
@@ -225,13 +228,20 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
     let mut proof = CaseResult::new(&lab.id, provenance, &scenario.name, repeat, lab.seed);
     let limits = Limits {
         time_limit: match scenario.expectation {
-            Expectation::Loses(_) => TIME_LIMIT,
+            Expectation::Loses(_) | Expectation::CatchesMutants => TIME_LIMIT,
             Expectation::LosesSomething => INCOMPLETE_TIME_LIMIT,
         },
         output_limit: OUTPUT_LIMIT_MIB,
         ..Limits::default()
     };
     let script = scenario.script.as_bytes();
+    if matches!(scenario.expectation, Expectation::CatchesMutants) {
+        match mutants::run(lab, script, overrides) {
+            Ok(run) => mutants::judge(lab, run, &mut proof),
+            Err(error) => proof.reason = error.to_string(),
+        }
+        return proof;
+    }
     let shared = job.template.as_deref();
     let template = shared.and_then(|shared| {
         shared
@@ -243,13 +253,7 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
         .and_then(|template| isolated_run::run(lab, template, script, &limits, overrides));
     match run {
         Ok(run) => {
-            proof.seconds = seconds(run.took);
-            proof.score = format!(
-                "{} of {}",
-                points(run.report.earned_hundredths),
-                run.report.points
-            );
-            proof.verdicts = verdicts(&run.report);
+            proof.record(&run.report, run.took);
             proof.reason = mismatch(scenario, &run.report);
             proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
@@ -267,7 +271,7 @@ fn mismatch(scenario: &Scenario, report: &Report) -> String {
         Expectation::LosesSomething if report.solved() => {
             return "no check fails when this command is left out".into();
         }
-        Expectation::LosesSomething => return String::new(),
+        Expectation::LosesSomething | Expectation::CatchesMutants => return String::new(),
     };
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);

@@ -2,8 +2,13 @@
 
 use std::time::Duration;
 
-use grade::{Outcome, Provenance, Report, verdict::CheckReport};
+use grade::{
+    Outcome, Provenance, Report,
+    verdict::{CheckReport, points},
+};
 use serde::Serialize;
+
+use crate::mutation::Mutant;
 
 #[derive(Debug, Clone, Serialize)]
 pub struct CaseResult {
@@ -20,6 +25,9 @@ pub struct CaseResult {
     pub seconds: f64,
     /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
     pub verdicts: String,
+    /// The changes that `--mutate` tried. Left out if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub mutants: Vec<Mutant>,
     #[serde(skip)]
     pub transcript: String,
 }
@@ -44,8 +52,16 @@ impl CaseResult {
             score: "no".into(),
             seconds: 0.0,
             verdicts: String::new(),
+            mutants: Vec::new(),
             transcript: String::new(),
         }
+    }
+
+    /// Notes the grade that the case got.
+    pub(super) fn record(&mut self, report: &Report, took: Duration) {
+        self.seconds = seconds(took);
+        self.score = format!("{} of {}", points(report.earned_hundredths), report.points);
+        self.verdicts = verdicts(report);
     }
 }
 

@@ -9,7 +9,7 @@ use net::{Dialer, ErrorKind, tls::ClientConfig};
 use serde_json::Value;
 
 use super::{
-    TIMEOUT,
+    Substitutes, TIMEOUT,
     exec::{self, ExecOutput},
     tls,
 };
@@ -33,6 +33,7 @@ const MAX_ERROR_CHARS: usize = 500;
 pub struct Api {
     config: ClientConfig,
     address: Ipv4Addr,
+    pub substitutes: Substitutes,
 }
 
 impl Api {
@@ -42,6 +43,7 @@ impl Api {
         Ok(Self {
             config: tls::config(certificates, "api")?,
             address,
+            substitutes: Substitutes::default(),
         })
     }
 
@@ -52,7 +54,10 @@ impl Api {
     pub async fn get(&self, path: &str) -> Result<Found, String> {
         let (status, body) = self.send_request(Method::GET, path, Bytes::new()).await?;
         match status {
-            StatusCode::OK => parse(&body).map(|object| Found::Object(Box::new(object))),
+            StatusCode::OK => Ok(match self.substitutes.apply(parse(&body)?) {
+                Some(object) => Found::Object(Box::new(object)),
+                None => Found::Missing,
+            }),
             StatusCode::NOT_FOUND => Ok(Found::Missing),
             other => Err(error_response(other, &body)),
         }
@@ -89,8 +94,8 @@ impl Api {
     /// The client of the API server at another address.
     pub fn with_address(&self, address: Ipv4Addr) -> Self {
         Self {
-            config: self.config.clone(),
             address,
+            ..self.clone()
         }
     }
 

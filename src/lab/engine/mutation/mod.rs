@@ -1,0 +1,308 @@
+//! Mutation testing of a lab's checks: changes the solved state one fact at a time, and grades it.
+//!
+//! Roles, policies, Services and files are really changed, and then changed back. Changing a
+//! workload would restart its Pods, and a check that failed meanwhile would prove nothing. So the
+//! grader is shown altered copies of the workload and its Pods instead.
+
+mod access;
+mod workloads;
+
+use std::{
+    collections::BTreeMap,
+    io::{Seek, Write},
+    thread,
+    time::Duration,
+};
+
+use grade::{Report, Substitutes, TaskReport};
+use kube_api::object::{controller_of, list, name, text, uid};
+use lab_format::{Lab, free::Fact};
+use sandbox::Exec;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{Error, RunningLab};
+
+/// The kinds that have mutations, and those that their workloads own.
+const KINDS: &str = "pods,replicasets,deployments,statefulsets,daemonsets,jobs,cronjobs,\
+    persistentvolumeclaims,persistentvolumes,resourcequotas,limitranges,services,networkpolicies,\
+    roles,clusterroles,rolebindings,clusterrolebindings";
+
+/// How often to grade again while a real change, or its reversal, may not have taken effect.
+const SETTLE_ATTEMPTS: u32 = 3;
+const SETTLE_PAUSE: Duration = Duration::from_millis(500);
+
+/// One change, and whether it still got full marks.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Mutant {
+    /// `kind/name` with the kind in lower case, or the path of a file.
+    pub target: String,
+    pub fact: Fact,
+    /// What was changed, as a sentence about the target.
+    pub change: String,
+    pub survived: bool,
+}
+
+/// The result of [`run`].
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Mutants {
+    /// The grade before any change.
+    pub report: Report,
+    /// Empty if that grade wasn't full marks.
+    pub mutants: Vec<Mutant>,
+}
+
+/// A change that is yet to be tried.
+#[derive(Debug)]
+struct Mutation {
+    target: String,
+    fact: Fact,
+    change: String,
+    edit: Edit,
+}
+
+#[derive(Debug)]
+enum Edit {
+    Show(Substitutes),
+    Replace { original: Value, changed: Value },
+    EmptyFile { node: String, path: String },
+}
+
+impl Mutation {
+    fn new(object: &Value, fact: Fact, change: impl Into<String>, edit: Edit) -> Self {
+        Self {
+            target: format!("{}/{}", text(object, "kind").to_lowercase(), name(object)),
+            fact,
+            change: change.into(),
+            edit,
+        }
+    }
+}
+
+/// The parts of a lab's state that have mutations.
+pub struct State {
+    /// `None` if there is no API server, or it is down.
+    objects: Option<Vec<Value>>,
+    /// The checksum of each regular file that a task names, by node and path.
+    files: BTreeMap<(String, String), String>,
+}
+
+impl State {
+    /// # Errors
+    /// A node can't be entered.
+    pub fn read(running_lab: &RunningLab) -> Result<Self, Error> {
+        let lab = &running_lab.lab;
+        let mut objects = None;
+        if lab.cluster.control_planes > 0 {
+            let listed = kubectl(running_lab, &["get", KINDS, "-A", "-ojson"], "");
+            let listed = listed.ok().and_then(|json| json.parse::<Value>().ok());
+            objects = listed.map(|listed| list(&listed, "items").to_vec());
+        }
+        let mut files = BTreeMap::new();
+        for task in &lab.tasks {
+            const CHECKSUM: &str = r#"[ ! -f "$1" ] || cksum <"$1""#;
+            for path in result_files(&task.text) {
+                let sum = run_on(running_lab, &task.node, &shell(CHECKSUM, path), "")?;
+                if !sum.is_empty() {
+                    files.insert((task.node.clone(), path.to_owned()), sum);
+                }
+            }
+        }
+        Ok(Self { objects, files })
+    }
+}
+
+/// The absolute paths in backticks, except those that running programs depend on.
+fn result_files(task_text: &str) -> impl Iterator<Item = &str> {
+    let is_in_use = |path: &str| {
+        let directories = ["/etc/kubernetes/", "/var/lib/", "/usr/"];
+        directories.iter().any(|dir| path.starts_with(dir))
+    };
+    let quoted = task_text.split('`').skip(1).step_by(2);
+    quoted.filter(move |word| word.starts_with('/') && !word.contains(' ') && !is_in_use(word))
+}
+
+/// What a student reads of a lab.
+struct LabText(String);
+
+impl LabText {
+    fn new(lab: &Lab) -> Self {
+        let tasks = lab.tasks.iter().map(|task| task.text.as_str());
+        Self(tasks.fold(lab.intro.clone(), |all, text| all + "\n" + text))
+    }
+
+    /// Whether `word` appears as a whole word.
+    fn states(&self, word: &str) -> bool {
+        let is_separator = |c: char| c.is_whitespace() || "`,;()*\"".contains(c);
+        let mut words = self.0.split(is_separator);
+        words.any(|own| own.trim_end_matches(['.', ':']) == word)
+    }
+}
+
+/// An object that the solution created or changed.
+struct Touched<'a> {
+    object: &'a Value,
+    /// The same object before the solution ran; `None` if it is new or was recreated.
+    before: Option<&'a Value>,
+    /// All objects of the solved state.
+    all: &'a [Value],
+    text: &'a LabText,
+}
+
+/// The mutations of the objects that differ between the two states. If the API server was down
+/// before, any object that the text names counts as new.
+fn object_mutations(before: Option<&[Value]>, all: &[Value], text: &LabText) -> Vec<Mutation> {
+    let mut mutations = Vec::new();
+    for object in all {
+        // A Job made by hand from a CronJob has it as its controller, and is a copy of it.
+        if controller_of(object).is_some() || (before.is_none() && !text.states(name(object))) {
+            continue;
+        }
+        let mut earlier = before.into_iter().flatten();
+        let before = earlier.find(|other| uid(other) == uid(object));
+        let is_same = |other: &Value| {
+            ["spec", "rules", "subjects"]
+                .iter()
+                .all(|key| other[key] == object[key])
+        };
+        if !before.is_some_and(is_same) {
+            let touched = Touched {
+                object,
+                before,
+                all,
+                text,
+            };
+            mutations.extend(workloads::mutations(&touched));
+            mutations.extend(access::mutations(object));
+        }
+    }
+    mutations
+}
+
+/// Tries every mutation of what has changed since `before`. `report` is the current grade.
+///
+/// # Errors
+/// The grader failed, or a change could not be made or undone.
+pub fn run(running_lab: &RunningLab, before: &State, report: Report) -> Result<Mutants, Error> {
+    let mut mutants = Vec::new();
+    if !report.solved() {
+        return Ok(Mutants { report, mutants });
+    }
+    let solved = State::read(running_lab)?;
+    if running_lab.lab.cluster.control_planes > 0 && solved.objects.is_none() {
+        let message = "could not list the objects of the solved lab";
+        return Err(Error::Failed(message.into()));
+    }
+    let all = solved.objects.unwrap_or_default();
+    let text = LabText::new(&running_lab.lab);
+    let mut mutations = object_mutations(before.objects.as_deref(), &all, &text);
+    for (place, sum) in solved.files {
+        if before.files.get(&place) != Some(&sum) {
+            let (node, path) = place;
+            mutations.push(Mutation {
+                target: path.clone(),
+                fact: Fact::Contents,
+                change: format!("is empty on {node}"),
+                edit: Edit::EmptyFile { node, path },
+            });
+        }
+    }
+    // Copies go stale once something really changes.
+    mutations.sort_by_key(|mutation| !matches!(mutation.edit, Edit::Show(_)));
+    for mutation in mutations {
+        mutants.push(Mutant {
+            survived: survives(running_lab, &mutation)?,
+            target: mutation.target,
+            fact: mutation.fact,
+            change: mutation.change,
+        });
+    }
+    Ok(Mutants { report, mutants })
+}
+
+fn survives(running_lab: &RunningLab, mutation: &Mutation) -> Result<bool, Error> {
+    let on_file = |node, script, path| run_on(running_lab, node, &shell(script, path), "");
+    let mutated = match &mutation.edit {
+        Edit::Show(substitutes) => {
+            return Ok(running_lab.check_with(substitutes, &|_| ())?.solved());
+        }
+        Edit::Replace { original, changed } => {
+            replace(running_lab, changed)?;
+            let report = grade_until(running_lab, false);
+            replace(running_lab, original)?;
+            report?
+        }
+        Edit::EmptyFile { node, path } => {
+            on_file(node, r#"cp -p "$1" /var/tmp/unmutated && : >"$1""#, path)?;
+            let report = running_lab.check(&|_| ());
+            on_file(node, r#"cp -p /var/tmp/unmutated "$1""#, path)?;
+            report?
+        }
+    };
+    // Otherwise every later mutant would seem to be caught.
+    let restored = grade_until(running_lab, true)?;
+    if !restored.solved() {
+        let findings: Vec<_> = restored
+            .tasks
+            .iter()
+            .flat_map(TaskReport::findings)
+            .collect();
+        let Mutation { target, change, .. } = mutation;
+        return Err(Error::Failed(format!(
+            "the lab is no longer solved after undoing that {target} {change}: {}",
+            findings.join("; ")
+        )));
+    }
+    Ok(mutated.solved())
+}
+
+/// Grades until the lab is solved or unsolved as wanted, or the attempts are used up.
+fn grade_until(running_lab: &RunningLab, is_solved: bool) -> Result<Report, Error> {
+    for _ in 1..SETTLE_ATTEMPTS {
+        let report = running_lab.check(&|_| ())?;
+        if report.solved() == is_solved {
+            return Ok(report);
+        }
+        thread::sleep(SETTLE_PAUSE);
+    }
+    running_lab.check(&|_| ())
+}
+
+fn replace(running_lab: &RunningLab, object: &Value) -> Result<(), Error> {
+    let mut object = object.clone();
+    kube_api::object::remove(&mut object, "metadata.resourceVersion");
+    kubectl(running_lab, &["replace", "-f", "-"], &object.to_string()).map(drop)
+}
+
+fn kubectl(running_lab: &RunningLab, args: &[&str], input: &str) -> Result<String, Error> {
+    let command = [
+        "kubectl",
+        "--kubeconfig=/etc/kubernetes/super-admin.conf",
+        "--request-timeout=30s",
+    ];
+    let exec = Exec::new(command.iter().chain(args).copied());
+    run_on(running_lab, "controlplane", &exec, input)
+}
+
+fn shell(script: &str, argument: &str) -> Exec {
+    Exec::new(["bash", "-c", script, "bash", argument])
+}
+
+/// Returns the command's standard output.
+fn run_on(running_lab: &RunningLab, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
+    let io_error = Error::io("run a command on", node);
+    let mut stdin = tempfile::tempfile().map_err(io_error)?;
+    let written = stdin.write_all(input.as_bytes());
+    written.and_then(|()| stdin.rewind()).map_err(io_error)?;
+    let mut command = running_lab.sandbox.command(node, exec)?;
+    let output = command.stdin(stdin).output().map_err(io_error)?;
+    if !output.status.success() {
+        let (command, stderr) = (exec.argv.join(" "), String::from_utf8_lossy(&output.stderr));
+        let message = format!("`{command}` failed on {node}: {:.500}", stderr.trim());
+        return Err(Error::Failed(message));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+#[cfg(test)]
+mod tests;
