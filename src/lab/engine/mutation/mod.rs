@@ -15,7 +15,10 @@ use std::{
 };
 
 use grade::{Report, Substitutes, TaskReport};
-use kube_api::object::{controller_of, list, name, text, uid};
+use kube_api::{
+    object::{controller_of, list, name, set, text, uid},
+    resources::Registry,
+};
 use lab_format::{Lab, free::Fact};
 use sandbox::Exec;
 use serde::{Deserialize, Serialize};
@@ -24,9 +27,9 @@ use serde_json::Value;
 use crate::{Error, RunningLab};
 
 /// The kinds that have mutations, and those that their workloads own.
-const KINDS: &str = "pods,replicasets,deployments,statefulsets,daemonsets,jobs,cronjobs,\
-    persistentvolumeclaims,persistentvolumes,resourcequotas,limitranges,services,networkpolicies,\
-    roles,clusterroles,rolebindings,clusterrolebindings";
+const KINDS: &str = "pods replicasets deployments statefulsets daemonsets jobs cronjobs \
+    persistentvolumeclaims persistentvolumes resourcequotas limitranges services networkpolicies \
+    roles clusterroles rolebindings clusterrolebindings";
 
 /// How often to grade again while a real change, or its reversal, may not have taken effect.
 const SETTLE_ATTEMPTS: u32 = 3;
@@ -92,12 +95,8 @@ impl State {
     /// A node can't be entered.
     pub fn read(running_lab: &RunningLab) -> Result<Self, Error> {
         let lab = &running_lab.lab;
-        let mut objects = None;
-        if lab.cluster.control_planes > 0 {
-            let listed = kubectl(running_lab, &["get", KINDS, "-A", "-ojson"], "");
-            let listed = listed.ok().and_then(|json| json.parse::<Value>().ok());
-            objects = listed.map(|listed| list(&listed, "items").to_vec());
-        }
+        let has_api = lab.cluster.control_planes > 0;
+        let objects = has_api.then(|| list_objects(running_lab).ok()).flatten();
         let mut files = BTreeMap::new();
         for task in &lab.tasks {
             const CHECKSUM: &str = r#"[ ! -f "$1" ] || cksum <"$1""#;
@@ -110,6 +109,33 @@ impl State {
         }
         Ok(Self { objects, files })
     }
+}
+
+/// Lists at etcd's current revision, because the API server's cache is stale after a restore.
+fn list_objects(running_lab: &RunningLab) -> Result<Vec<Value>, Error> {
+    // Only a write tells the revision.
+    let marker = ["-n", "kube-node-lease", "configmap", "kubedrill-revision"];
+    let create = [
+        &["create", "-ojsonpath={.metadata.resourceVersion}"][..],
+        &marker,
+    ]
+    .concat();
+    let revision = kubectl(running_lab, &create, "")?;
+    kubectl(running_lab, &[&["delete"][..], &marker].concat(), "")?;
+    let mut objects = Vec::new();
+    let kinds = KINDS.split_whitespace();
+    for resource in kinds.filter_map(|plural| Registry::builtin().by_name(plural)) {
+        let path = resource.path("", "");
+        let url = format!("{path}?resourceVersion={revision}&resourceVersionMatch=Exact");
+        let listed = kubectl(running_lab, &["get", "--raw", &url], "")?.parse::<Value>();
+        let listed = listed.map_err(|error| Error::Failed(format!("{path}: {error}")))?;
+        for mut object in list(&listed, "items").iter().cloned() {
+            set(&mut object, "apiVersion", listed["apiVersion"].clone());
+            set(&mut object, "kind", resource.kind.as_str().into());
+            objects.push(object);
+        }
+    }
+    Ok(objects)
 }
 
 /// The absolute paths in backticks, except those that running programs depend on.
@@ -154,8 +180,11 @@ struct Touched<'a> {
 fn object_mutations(before: Option<&[Value]>, all: &[Value], text: &LabText) -> Vec<Mutation> {
     let mut mutations = Vec::new();
     for object in all {
-        // A Job made by hand from a CronJob has it as its controller, and is a copy of it.
-        if controller_of(object).is_some() || (before.is_none() && !text.states(name(object))) {
+        let is_derived = controller_of(object).is_some()
+            || all
+                .iter()
+                .any(|owner| workloads::is_claim_of(owner, object));
+        if is_derived || (before.is_none() && !text.states(name(object))) {
             continue;
         }
         let mut earlier = before.into_iter().flatten();

@@ -67,6 +67,15 @@ fn visit_strings(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
     }
 }
 
+/// A StatefulSet doesn't own its claims, but names them after itself.
+pub(super) fn is_claim_of(owner: &Value, claim: &Value) -> bool {
+    let prefix = |template| format!("{}-{}-", name(template), name(owner));
+    let mut prefixes = list(owner, "spec.volumeClaimTemplates").iter().map(prefix);
+    claim["kind"] == "PersistentVolumeClaim"
+        && namespace(claim) == namespace(owner)
+        && prefixes.any(|prefix| name(claim).starts_with(&prefix))
+}
+
 impl Touched<'_> {
     /// Whether `other` is the object, or was made from it.
     fn includes(&self, other: &Value) -> bool {
@@ -80,15 +89,7 @@ impl Touched<'_> {
             let reference = controller_of(one).map(|reference| text(reference, "uid"));
             owner = self.all.iter().find(|one| Some(uid(one)) == reference);
         }
-        // A StatefulSet doesn't own its claims, but names them after itself.
-        let is_its_claim = |template: &Value| {
-            name(other).starts_with(&format!("{}-{}-", name(template), name(self.object)))
-        };
-        other["kind"] == "PersistentVolumeClaim"
-            && namespace(other) == namespace(self.object)
-            && list(self.object, "spec.volumeClaimTemplates")
-                .iter()
-                .any(is_its_claim)
+        is_claim_of(self.object, other)
     }
 
     /// Applies `edit` to the object and to everything that was made from it.
@@ -113,16 +114,19 @@ impl Touched<'_> {
         )
     }
 
-    /// Only for an image that the text states, or that the solution changed.
+    /// Only for a new object's image that the text states, or one that the solution changed.
     fn other_image(&self, container: &Value) -> Option<Mutation> {
         let image = text(container, "image");
         let repository = image.rsplit_once(':').map_or(image, |(name, _)| name);
         let was_changed = self.before.is_some_and(|before| {
             containers(before).any(|old| old["name"] == container["name"] && old["image"] != image)
         });
+        if self.before.is_some() && !was_changed {
+            return None;
+        }
         let other = if was_changed || (image != repository && self.text.states(image)) {
             format!("{repository}:0.1")
-        } else if self.before.is_none() && self.text.states(repository) {
+        } else if self.text.states(repository) {
             "another-image".to_owned()
         } else {
             return None;
@@ -170,7 +174,7 @@ impl Touched<'_> {
         Some(Mutation::new(self.object, Fact::Replicas, change, edit))
     }
 
-    /// One mutation for each quantity with a unit that the text states.
+    /// One mutation for each new quantity with a unit that the text states.
     fn halved_quantities(&self) -> Vec<Mutation> {
         let mut stated = std::collections::BTreeMap::new();
         visit_strings(&mut self.object["spec"].clone(), &mut |word| {
@@ -178,6 +182,11 @@ impl Touched<'_> {
                 stated.extend(Quantity::parse(word).map(|amount| (word.clone(), amount)));
             }
         });
+        if let Some(before) = self.before {
+            visit_strings(&mut before["spec"].clone(), &mut |word| {
+                stated.remove(word);
+            });
+        }
         let halve = |(word, amount): (String, Quantity)| {
             let half = format!("{}m", amount.milli() / 2);
             self.mutation(Fact::Quantity, format!("has half of {word}"), |object| {
