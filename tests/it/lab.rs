@@ -11,6 +11,7 @@ mod hostile;
 mod interrupts;
 mod many;
 mod mistakes;
+mod mutation;
 mod preflight;
 mod progress;
 mod restarts;
