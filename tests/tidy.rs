@@ -307,6 +307,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/client",
             "kube/streaming",
             "lab/format",
+            "node/image",
             "node/sandbox",
         ],
     ),

@@ -7,6 +7,7 @@ mod connect;
 mod custom_kinds;
 mod exam;
 mod faults;
+mod fields;
 mod hostile;
 mod interrupts;
 mod many;

@@ -227,6 +227,9 @@ fn marker(line: &str) -> &str {
     if line.starts_with("- ") || line.starts_with("* ") {
         return &line[..2];
     }
+    if matches!(line.as_bytes(), [b'a'..=b'z', b')', b' ', ..]) {
+        return &line[..3];
+    }
     let digits = line.bytes().take_while(u8::is_ascii_digit).count();
     match digits > 0 && line[digits..].starts_with(". ") {
         true => &line[..digits + 2],

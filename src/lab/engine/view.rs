@@ -4,7 +4,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use grade::Report;
-use lab_format::{Lab, Name, Order, model::Task, standard};
+use lab_format::model::{Check, Task};
+use lab_format::{Lab, Name, Order, standard};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,7 +36,8 @@ pub struct TaskView {
     pub docs: Vec<String>,
     /// Whether its checks look at other nodes too.
     pub spans_nodes: bool,
-    /// The node of each check. Empty except in a view that comes with a grade.
+    /// The node of each check. Empty except in a view that comes with a grade. A check with a
+    /// symptom has an empty name here, because its node could give away the cause.
     pub check_nodes: Vec<String>,
 }
 
@@ -47,7 +49,10 @@ impl LabView {
             node: task.node.clone(),
             text: task.text.clone(),
             docs: task.docs.clone(),
-            spans_nodes: task.checks.iter().any(|check| check.node != task.node),
+            spans_nodes: task
+                .checks
+                .iter()
+                .any(|check| check.symptom.is_empty() && check.node != task.node),
             check_nodes: Vec::new(),
         };
         Self {
@@ -66,7 +71,11 @@ impl LabView {
     pub fn with_grade(lab: &Lab, report: &Report) -> Self {
         let mut view = Self::new(lab);
         for (shown, task) in view.tasks.iter_mut().zip(&lab.tasks) {
-            shown.check_nodes = task.checks.iter().map(|check| check.node.clone()).collect();
+            let node = |check: &Check| match check.symptom.is_empty() {
+                true => check.node.clone(),
+                false => String::new(),
+            };
+            shown.check_nodes = task.checks.iter().map(node).collect();
         }
         if report.solved() {
             view.review.clone_from(&lab.review);

@@ -25,6 +25,7 @@ pub mod state_file;
 mod summary;
 mod syntax;
 mod table;
+mod task_rules;
 pub mod template;
 mod until;
 mod vars;

@@ -123,13 +123,23 @@ pub struct Task {
     /// Links to the documentation that a candidate may use, as https URLs.
     #[serde(default)]
     pub docs: Vec<String>,
+    /// The options of a multiple-choice question, shown below the text as a), b), c). The probe
+    /// `choice` checks the answer.
+    #[serde(default)]
+    pub choices: Vec<String>,
     /// Hints, revealed one at a time.
     #[serde(default)]
     pub hints: Vec<Hint>,
-    /// The task earns its points only if all its checks pass.
+    /// The task is solved if all its checks pass. Otherwise it earns nothing, unless they have
+    /// `percent`.
     #[serde(rename = "check")]
     #[schemars(length(min = 1))]
     pub checks: Vec<Check>,
+}
+
+/// The letter of a task's choice, by its index.
+pub fn choice_letter(index: usize) -> char {
+    ('a'..='z').nth(index).unwrap_or('?')
 }
 
 /// A hint, which may cost points.
@@ -149,7 +159,8 @@ pub struct Hint {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(extend("x-rule" = "lab::probe"))]
 pub struct Check {
-    /// What passing means, in one phrase. By default it is derived from the probe.
+    /// What passing means, in one phrase. By default it is derived from the probe; `command` and
+    /// `symptom` require it.
     #[serde(default)]
     pub name: String,
     /// The node to check. Defaults to the task's node.
@@ -158,6 +169,15 @@ pub struct Check {
     /// What a failed check says it expected, where the probe's own words would give away the answer.
     #[serde(default)]
     pub expected: String,
+    /// What a user would notice. A failed check then shows only its name and this text, and a passed
+    /// one only its name.
+    #[serde(default)]
+    pub symptom: String,
+    /// The share of the task's points that this check earns, provided that all checks without
+    /// `percent` pass. A task's shares must add up to 100.
+    #[serde(default)]
+    #[schemars(range(min = 1, max = 100))]
+    pub percent: u32,
     /// The validated keys under the probe's name, as in `{"file": {"file": "/a", "mode": "0600"}}`.
     /// The crate `grade` defines the probes.
     #[schemars(skip)]

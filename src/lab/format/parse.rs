@@ -18,7 +18,7 @@ use crate::{
     scripts::{self, Solution, WrongTurn},
     setup, standard,
     table::Table,
-    vars,
+    task_rules, vars,
 };
 
 /// A kubedrill lab.
@@ -257,6 +257,7 @@ impl Format {
             }
             ids.push(task.id.clone());
             docs::validate(&task.docs, &table);
+            task_rules::resolve(task, &table);
             resolve_node(&mut task.node, &table, &first);
             for (check, table) in task.checks.iter_mut().zip(table.children("check")) {
                 resolve_node(&mut check.node, &table, &task.node);

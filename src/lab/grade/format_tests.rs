@@ -538,6 +538,69 @@ fn the_books_reference_is_up_to_date() {
     );
 }
 
+/// Each row: more keys of a task, its checks, and the code and text of all errors.
+#[test]
+fn conditions_shares_symptoms_and_choices_are_validated() {
+    let two = "choices = ['yes', 'no']";
+    for (keys, checks, expected) in [
+        (
+            "",
+            "{ object = 'cm/a', fields = [{ value = 'b' }] }",
+            "object { value = 'b' }",
+        ),
+        (
+            "",
+            "{ pods = 'pod/a', fields = [{ field = '.a' }] }",
+            "object '.a'",
+        ),
+        (
+            "",
+            "{ object = 'cm/a', field = '.a', matches = '(' }",
+            "object '('",
+        ),
+        (
+            "",
+            "{ object = 'cm/a', field = '.a', contains = '' }",
+            "object ''",
+        ),
+        ("", "{ object = 'cm/a', field = '.a', values = [] }", ""),
+        ("", "{ object = 'cm/a', image = 'b' }", "object 'b'"),
+        ("", "{ object = 'cj/a', image = 'b c' }", "object 'b c'"),
+        (
+            "",
+            "{ object = 'cj/a', image = 'b:*', container = 'c' }",
+            "",
+        ),
+        ("", "{ object = 'cj/a', container = 'c' }", "object 'c'"),
+        ("", "{ command = 'true' }", "missing-key 'true'"),
+        ("", "{ file = '/a', symptom = 'b' }", "symptom 'b'"),
+        (
+            "",
+            "{ file = '/a', percent = 40 }, { file = '/b' }",
+            "percent 40",
+        ),
+        ("", "{ choice = '/a', right = 'a' }", "choices '/a'"),
+        (two, "{ choice = '/a', right = 'No' }", ""),
+        (two, "{ choice = '/a', right = 'c' }", "choices 'c'"),
+        (
+            two,
+            "{ choice = '/a', right = ['a', 'no'] }",
+            "choices ['a', 'no']",
+        ),
+        (
+            "choices = ['b', 'a']",
+            "{ choice = '/a', right = 'a' }",
+            "choices '/a'",
+        ),
+        ("choices = ['yes']", "{ file = '/a' }", "choices ['yes']"),
+    ] {
+        let text = format!("{GOOD}[[task]]\nid = 'two'\ntext = 'x'\n{keys}\ncheck = [{checks}]");
+        let show = |one: &Diagnostic| format!("{} {}", one.code, &text[one.span.clone()]);
+        let found: Vec<_> = mistakes(&text).iter().map(show).collect();
+        assert_eq!(found.join("; ").replace("lab::", ""), expected, "{checks}");
+    }
+}
+
 #[test]
 fn connect_rejects_keys_that_cannot_work() {
     for keys in [

@@ -23,6 +23,7 @@ mod retry_budget;
 mod run;
 pub mod runner;
 pub mod verdict;
+mod words;
 mod worker;
 
 pub use exam_report::ExamReport;

@@ -16,6 +16,7 @@ use crate::{
     retry_budget::RetryBudget,
     run::CommandOutput,
     verdict::Outcome,
+    words::stored_at,
 };
 
 /// A key that every cluster has. The object's random UID identifies the cluster.
@@ -120,17 +121,18 @@ pub fn check_keys(
     let missing = holds.iter().filter(|key| keyspace.value(key).is_none());
     let unwanted = lacks.iter().filter(|key| keyspace.value(key).is_some());
     let wrong: Vec<String> = missing
-        .map(|key| format!("{key} is not in it"))
-        .chain(unwanted.map(|key| format!("{key} is in it")))
+        .map(|key| format!("{} is not in it", stored_at(key)))
+        .chain(unwanted.map(|key| format!("{} is in it", stored_at(key))))
         .collect();
     if wrong.is_empty() {
         return Ok(());
     }
-    let found = format!("{} (revision {})", wrong.join(", "), keyspace.revision);
-    let expected = match (holds.join(", ").as_str(), lacks.join(", ").as_str()) {
-        ("", lacks) => format!("a keyspace without {lacks}"),
-        (holds, "") => format!("a keyspace that contains {holds}"),
-        (holds, lacks) => format!("a keyspace that contains {holds} but not {lacks}"),
+    let found = wrong.join(", ");
+    let names = |keys: &[String]| Vec::from_iter(keys.iter().map(|key| stored_at(key))).join(", ");
+    let expected = match (names(holds).as_str(), names(lacks).as_str()) {
+        ("", lacks) => format!("data without {lacks}"),
+        (holds, "") => format!("data that includes {holds}"),
+        (holds, lacks) => format!("data that includes {holds} but not {lacks}"),
     };
     Err(Outcome::failed(location, found, expected))
 }

@@ -121,8 +121,13 @@ fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
     {
         expected.clone_from(&check.expected);
     }
-    let name = check.name.clone();
-    CheckReport { name, outcome }
+    if !check.symptom.is_empty() {
+        outcome = outcome.reduced_to(&check.symptom);
+    }
+    CheckReport {
+        percent: Some(check.percent).filter(|percent| *percent > 0),
+        ..CheckReport::new(&check.name, outcome)
+    }
 }
 
 /// The report for a run whose nodes were stopped because it exceeded a limit.
@@ -142,10 +147,7 @@ fn all_failed(lab: &Lab, outcome: &Outcome, remark: String) -> Report {
         .tasks
         .iter()
         .map(|task| {
-            let judged = |check: &Check| CheckReport {
-                name: check.name.clone(),
-                outcome: outcome.clone(),
-            };
+            let judged = |check: &Check| CheckReport::new(&check.name, outcome.clone());
             let checks = task.checks.iter().map(judged).collect();
             TaskReport::new(&task.id, task.points, 0, checks)
         })

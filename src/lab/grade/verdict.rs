@@ -12,16 +12,16 @@ use serde::{Deserialize, Serialize};
 pub enum Outcome {
     /// The check passed.
     Passed {
-        /// What was seen, in one sentence.
+        /// What was seen, in one sentence. Empty if the check's name says it all.
         found: String,
     },
     /// The check failed.
     Failed {
-        /// What was seen.
+        /// What was seen, or the check's symptom.
         found: String,
-        /// What should have been there.
+        /// What should have been there. Empty for a symptom, or if the check's name says it.
         expected: String,
-        /// The file, object or endpoint that was checked.
+        /// The file, object or endpoint that was checked. Empty for a symptom.
         location: String,
     },
     /// The check could not be made, so it neither passed nor failed.
@@ -75,14 +75,38 @@ impl Outcome {
             location: escape_controls(location),
         }
     }
+
+    /// The same verdict without its details. Why a check could not be made is still told.
+    pub(crate) fn reduced_to(self, symptom: &str) -> Self {
+        let symptom = Vec::from_iter(symptom.split_whitespace()).join(" ");
+        match self {
+            Self::Passed { .. } => Self::passed(""),
+            Self::Failed { .. } => Self::failed("", symptom, ""),
+            Self::Error { reason, .. } => Self::error("this", reason),
+        }
+    }
 }
 
 /// A check with its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckReport {
     pub name: String,
+    /// The share of the task's points that it earns, provided that all checks without one pass.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub percent: Option<u32>,
     #[serde(flatten)]
     pub outcome: Outcome,
+}
+
+impl CheckReport {
+    /// A check that earns no points of its own.
+    pub fn new(name: impl Into<String>, outcome: Outcome) -> Self {
+        Self {
+            name: name.into(),
+            percent: None,
+            outcome,
+        }
+    }
 }
 
 /// The grade of a task.
@@ -91,7 +115,8 @@ pub struct TaskReport {
     pub id: String,
     /// What the task is worth.
     pub points: u32,
-    /// Hundredths of a point that were earned: all or nothing, less the hints' cost.
+    /// Hundredths of a point that were earned, less the hints' cost: all or nothing, unless checks
+    /// have a `percent`.
     pub earned_hundredths: u32,
     /// Percent of the task's points that its hints cost.
     pub hint_cost_percent: u32,
@@ -108,10 +133,17 @@ impl TaskReport {
             hint_cost_percent: hint_cost_percent.min(100),
             checks,
         };
-        if report.solved() {
-            report.earned_hundredths = points * (100 - report.hint_cost_percent);
-        }
+        let percent = report.percent_if(|outcome| matches!(outcome, Outcome::Passed { .. }));
+        report.earned_hundredths = points * percent * (100 - report.hint_cost_percent) / 100;
         report
+    }
+
+    /// The share of the points that is earned if the outcomes for which `counts` holds are passes.
+    fn percent_if(&self, counts: fn(&Outcome) -> bool) -> u32 {
+        let lost = self.checks.iter().filter(|check| !counts(&check.outcome));
+        lost.fold(100, |left, check| {
+            left.saturating_sub(check.percent.unwrap_or(100))
+        })
     }
 
     /// One sentence for each check that didn't pass.
@@ -120,6 +152,16 @@ impl TaskReport {
             .iter()
             .filter_map(|check| match &check.outcome {
                 Outcome::Passed { .. } => None,
+                Outcome::Failed {
+                    found, location, ..
+                } if location.is_empty() => Some(format!("{}: {found}", check.name)),
+                Outcome::Failed {
+                    found,
+                    expected,
+                    location,
+                } if expected.is_empty() => {
+                    Some(format!("{}: found {found} ({location})", check.name))
+                }
                 Outcome::Failed {
                     found,
                     expected,
@@ -145,16 +187,17 @@ impl TaskReport {
             .all(|check| matches!(check.outcome, Outcome::Passed { .. }))
     }
 
-    /// Whether any check failed. This decides the task even if others could not be made.
+    /// Whether any check failed. The task is then unsolved, even if others could not be made.
     pub fn failed(&self) -> bool {
         self.checks
             .iter()
             .any(|check| matches!(check.outcome, Outcome::Failed { .. }))
     }
 
-    /// Whether no check failed, but at least one could not be made.
+    /// Whether the task's points depend on a check that could not be made.
     pub fn is_inconclusive(&self) -> bool {
-        !self.solved() && !self.failed()
+        self.percent_if(|outcome| matches!(outcome, Outcome::Passed { .. }))
+            < self.percent_if(|outcome| !matches!(outcome, Outcome::Failed { .. }))
     }
 }
 
@@ -263,10 +306,7 @@ mod tests {
     use super::*;
 
     fn check(outcome: Outcome) -> CheckReport {
-        CheckReport {
-            name: "check".into(),
-            outcome,
-        }
+        CheckReport::new("check", outcome)
     }
 
     #[test]
@@ -294,6 +334,39 @@ mod tests {
                 (task.earned_hundredths, task.is_inconclusive()),
                 (earned, unknown)
             );
+        }
+    }
+
+    /// Each row: the verdicts of a precondition and of checks worth 40 and 60 percent.
+    #[test]
+    fn shares_are_earned_once_the_preconditions_pass() {
+        for (verdicts, hints, earned, unknown) in [
+            ("ppp", 0, 300, false),
+            ("ppf", 0, 120, false),
+            ("pfp", 50, 90, false),
+            ("pff", 0, 0, false),
+            ("fpp", 0, 0, false),
+            ("fpu", 0, 0, false),
+            ("upp", 0, 0, true),
+            ("ppu", 0, 120, true),
+            ("pfu", 0, 0, true),
+        ] {
+            let checks = verdicts.chars().zip([None, Some(40), Some(60)]);
+            let checks = checks.map(|(verdict, percent)| CheckReport {
+                percent,
+                ..check(match verdict {
+                    'p' => Outcome::passed("yes"),
+                    'f' => Outcome::failed("here", "no", "yes"),
+                    _ => Outcome::error("there", "dark"),
+                })
+            });
+            let task = TaskReport::new("task", 3, hints, checks.collect());
+            assert_eq!(
+                (task.earned_hundredths, task.is_inconclusive()),
+                (earned, unknown),
+                "{verdicts}"
+            );
+            assert_eq!(task.solved(), verdicts == "ppp");
         }
     }
 

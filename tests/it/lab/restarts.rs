@@ -17,7 +17,8 @@ fn lab(home: &Home, name: &str, workers: u32) -> String {
     let text = format!(
         "[lab]\nid = \"{name}\"\ntitle = \"A cluster\"\ncompetencies = [\"storage/none\"]\n\n\
          [cluster]\nsystem_addons = false\nworkers = {workers}\n\n[[task]]\nid = \"none\"\n\
-         text = \"None.\"\n\n[[task.check]]\ncommand = \"kubectl get namespace default\"\n"
+         text = \"None.\"\n\n[[task.check]]\nname = \"the API answers\"\n\
+         command = \"kubectl get namespace default\"\n"
     );
     fs::write(dir.join("lab.toml"), text).expect("the lab is written");
     dir.display().to_string()

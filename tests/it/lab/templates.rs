@@ -43,6 +43,7 @@ id = "own"
 text = "Create the ConfigMap `own`."
 
 [[task.check]]
+name = "the ConfigMap exists"
 command = "kubectl get configmap own"
 "#;
 

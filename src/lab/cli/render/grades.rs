@@ -204,6 +204,7 @@ impl Graded<'_> {
 fn state(task: &TaskReport, paint: Paint) -> String {
     match (task.solved(), task.failed()) {
         (true, _) => paint.green("solved"),
+        (_, true) if task.earned_hundredths > 0 => "partly solved".to_owned(),
         (_, true) => "not yet".to_owned(),
         _ => paint.yellow("?? could not check"),
     }
@@ -284,6 +285,8 @@ pub fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
 pub(super) fn verdict(task: &TaskReport, paint: Paint) -> String {
     if task.solved() {
         paint.green("passed")
+    } else if task.failed() && task.earned_hundredths > 0 {
+        paint.red("partly passed")
     } else if task.failed() {
         paint.red("failed")
     } else {
@@ -321,13 +324,21 @@ fn checks_report(task: &TaskReport, asked: Option<&TaskView>, page: Page) -> Str
 fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: Page) -> String {
     let paint = page.paint;
     let deep = " ".repeat(10);
+    let name = match check.percent {
+        Some(percent) => format!("{} ({percent}%)", check.name),
+        None => check.name.clone(),
+    };
     match &check.outcome {
         Outcome::Passed { found } => {
             // The same check on several nodes reads alike, so name the node.
             let node = asked.filter(|task| task.spans_nodes);
             let node = node.and_then(|task| task.check_nodes.get(at));
+            let node = node.filter(|node| !node.is_empty());
             let node = node.map_or(String::new(), |node| format!("{node}: "));
-            let words = format!("{node}{}: {found}", check.name);
+            let words = match found.is_empty() {
+                true => format!("{node}{name}"),
+                false => format!("{node}{name}: {found}"),
+            };
             page.wrap_hanging("    ok    ", &deep, &words)
         }
         Outcome::Failed {
@@ -335,32 +346,31 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             expected,
             location,
         } => {
-            let mut lines = vec![page.wrap_hanging(
-                &format!("    {}  ", paint.red("FAIL")),
-                &deep,
-                &check.name,
-            )];
-            let location = location.replace(NODE_PROGRAM, "");
+            let mut lines =
+                vec![page.wrap_hanging(&format!("    {}  ", paint.red("FAIL")), &deep, &name)];
+            if location.is_empty() {
+                // A symptom.
+                lines.push(page.wrap_hanging(&deep, &deep, found));
+                return lines.join("\n");
+            }
             for (what, words) in [
                 ("found:    ", found.as_str()),
                 ("expected: ", expected),
-                ("where:    ", &location),
+                ("where:    ", location),
             ] {
-                lines.push(page.wrap_hanging(&format!("{deep}{what}"), &deep.repeat(2), words));
+                if !words.is_empty() {
+                    lines.push(page.wrap_hanging(&format!("{deep}{what}"), &deep.repeat(2), words));
+                }
             }
             lines.join("\n")
         }
         Outcome::Error { reason, location } => page.wrap_hanging(
             &format!("    {}    ", paint.yellow("??")),
             &deep,
-            &format!("{}: could not check {location}: {reason}", check.name),
+            &format!("{name}: could not check {location}: {reason}"),
         ),
     }
 }
-
-/// The prefix with which checks run our tools regardless of the node's PATH. Reports hide it,
-/// because students never type it.
-const NODE_PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill ";
 
 #[cfg(test)]
 mod tests {
@@ -398,10 +408,10 @@ mod tests {
                 true => Outcome::passed("yes"),
                 false => Outcome::failed("/some/place", words.clone(), words.clone()),
             };
-            let checks = task.checks.iter().map(|check| CheckReport {
-                name: check.name.clone(),
-                outcome: outcome(check),
-            });
+            let checks = task
+                .checks
+                .iter()
+                .map(|check| CheckReport::new(&check.name, outcome(check)));
             TaskReport::new(&task.id, task.points, 0, checks.collect())
         };
         let tasks: Vec<TaskReport> = lab.tasks.iter().enumerate().map(judge).collect();
@@ -514,14 +524,25 @@ mod tests {
     }
 
     #[test]
-    fn locations_omit_the_internal_program_prefix() {
-        let outcome = Outcome::failed(format!("`{NODE_PROGRAM}etcdctl get a` on x"), "no", "yes");
-        let check = CheckReport {
-            name: "a".into(),
-            outcome,
+    fn a_symptom_and_partial_credit_read_naturally() {
+        let share = |percent, name, outcome| CheckReport {
+            percent: Some(percent),
+            ..CheckReport::new(name, outcome)
         };
-        let judged = TaskReport::new("task", 1, 0, vec![check]);
-        let text = task_report(&judged, None, PLAIN);
-        assert!(text.contains("where:    `etcdctl get a` on x\n"), "{text}");
+        let symptom =
+            "Visitors wait for a long time, and then get an error page instead of the shop.";
+        let checks = vec![
+            share(40, "the Pods run", Outcome::passed("")),
+            share(60, "the shop answers", Outcome::failed("", symptom, "")),
+        ];
+        let text = task_report(&TaskReport::new("shop", 2, 0, checks), None, SMALL);
+        let lines = [
+            "partly passed  shop (0.8/2)",
+            "    ok    the Pods run (40%)",
+            "    FAIL  the shop answers (60%)",
+            "          Visitors wait for a long time, and then get an error page instead of",
+            "          the shop.",
+        ];
+        assert_eq!(Vec::from_iter(text.lines()), lines);
     }
 }

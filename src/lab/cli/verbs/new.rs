@@ -67,7 +67,7 @@ says = "does not exist"
 [[wrong]]
 script = "wrong/other-value.sh"
 loses = ["config"]
-says = ".data.name is someone"
+says = "the value of name is someone"
 "#;
 
 const SOLUTION: &str = "# task: config

@@ -185,7 +185,7 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
                     NonSuccessKind::Error
                 };
                 let mut judged = TestCaseStatus::non_success(kind);
-                judged.set_message(task.findings().join("\n"));
+                judged.set_message(findings(task));
                 judged
             };
             add(&task.id, judged);
@@ -196,6 +196,19 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
     report
         .to_string()
         .map_err(|error| Error::Failed(error.to_string()))
+}
+
+/// What an unsolved task lacks, one line per check, after any partial credit.
+fn findings(task: &grade::TaskReport) -> String {
+    let mut lines = task.findings();
+    if task.earned_hundredths > 0 {
+        let earned = points(task.earned_hundredths);
+        lines.insert(
+            0,
+            format!("partly passed: {earned} of {} points", task.points),
+        );
+    }
+    lines.join("\n")
 }
 
 /// A notice with the grade and what it belongs to, and one annotation per unsolved task, all on
@@ -223,7 +236,7 @@ fn annotations(graded: &Graded) -> String {
     let lost = lost.map(|task| {
         let level = if task.failed() { "error" } else { "warning" };
         let title = format!("{}: {}", report.lab, task.id);
-        let findings = task.findings().join("\n");
+        let findings = findings(task);
         line(level, &title, &format!("{findings}{said}"))
     });
     std::iter::once(notice).chain(lost).collect()
@@ -250,10 +263,7 @@ mod tests {
     use super::*;
 
     fn graded() -> Graded {
-        let check = |outcome| CheckReport {
-            name: "a check".into(),
-            outcome,
-        };
+        let check = |outcome| CheckReport::new("a check", outcome);
         let tasks = vec![
             TaskReport::new("good", 1, 0, vec![check(Outcome::passed("yes"))]),
             TaskReport::new(

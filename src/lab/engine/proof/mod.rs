@@ -289,6 +289,10 @@ fn mismatch(scenario: &Scenario, report: &Report) -> String {
             );
         }
     }
+    if scenario.name.starts_with(UNTOUCHED) && report.earned_hundredths > 0 {
+        let earned = points(report.earned_hundredths);
+        return format!("it earns {earned} points without any work; see the checks with `percent`");
+    }
     if !scenario.says.is_empty() && !findings(report).contains(&scenario.says) {
         return format!(
             "the report does not contain {:?}; it says: {}",

@@ -104,7 +104,15 @@ impl Api {
     /// # Errors
     /// It does not answer, or says that it is not.
     pub async fn ready(&self) -> Result<(), String> {
-        self.text("/readyz").await.map(drop)
+        match self
+            .send_request(Method::GET, "/readyz", Bytes::new())
+            .await?
+        {
+            (StatusCode::OK, _) => Ok(()),
+            (other, body) => {
+                Err(failed_health_checks(&body).unwrap_or_else(|| error_response(other, &body)))
+            }
+        }
     }
 
     /// Submits a review, such as a SubjectAccessReview, which the server doesn't store.
@@ -168,6 +176,17 @@ fn parse(body: &[u8]) -> Result<Value, String> {
     serde_json::from_slice(body).map_err(|error| format!("the API server sent no JSON: {error}"))
 }
 
+/// The failed checks in a response from `/readyz`, which also lists all that passed.
+fn failed_health_checks(body: &[u8]) -> Option<String> {
+    let body = String::from_utf8_lossy(body);
+    let failed = body.lines().filter_map(|line| line.strip_prefix("[-]"));
+    let failed = Vec::from_iter(failed.map(|line| line.trim_end_matches(": reason withheld")));
+    let failed = Some(failed.join(", ")).filter(|failed| !failed.is_empty())?;
+    Some(format!(
+        "the API server is not ready: {failed:.MAX_ERROR_CHARS$}"
+    ))
+}
+
 fn error_response(status: StatusCode, body: &[u8]) -> String {
     format!("the API server answered {status}: {}", message(body))
 }
@@ -188,6 +207,14 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
+
+    #[test]
+    fn only_failed_health_checks_are_shown() {
+        let body = b"[+]ping ok\n[-]etcd failed: reason withheld\n[+]log ok\nreadyz check failed\n";
+        let told = failed_health_checks(body).unwrap();
+        assert_eq!(told, "the API server is not ready: etcd failed");
+        assert_eq!(failed_health_checks(b"Unauthorized"), None);
+    }
 
     #[tokio::test]
     async fn an_endless_response_is_abandoned() {

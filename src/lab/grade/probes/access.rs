@@ -44,7 +44,23 @@ impl Probe for AccessProbe {
 
     fn default_name(&self) -> String {
         let may = if self.allowed { "may" } else { "may not" };
-        format!("{} {may} {} {}", self.user, self.verb, self.resource)
+        let account = self.user.strip_prefix("system:serviceaccount:");
+        let who = match account.and_then(|rest| rest.split_once(':')) {
+            Some((_, name)) => format!("the ServiceAccount {name}"),
+            None => self.user.clone(),
+        };
+        let plural = self.resource.split(['.', '/']).next().unwrap_or_default();
+        let resource = Registry::builtin().by_name(plural);
+        let scope = match self.namespace.as_str() {
+            _ if resource.is_some_and(|resource| !resource.namespaced) => String::new(),
+            "" => " in all namespaces".to_owned(),
+            namespace => format!(" in namespace {namespace}"),
+        };
+        let what = match self.object_name.as_str() {
+            "" => self.resource.clone(),
+            name => format!("{} named {name}", self.resource),
+        };
+        format!("{who} {may} {} {what}{scope}", self.verb)
     }
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
@@ -92,7 +108,7 @@ impl Probe for AccessProbe {
                 words(self.allowed),
             ));
         }
-        Ok(Outcome::passed(words(allowed)))
+        Ok(Outcome::passed(""))
     }
 }
 

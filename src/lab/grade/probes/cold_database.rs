@@ -83,16 +83,10 @@ impl Probe for ColdDatabaseProbe {
         check_keys(&location, &copy, &self.holds, &[])?;
         let member = data_dir::read(&context.node, &self.of, &[])?;
         if copy.revision < member.keyspace.revision {
-            let found = format!(
-                "the copy is older than the member's data: revision {} of {}",
-                copy.revision, member.keyspace.revision
-            );
+            let found = "the copy is older than the member's data";
             let expected = "a copy taken after the member had shut down cleanly";
             return Err(Outcome::failed(location, found, expected));
         }
-        Ok(Outcome::passed(format!(
-            "a complete database at revision {}",
-            copy.revision
-        )))
+        Ok(Outcome::passed("a complete database"))
     }
 }

@@ -1,7 +1,7 @@
 //! The `command` probe.
 
-use lab_format::defaults;
 use lab_format::model::Check;
+use lab_format::{Cluster, Table, defaults};
 use sandbox::Exec;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -13,7 +13,8 @@ use crate::{
 };
 
 /// Runs a command on the node as root, and checks its result. Exit status 125 means that it could
-/// not check, for the reason on its standard error.
+/// not check, for the reason on its standard error. The check needs a `name`. Reports never show
+/// the script, only the last line that it printed, so make that a sentence for the student.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct CommandProbe {
     /// A bash script.
@@ -36,8 +37,19 @@ impl Probe for CommandProbe {
     const KEY: &str = "command";
 
     fn default_name(&self) -> String {
-        let first = self.script.trim().lines().next().unwrap_or_default();
-        format!("`{first}` works")
+        String::new()
+    }
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        if !table.has("name") {
+            let label = "expected `name` too: what passing means, in one phrase";
+            table.error(
+                Self::KEY,
+                "lab::missing-key",
+                "`command` requires `name`",
+                label,
+            );
+        }
     }
 
     fn command(&self) -> Option<(Exec, u32)> {
@@ -45,8 +57,7 @@ impl Probe for CommandProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
-        let first = self.script.trim().lines().next().unwrap_or_default();
-        let location = format!("`{first}` on {}", context.node.name);
+        let location = format!("node {}", context.node.name);
         let (status, stdout, stderr) = match context.ran {
             Some(CommandOutput::Exited {
                 status,
@@ -62,11 +73,11 @@ impl Probe for CommandProbe {
         };
         if status != self.status {
             let found = match last_line(stderr).or_else(|| last_line(stdout)) {
-                Some(words) => format!("exit status {status}: {words}"),
-                None => format!("exit status {status}"),
+                Some(words) => without_script_line(&words).to_owned(),
+                None => format!("the test ended with exit status {status}"),
             };
-            let expected = format!("exit status {}", self.status);
-            return Err(Outcome::failed(location, found, expected));
+            // The check's name says what was expected.
+            return Err(Outcome::failed(location, found, ""));
         }
         let missing = self
             .prints
@@ -80,8 +91,15 @@ impl Probe for CommandProbe {
             let expected = format!("a line with `{wanted}`");
             return Err(Outcome::failed(location, found, expected));
         }
-        Ok(Outcome::passed("it gave the expected result"))
+        Ok(Outcome::passed(""))
     }
+}
+
+/// Drops the `bash: line 3: ` with which the shell begins its own messages.
+fn without_script_line(message: &str) -> &str {
+    let parts = message.split_once("bash: line ");
+    let rest = parts.and_then(|(_, rest)| rest.split_once(": "));
+    rest.map_or(message, |(_, words)| words)
 }
 
 /// The script of a `command` check. `None` for other probes.

@@ -137,8 +137,7 @@ impl Probe for DataDirProbe {
         }
         check_keys(&location, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
-            "member {member:x} of cluster {cluster:x}, revision {}",
-            keyspace.revision
+            "member {member:x} of cluster {cluster:x}"
         )))
     }
 }

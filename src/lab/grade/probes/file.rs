@@ -57,7 +57,11 @@ impl Probe for FileProbe {
             }
             Entry::Missing => return Ok(Outcome::passed("no such file")),
             _ if !self.exists => {
-                return Err(Outcome::failed(location, "it exists", "it to be gone"));
+                return Err(Outcome::failed(
+                    location,
+                    "it exists",
+                    "nothing at this path",
+                ));
             }
             Entry::Other(what) => return Err(Outcome::failed(location, what, "a file")),
             Entry::File(_, metadata) => metadata,
@@ -87,6 +91,6 @@ impl Probe for FileProbe {
                 ));
             }
         }
-        Ok(Outcome::passed("the file is correct"))
+        Ok(Outcome::passed(""))
     }
 }

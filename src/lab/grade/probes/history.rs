@@ -10,6 +10,7 @@ use crate::{
     node::Entry,
     probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, has_uid},
     verdict::Outcome,
+    words::stored_at,
 };
 
 /// Checks the order of events, using etcd's revisions.
@@ -101,27 +102,41 @@ fn check_database_file(
             expected,
         ));
     }
-    let mut after = 0;
+    let (mut after, mut previous) = (0, String::new());
     for event in &probe.order {
-        after = match event {
-            Event::Create(key) => find(&keyspace, &location, key, Change::Created, after)?,
-            Event::Delete(key) => find(&keyspace, &location, key, Change::Deleted, after)?,
+        let find = |key: &str, change| find(&keyspace, &location, key, change, after, &previous);
+        (after, previous) = match event {
+            Event::Create(key) => (
+                find(key, Change::Created)?,
+                format!(" after {} was created", stored_at(key)),
+            ),
+            Event::Delete(key) => (
+                find(key, Change::Deleted)?,
+                format!(" after {} was deleted", stored_at(key)),
+            ),
             Event::Snapshot(file) => {
                 let taken = snapshot::read(&context.node, file, &[])?.revision;
                 if taken < after {
-                    let found = format!("{file} was taken at revision {taken}");
-                    let expected = format!("a snapshot taken after revision {after}");
+                    let found = format!("{file} was taken too early");
+                    let expected = format!("a snapshot taken{previous}");
                     return Err(Outcome::failed(location, found, expected));
                 }
-                taken
+                (taken, " after the snapshot".to_owned())
             }
         };
     }
-    Ok(Outcome::passed(format!("the revisions of {path} show it")))
+    Ok(Outcome::passed(""))
 }
 
-/// The revision after `after` at which `change` happened to `key`.
-fn find(keyspace: &Keyspace, location: &str, key: &str, change: Change, after: i64) -> Result<i64> {
+/// The revision after `after` at which `change` happened to `key`. `previous` says `after` in words.
+fn find(
+    keyspace: &Keyspace,
+    location: &str,
+    key: &str,
+    change: Change,
+    after: i64,
+    previous: &str,
+) -> Result<i64> {
     let matching = |(_, what): &&(i64, Change)| *what == change;
     let changes = keyspace.changes(key);
     if let Some((at, _)) = changes.iter().filter(matching).find(|(at, _)| *at > after) {
@@ -132,21 +147,17 @@ fn find(keyspace: &Keyspace, location: &str, key: &str, change: Change, after: i
     } else {
         "deleted"
     };
+    let object = stored_at(key);
     if keyspace.compacted > after {
         let reason = format!(
-            "the history up to revision {} was compacted, so there is no way to tell whether \
-             {key} was {verb}",
-            keyspace.compacted
+            "etcd's history was compacted, so there is no way to tell whether {object} was {verb}"
         );
         return Err(Outcome::error(location, reason));
     }
     let found = match changes.iter().rfind(matching) {
-        Some((at, _)) => format!("{key} was {verb} at revision {at}"),
-        None => format!("{key} was never {verb}"),
+        Some(_) => format!("{object} was {verb} too early"),
+        None => format!("{object} was never {verb}"),
     };
-    let expected = match after {
-        0 => format!("{key} to be {verb}"),
-        _ => format!("{key} to be {verb} after revision {after}"),
-    };
+    let expected = format!("{object} to be {verb}{previous}");
     Err(Outcome::failed(location, found, expected))
 }

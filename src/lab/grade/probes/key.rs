@@ -67,15 +67,12 @@ impl Probe for KeyProbe {
                 return Err(Outcome::failed(location, found, "the key"));
             }
             Some(_) if !self.exists => {
-                return Err(Outcome::failed(location, "the key exists", "it to be gone"));
+                return Err(Outcome::failed(location, "the key exists", "no such key"));
             }
             Some(pair) => pair,
         };
         if self.since_start && pair.create_revision <= context.baseline.revision {
-            let found = format!(
-                "a key created at revision {}, older than this lab (revision {})",
-                pair.create_revision, context.baseline.revision
-            );
+            let found = "a key that is older than this lab";
             return Err(Outcome::failed(
                 location,
                 found,
@@ -94,8 +91,8 @@ impl Probe for KeyProbe {
         }
         check_value_prefix(&self.starts_with, &self.key, &pair.value)?;
         Ok(Outcome::passed(format!(
-            "the key exists, version {}, last written at revision {}",
-            pair.version, pair.mod_revision
+            "the key exists, version {}",
+            pair.version
         )))
     }
 }

@@ -79,7 +79,7 @@ impl Probe for ManifestProbe {
                 .map_or_else(|| format!("no {name}"), |value| format!("{name}={value}"));
             return Err(Outcome::failed(location, found, flag.clone()));
         }
-        Ok(Outcome::passed("the manifest is correct"))
+        Ok(Outcome::passed(""))
     }
 }
 

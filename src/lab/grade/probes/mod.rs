@@ -3,6 +3,7 @@
 pub mod access;
 pub mod answer;
 pub mod certificate;
+pub mod choice;
 pub mod cold_database;
 pub mod command;
 pub mod connect;
@@ -57,6 +58,7 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<restore_order::RestoreOrderProbe>(),
     DynProbe::new::<cold_database::ColdDatabaseProbe>(),
     DynProbe::new::<answer::AnswerProbe>(),
+    DynProbe::new::<choice::ChoiceProbe>(),
 ];
 
 type CheckFuture<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;

@@ -9,12 +9,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{field::Field, snapshot};
+use super::{field::Fields, snapshot};
 use crate::{
     live::Found,
     node::Node,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, has_uid, uid},
     verdict::Outcome,
+    words,
 };
 
 /// Checks a Kubernetes object through the API.
@@ -34,8 +35,11 @@ pub struct ObjectProbe {
     #[serde(default)]
     ready: String,
     #[serde(flatten)]
-    field: Field,
-    /// The object must have existed ever since the lab started, and `field` must have been right
+    fields: Fields,
+    /// The container that `image` is about. By default any will do.
+    #[serde(default)]
+    container: String,
+    /// The object must have existed ever since the lab started, and its fields must have been right
     /// all that time. Requires `keep_history`, and a kind that isn't encrypted in etcd.
     #[serde(default)]
     since_start: bool,
@@ -55,12 +59,7 @@ impl Probe for ObjectProbe {
         let object = &self.reference;
         match (self.exists, self.ready.as_str()) {
             (false, _) => format!("{object} is gone"),
-            (true, "") if self.field.path.is_empty() => format!("{object} exists"),
-            (true, "") => format!(
-                "{} of {object} is {}",
-                self.field.path,
-                self.field.expected()
-            ),
+            (true, "") => self.fields.default_name(object),
             (true, ready) => format!("{object} is ready, {ready}"),
         }
     }
@@ -72,12 +71,17 @@ impl Probe for ObjectProbe {
             cluster.require_node(table, "snapshot_node", &self.snapshot_node);
         }
         validate_ready(table, &self.reference, &self.ready);
-        self.field.validate(table);
+        self.fields.validate(table, &self.reference);
+        if table.has("container") && !table.has("image") {
+            let message = "`container` requires `image`";
+            table.error("container", "lab::object", message, "expected `image` too");
+        }
         if self.since_start {
             cluster.require_history(table, "since_start");
         }
-        let details = [&self.ready, &self.field.path, &self.same_as_in];
-        if !self.exists && (self.since_start || details.iter().any(|detail| !detail.is_empty())) {
+        let is_plain =
+            self.ready.is_empty() && self.fields.is_empty() && self.same_as_in.is_empty();
+        if !self.exists && (self.since_start || !is_plain) {
             let message = "nothing else can be checked on an object that must not exist";
             table.error("", "lab::object", message, "expected only `exists = false`");
         }
@@ -103,19 +107,20 @@ impl Probe for ObjectProbe {
         let found = context.retry_budget.retry(SETTLE_TIMEOUT, get).await?;
         let object = match found.map_err(|reason| Outcome::error(&location, reason))? {
             Found::Missing if self.exists => {
-                return Err(Outcome::failed(
-                    location,
-                    "it does not exist",
-                    "it to exist",
-                ));
+                return Err(words::missing(location, &resource.kind, name));
             }
             Found::Missing => {
                 let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
                 let remark = stale_cache_note(kind, false, listed);
-                return Ok(Outcome::passed(format!("it does not exist{remark}")));
+                return Ok(Outcome::passed(format!(
+                    "no such {}{remark}",
+                    resource.kind
+                )));
             }
             Found::Object(_) if !self.exists => {
-                return Err(Outcome::failed(location, "it exists", "it to be gone"));
+                let found = format!("the {} exists", resource.kind);
+                let expected = format!("no {} named {name}", resource.kind);
+                return Err(Outcome::failed(location, found, expected));
             }
             Found::Object(object) => object,
         };
@@ -123,13 +128,18 @@ impl Probe for ObjectProbe {
         if !self.same_as_in.is_empty() {
             check_matches_snapshot(context, self, &location, &key, &object)?;
         }
-        self.field.check(&location, &object)?;
+        let seen = self.fields.check(&location, &object, &self.container)?;
         if self.since_start {
-            check_since_start(context, &self.field, &location, &key).await?;
+            check_since_start(context, self, &location, &key).await?;
         }
         let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
         let remark = stale_cache_note(kind, true, listed);
-        Ok(Outcome::passed(format!("it exists and is correct{remark}")))
+        Ok(Outcome::passed(
+            match seen.is_empty() && !remark.is_empty() {
+                true => format!("it exists{remark}"),
+                false => seen + &remark,
+            },
+        ))
     }
 }
 
@@ -243,11 +253,7 @@ pub async fn get(context: &ProbeContext<'_>, namespace: &str, reference: &str) -
     let resource = find_kind(context, kind, &location).await?;
     match context.api.get(&resource.path(namespace, name)).await {
         Ok(Found::Object(object)) => Ok(*object),
-        Ok(Found::Missing) => Err(Outcome::failed(
-            location,
-            "it does not exist",
-            "it to exist",
-        )),
+        Ok(Found::Missing) => Err(words::missing(location, &resource.kind, name)),
         Err(reason) => Err(Outcome::error(location, reason)),
     }
 }
@@ -258,7 +264,7 @@ const MAX_VERSIONS: usize = 2000;
 /// Checks every version of the object at `key`, back to the one that the lab started with.
 async fn check_since_start(
     context: &ProbeContext<'_>,
-    field: &Field,
+    probe: &ObjectProbe,
     location: &str,
     key: &str,
 ) -> Result<()> {
@@ -273,13 +279,10 @@ async fn check_since_start(
             return Err(Outcome::failed(location, found, "the original object"));
         };
         let object = serde_json::from_slice(&stored.value)
-            .map_err(|_| cannot_check(format!("{key} is not stored as JSON")))?;
-        let then = format!(
-            "{location}, earlier (etcd revision {})",
-            stored.mod_revision
-        );
-        field.check(&then, &object)?;
-        if field.path.is_empty() || stored.mod_revision <= start {
+            .map_err(|_| cannot_check("its earlier versions are not stored as JSON".into()))?;
+        let then = format!("{location}, earlier in this lab");
+        probe.fields.check(&then, &object, &probe.container)?;
+        if probe.fields.is_empty() || stored.mod_revision <= start {
             return Ok(());
         }
         revision = stored.mod_revision - 1;

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{command::last_line, field::Field, object};
+use super::{command::last_line, field::Fields, object};
 use crate::{
     live::Found,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
@@ -39,8 +39,8 @@ pub struct PodsProbe {
     #[serde(default)]
     ready: String,
     #[serde(flatten)]
-    field: Field,
-    /// The container for `logs` and `exec`. Defaults to the first.
+    fields: Fields,
+    /// The container for `logs`, `exec` and `image`. Defaults to the first, and for `image` to any.
     #[serde(default)]
     container: String,
     /// Strings that the log of the container's latest run must contain.
@@ -69,7 +69,7 @@ impl Probe for PodsProbe {
         cluster.require_kubernetes(table, Self::KEY);
         require_workload(table, Self::KEY, &self.reference);
         object::validate_ready(table, &self.reference, &self.ready);
-        self.field.validate(table);
+        self.fields.validate(table, &self.reference);
         if self.exec.is_empty() && !self.prints.is_empty() {
             let label = "expected `exec` too, or `logs` instead";
             table.error("prints", "lab::object", "`prints` requires `exec`", label);
@@ -87,7 +87,7 @@ impl Probe for PodsProbe {
             .retry(SETTLE_TIMEOUT, settled)
             .await??;
         for pod in &pods {
-            self.field.check(&location(pod), pod)?;
+            self.fields.check(&location(pod), pod, &self.container)?;
             if !self.logs.is_empty() {
                 self.check_log(context, pod).await?;
             }
@@ -96,7 +96,10 @@ impl Probe for PodsProbe {
             }
         }
         let names: Vec<_> = pods.iter().map(name).collect();
-        Ok(Outcome::passed(format!("true of {}", names.join(", "))))
+        Ok(Outcome::passed(match names[..] {
+            [name] => format!("checked the Pod {name}"),
+            _ => format!("checked {} Pods", names.len()),
+        }))
     }
 }
 
@@ -113,7 +116,11 @@ impl PodsProbe {
             None => format!("{ready} Pods ready"),
         };
         let location = object::location(&self.namespace, &self.reference);
-        Err(Outcome::failed(location, found, &self.ready))
+        Err(Outcome::failed(
+            location,
+            found,
+            format!("{} Pods ready", self.ready),
+        ))
     }
 
     async fn check_log(&self, context: &ProbeContext<'_>, pod: &Value) -> Result<()> {

@@ -85,10 +85,7 @@ impl Probe for SnapshotProbe {
             ));
         }
         if self.since_start && keyspace.revision < context.baseline.revision {
-            let found = format!(
-                "a snapshot at revision {}, older than this lab (revision {})",
-                keyspace.revision, context.baseline.revision
-            );
+            let found = "a snapshot that is older than this lab";
             return Err(Outcome::failed(
                 location,
                 found,
@@ -96,10 +93,7 @@ impl Probe for SnapshotProbe {
             ));
         }
         check_keys(&location, &keyspace, &self.holds, &self.lacks)?;
-        Ok(Outcome::passed(format!(
-            "an intact snapshot at revision {}",
-            keyspace.revision
-        )))
+        Ok(Outcome::passed("an intact snapshot"))
     }
 }
 

@@ -129,7 +129,7 @@ impl Expected {
     pub fn describe_expected(&self) -> String {
         match self {
             Self::Text(_) => "the current value".into(),
-            Self::Fixed(_) => "a different answer".into(),
+            Self::Fixed(_) => "the answer to the task's question".into(),
             Self::Log(_) => "the log lines that the task asks for, and no others".into(),
             Self::Number(_) => "the current number".into(),
             Self::Path(_) => "the path that the running etcd uses".into(),

@@ -7,7 +7,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use wire::etcdserverpb::Member;
 
-use super::{field::value_at, flags, manifest, members, object, pods, process, snapshot};
+use super::{
+    field::{self, value_at},
+    flags, manifest, members, object, pods, process, snapshot,
+};
 use crate::{
     probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
@@ -107,7 +110,7 @@ impl Probe for AnswerProbe {
 
     fn default_name(&self) -> String {
         match self.line.as_str() {
-            "" => format!("{} is right", self.path),
+            "" => format!("the answer in {} is right", self.path),
             line => format!("the answer `{line}` is right"),
         }
     }
@@ -171,7 +174,7 @@ impl Probe for AnswerProbe {
         };
         let truth = expected(context, self).await?;
         match compare::mismatch(&truth, &answer) {
-            None => Ok(Outcome::passed("the answer is right")),
+            None => Ok(Outcome::passed("")),
             Some(found) => Err(Outcome::failed(location, found, truth.describe_expected())),
         }
     }
@@ -271,7 +274,7 @@ async fn from_object(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<
         Ok(value) if !value.is_empty() => Ok(Expected::Text(value)),
         Ok(_) => Err(Outcome::error(
             location,
-            format!("it has no {}", probe.field),
+            format!("{} is not set", field::describe(&probe.field)),
         )),
         Err(error) => Err(Outcome::error(location, error.to_string())),
     }

@@ -176,10 +176,10 @@ async fn service_targets(
     )
     .await?;
     if service.is_null() {
-        return Err(Outcome::failed(
+        return Err(crate::words::missing(
             location,
-            "it does not exist",
-            "it to exist",
+            "Service",
+            &probe.to_service,
         ));
     }
     let ports = list(&service, "spec.ports");

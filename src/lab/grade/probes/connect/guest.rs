@@ -70,11 +70,7 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
         .await?
         .is_null()
     {
-        return Err(Outcome::failed(
-            format!("namespace {namespace}"),
-            "it does not exist",
-            "it to exist",
-        ));
+        return Err(crate::words::missing("the cluster", "Namespace", namespace));
     }
     let nodes = get(context, &NODES.path("", "")).await?;
     let nodes = list(&nodes, "items");
