@@ -217,8 +217,17 @@ impl Condition {
         }
     }
 
+    /// Completes a sentence about the field, as in `is at least 3`.
+    pub fn predicate(&self) -> String {
+        match &self.matches {
+            Some(pattern) => format!("matches `{pattern}`"),
+            None if self.contains.is_empty() => format!("is {}", self.expected()),
+            None => format!("includes {}", self.contains.join(" and ")),
+        }
+    }
+
     /// What the field must be, such as `at least 3`.
-    pub fn expected(&self) -> String {
+    fn expected(&self) -> String {
         let or_unset = |value: &String| match value.as_str() {
             "" => "not set".to_owned(),
             value => value.to_owned(),

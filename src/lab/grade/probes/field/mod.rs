@@ -87,7 +87,7 @@ impl Fields {
         match (&Vec::from_iter(self.conditions())[..], self.image.as_str()) {
             ([], "") => format!("{reference} exists"),
             ([], image) => format!("{reference} uses {}", describe_image(image)),
-            ([one], "") => format!("{} of {reference} is {}", one.label(), one.expected()),
+            ([one], "") => format!("{} of {reference} {}", one.label(), one.predicate()),
             _ => format!("{reference} has the required settings"),
         }
     }
