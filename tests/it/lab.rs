@@ -18,6 +18,7 @@ mod progress;
 mod restarts;
 mod solution;
 mod standalone;
+mod statuses;
 mod student_commands;
 mod submissions;
 mod templates;

@@ -331,6 +331,16 @@ fn mistakes_are_explained_in_plain_words() {
         ),
         (
             object,
+            "permissions = \"a\"\nexactly = [{ verbs = \"get\", resources = \"jobs\" }]",
+            "expected `jobs.batch`",
+        ),
+        (
+            object,
+            "connections = \"ingress\"\nof = \"a\"\nexactly = [{ to = \"b/app=db\" }]",
+            "`b/app=db` is not among the Pods of `of`",
+        ),
+        (
+            object,
             "answer = \"/a\"\nfact = \"object\"\nof = \"servise/a\"\nfield = \".a\"",
             "did you mean `service`?",
         ),

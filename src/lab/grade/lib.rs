@@ -1,11 +1,14 @@
 //! The grader: defines the probes, runs them and turns their outcomes into a report.
 //!
 //! Probes run in a separate process in the lab's network (see [`run_worker`]), which reads the nodes'
-//! files from outside. A check that could not be made says so, and never counts as failed.
+//! files from outside. A check fails if the state of the cluster keeps it from looking. Only the
+//! grader's own trouble makes it neither pass nor fail.
 //!
 //! This crate never changes the cluster.
 #![forbid(unsafe_code)]
 
+mod cause;
+mod evidence;
 pub mod exam_report;
 mod format;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Reads etcd's log lines on a node, from Pod logs and the journal.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read as _};
 
 use serde_json::Value;
 
@@ -10,16 +10,18 @@ use crate::{
 };
 
 /// The rotated and the current journal, as the sandbox's init writes them.
-const JOURNALS: [&str; 2] = [
+pub const JOURNALS: [&str; 2] = [
     "/var/log/journal/node.journal.1",
     "/var/log/journal/node.journal",
 ];
 const POD_LOGS: &str = "/var/log/pods";
+/// Logs are rotated long before this, but a sparse file can have any size.
+const MAX_LOG_BYTES: u64 = 64 << 20;
 
 /// All of etcd's JSON log lines on the node that contain `mark`.
 ///
 /// # Errors
-/// "Could not check" if a log exists but is unreadable.
+/// A log exists but is unreadable.
 pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
     let mut paths: Vec<String> = JOURNALS.map(str::to_owned).to_vec();
     for pod in node.list(POD_LOGS)? {
@@ -32,16 +34,29 @@ pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
     }
     let mut found = Vec::new();
     for path in paths {
-        let Entry::File(file, _) = node.entry(&path)? else {
-            continue;
-        };
-        for line in BufReader::new(file).split(b'\n') {
-            let line = line.map_err(|error| node.cannot_check(&path, error.to_string()))?;
-            let line = String::from_utf8_lossy(&line);
-            found.extend(inner_json(&line).filter(|_| line.contains(mark)));
-        }
+        for_each_line(node, &path, &mut |line| {
+            found.extend(inner_json(line).filter(|_| line.contains(mark)));
+        })?;
     }
     Ok(found)
+}
+
+/// Calls `visit` with each line of the log at `path`, if there is one.
+///
+/// # Errors
+/// It is unreadable.
+pub fn for_each_line(
+    node: &Node<'_>,
+    path: &str,
+    visit: &mut dyn FnMut(&str),
+) -> Result<(), Outcome> {
+    if let Entry::File(file, _) = node.entry(path)? {
+        for line in BufReader::new(file.take(MAX_LOG_BYTES)).split(b'\n') {
+            let line = line.map_err(|error| node.unreadable(path, &error))?;
+            visit(&String::from_utf8_lossy(&line));
+        }
+    }
+    Ok(())
 }
 
 /// Unwraps etcd's line from the container log or journal format.

@@ -38,7 +38,7 @@ impl Node<'_> {
     /// Opens `path`. A link that leads out of the node counts as missing.
     ///
     /// # Errors
-    /// "Could not check" if the grader can't access it.
+    /// The grader can't access it.
     pub fn entry(&self, path: &str) -> Result<Entry, Outcome> {
         let file = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file,
@@ -48,11 +48,11 @@ impl Node<'_> {
             Err(error) if error.raw_os_error() == Some(ENXIO) => {
                 return Ok(Entry::Other("a socket"));
             }
-            Err(error) => return Err(self.cannot_check(path, error.to_string())),
+            Err(error) => return Err(self.unreadable(path, &error)),
         };
         let metadata = file
             .metadata()
-            .map_err(|error| self.cannot_check(path, error.to_string()))?;
+            .map_err(|error| self.unreadable(path, &error))?;
         Ok(match kind(&metadata) {
             None => Entry::File(file, metadata),
             Some(other) => Entry::Other(other),
@@ -62,17 +62,17 @@ impl Node<'_> {
     /// The names in the directory at `path`, in order; none if there is no directory.
     ///
     /// # Errors
-    /// "Could not check" if the grader can't access it.
+    /// The grader can't access it.
     pub fn list(&self, path: &str) -> Result<Vec<String>, Outcome> {
         let dir = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(dir) => dir,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
-            Err(error) => return Err(self.cannot_check(path, error.to_string())),
+            Err(error) => return Err(self.unreadable(path, &error)),
         };
         let entries = match fs::read_dir(format!("/proc/self/fd/{}", dir.as_raw_fd())) {
             Ok(entries) => entries,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
-            Err(error) => return Err(self.cannot_check(path, error.to_string())),
+            Err(error) => return Err(self.unreadable(path, &error)),
         };
         let mut names: Vec<String> = entries
             .flatten()
@@ -85,7 +85,7 @@ impl Node<'_> {
     /// The UID of the owner of `path`, as seen on the node; `None` if it doesn't exist.
     ///
     /// # Errors
-    /// "Could not check" if the grader can't access it.
+    /// The grader can't access it.
     pub fn owner(&self, path: &str) -> Result<Option<u32>, Outcome> {
         use std::os::unix::fs::MetadataExt;
         let metadata = match self.sandbox.open_in_node(self.name, Path::new(path)) {
@@ -93,11 +93,11 @@ impl Node<'_> {
             Err(error) if is_missing(&error) => return Ok(None),
             Err(error) => Err(error),
         };
-        let metadata = metadata.map_err(|error| self.cannot_check(path, error.to_string()))?;
+        let metadata = metadata.map_err(|error| self.unreadable(path, &error))?;
         match self.sandbox.user_in_node(metadata.uid()) {
             Ok(Some(uid)) => Ok(Some(uid)),
             Ok(None) => Err(self.cannot_check(path, "its owner is not a user in the lab".into())),
-            Err(error) => Err(self.cannot_check(path, error.to_string())),
+            Err(error) => Err(Outcome::sandbox_error(self.location(path), &error)),
         }
     }
 
@@ -140,10 +140,14 @@ impl Node<'_> {
                 let mut text = Vec::new();
                 file.take(MAX_BYTES)
                     .read_to_end(&mut text)
-                    .map_err(|error| Err(self.cannot_check(path, error.to_string())))?;
+                    .map_err(|error| Err(self.unreadable(path, &error)))?;
                 String::from_utf8(text).map_err(|_| Ok("a binary file".into()))
             }
         }
+    }
+
+    pub fn unreadable(&self, path: &str, error: &io::Error) -> Outcome {
+        Outcome::io_error(self.location(path), error)
     }
 
     pub fn cannot_check(&self, path: &str, reason: String) -> Outcome {

@@ -10,6 +10,8 @@ use std::{
 use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
+use crate::cause::Cause;
+
 /// How much of a command's output is kept.
 const MAX_OUTPUT_BYTES: u64 = 1 << 16;
 
@@ -24,8 +26,10 @@ pub enum CommandOutput {
     },
     /// It was killed after this many seconds.
     TimedOut(u32),
-    /// The grader failed to run it.
+    /// The node is down or can't be entered, or the command gave up with status 125.
     NotRun(String),
+    /// The grader failed to run it.
+    NotStarted(String),
 }
 
 /// The exit status for a failure of the sandbox itself.
@@ -33,20 +37,21 @@ const SANDBOX_FAILED: i32 = 125;
 
 /// Runs `exec` on a node, and kills it after `seconds`.
 pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> CommandOutput {
-    let child = sandbox
-        .command(node, exec)
-        .map_err(|error| error.to_string())
-        .and_then(|mut command| {
-            command
-                .stdin(Stdio::null())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped())
-                .spawn()
-                .map_err(|error| error.to_string())
-        });
+    let mut command = match sandbox.command(node, exec) {
+        Ok(command) => command,
+        Err(error) if Cause::of_sandbox(&error) == Cause::Cluster => {
+            return CommandOutput::NotRun(error.to_string());
+        }
+        Err(error) => return CommandOutput::NotStarted(error.to_string()),
+    };
+    let child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn();
     match child {
         Ok(child) => wait(child, seconds),
-        Err(reason) => CommandOutput::NotRun(reason),
+        Err(error) => CommandOutput::NotStarted(error.to_string()),
     }
 }
 
@@ -77,7 +82,7 @@ fn wait(mut child: Child, seconds: u32) -> CommandOutput {
                 return CommandOutput::TimedOut(seconds);
             }
             Ok(None) => thread::sleep(Duration::from_millis(5)),
-            Err(error) => return CommandOutput::NotRun(error.to_string()),
+            Err(error) => return CommandOutput::NotStarted(error.to_string()),
         }
     };
     let grace = Instant::now() + Duration::from_secs(1);

@@ -98,7 +98,7 @@ pub fn grade(
         GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
         _ => return Err(GradeError::Failed("the grader returned no results".into())),
     };
-    let missing = || Outcome::error("the grader", "it returned no result for this check");
+    let missing = || Outcome::grader_error("the grader", "it returned no result for this check");
     let tasks: Vec<TaskReport> = lab
         .tasks
         .iter()

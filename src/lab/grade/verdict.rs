@@ -6,6 +6,8 @@ use lab_format::standard;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::cause::Cause;
+
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
@@ -24,12 +26,15 @@ pub enum Outcome {
         /// The file, object or endpoint that was checked. Empty for a symptom.
         location: String,
     },
-    /// The check could not be made, so it neither passed nor failed.
+    /// The grader had trouble of its own, so the check neither passed nor failed.
     Error {
         /// Why not.
         reason: String,
         /// The file, object or endpoint that should have been checked.
         location: String,
+        /// Known only to the grader process, whose reports have no other errors than its own.
+        #[serde(skip)]
+        cause: Cause,
     },
 }
 
@@ -69,11 +74,9 @@ impl Outcome {
         }
     }
 
+    /// The state of the cluster kept a probe from looking. The report shows this as a failure.
     pub fn error(location: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self::Error {
-            reason: escape_controls(reason),
-            location: escape_controls(location),
-        }
+        Self::caused_by(Cause::Cluster, location, reason)
     }
 
     /// The same verdict without its details. Why a check could not be made is still told.
@@ -172,7 +175,9 @@ impl TaskReport {
                     // Program output may have trailing whitespace.
                     found.trim_end()
                 )),
-                Outcome::Error { reason, location } => Some(format!(
+                Outcome::Error {
+                    reason, location, ..
+                } => Some(format!(
                     "{}: could not check {location}: {reason}",
                     check.name
                 )),

@@ -84,6 +84,12 @@ const SUBMISSIONS: &[Submission] = &[
         "",
     ),
     (
+        "removes-the-api-server",
+        "mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/; while pgrep -x kube-apiserver; do sleep 0.1; done",
+        0,
+        "",
+    ),
+    (
         "never-answers-the-grader",
         "mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/; while pgrep -x kube-apiserver; do sleep 0.1; done; \
          printf 'listen=0.0.0.0:6443\\nto=127.0.0.1:9\\ncut=yes\\n' >/tmp/line; setsid peer-link /tmp/line & sleep 1",
@@ -118,7 +124,8 @@ fn grade_all(home: &Home, submissions: &[Submission], time_limit_s: u64) -> (Com
         grade.arg("--submission").arg(file);
     }
     let ended = run(&mut grade, "");
-    assert!(matches!(ended.status, 1 | 3), "{ended:?}");
+    // No submission can turn its failure into "could not check".
+    assert_eq!(ended.status, 1, "{ended:?}");
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     for (index, (name, _, hundredths, remark)) in submissions.iter().enumerate() {
         let one = &graded[index];
@@ -141,8 +148,7 @@ fn every_submission_is_graded_and_nothing_is_left() {
     home.await_no_processes();
     assert_eq!(before, Host::now());
 
-    // Graded submissions aren't run again. Those with a grading error are, and their duration may
-    // differ.
+    // Graded submissions aren't run again.
     let second = run(&mut grade, "");
     let again: Value = serde_json::from_str(&second.stdout).expect("JSON");
     assert_eq!(again[0], graded[0]);
@@ -167,21 +173,6 @@ fn a_submission_cannot_reach_the_graders_terminal() {
     assert_eq!(ended.status, 0, "{ended:?}");
     assert!(ended.stdout.contains("2 of 2 points"), "{ended:?}");
     assert!(!ended.stdout.contains("TYPED"), "{ended:?}");
-}
-
-/// Without an API server the checks can't run, which is an error and not the student's failure.
-#[test]
-fn a_check_that_cannot_run_has_its_own_exit_status() {
-    let home = Home::new();
-    let lab = home.path().join("labs/small");
-    home.command(["new"]).arg(&lab).assert().success();
-    let script = "mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/; \
-                  while pgrep -x kube-apiserver; do sleep 0.1; done";
-    fs::write(home.path().join("dark.sh"), script).expect("written");
-    let mut grade = home.kubedrill(["grade", "--submission", "dark.sh"]);
-    let ended = run(grade.arg(&lab), "").expect(3);
-    assert!(ended.stdout.contains("could not check"), "{ended:?}");
-    assert!(!ended.stdout.contains("failed"), "{ended:?}");
 }
 
 /// A home with the lab `labs/small`, which boots quickly and is solved by `touch /root/done`.

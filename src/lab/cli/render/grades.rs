@@ -364,7 +364,9 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             }
             lines.join("\n")
         }
-        Outcome::Error { reason, location } => page.wrap_hanging(
+        Outcome::Error {
+            reason, location, ..
+        } => page.wrap_hanging(
             &format!("    {}    ", paint.yellow("??")),
             &deep,
             &format!("{name}: could not check {location}: {reason}"),

@@ -63,6 +63,19 @@ impl Api {
         }
     }
 
+    /// Gets the items of the collection at `path`.
+    ///
+    /// # Errors
+    /// The API does not answer, or not with a list.
+    pub async fn list(&self, path: &str) -> Result<Vec<Value>, String> {
+        if let Found::Object(mut list) = self.get(path).await?
+            && let Some(Value::Array(items)) = list.get_mut("items")
+        {
+            return Ok(std::mem::take(items));
+        }
+        Err(format!("the API server has no list at {path}"))
+    }
+
     /// Gets plain text, such as a log.
     ///
     /// # Errors

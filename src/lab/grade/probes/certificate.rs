@@ -119,7 +119,7 @@ fn check_issuer(
         Authority::Etcd => ("etcd-ca.crt", "the etcd CA"),
         Authority::Kubernetes => ("api-ca.crt", "the cluster CA"),
     };
-    let cannot_check = |reason: String| Outcome::error(location, reason);
+    let cannot_check = |reason: String| Outcome::grader_error(location, reason);
     let text = context
         .certificates
         .get(file)

@@ -12,9 +12,10 @@ use crate::{
     verdict::Outcome,
 };
 
-/// Runs a command on the node as root, and checks its result. Exit status 125 means that it could
-/// not check, for the reason on its standard error. The check needs a `name`. Reports never show
-/// the script, only the last line that it printed, so make that a sentence for the student.
+/// Runs a command on the node as root, and checks its result. Exit status 125 means that the
+/// cluster kept it from looking: the check fails with the reason on its standard error. The check
+/// needs a `name`. Reports never show the script, only the last line that it printed, so make that a
+/// sentence for the student.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct CommandProbe {
     /// A bash script.
@@ -69,7 +70,10 @@ impl Probe for CommandProbe {
                 return Err(Outcome::failed(location, found, "it to finish"));
             }
             Some(CommandOutput::NotRun(reason)) => return Err(Outcome::error(location, reason)),
-            None => return Err(Outcome::error(location, "it was not run")),
+            Some(CommandOutput::NotStarted(reason)) => {
+                return Err(Outcome::grader_error(location, reason));
+            }
+            None => return Err(Outcome::grader_error(location, "it was not run")),
         };
         if status != self.status {
             let found = match last_line(stderr).or_else(|| last_line(stdout)) {

@@ -9,8 +9,7 @@ use crate::{
     verdict::Outcome,
 };
 
-/// Checks that a component on the node is healthy. If it doesn't respond, this probe fails, whereas
-/// most others report that they could not check.
+/// Checks that a component on the node is healthy.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct HealthProbe {
     /// The component.

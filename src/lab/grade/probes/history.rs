@@ -69,7 +69,7 @@ impl Probe for HistoryProbe {
                 },
             }
         }
-        Err(last.unwrap_or_else(|| Outcome::error("history", "no path was given")))
+        Err(last.unwrap_or_else(|| Outcome::grader_error("history", "no path was given")))
     }
 }
 

@@ -101,7 +101,7 @@ pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
 fn is_unchanged(context: &ProbeContext<'_>, location: &str, pod: &Value) -> Result<()> {
     let Some(before) = context.baseline.manifests.get(location) else {
         let reason = "it did not exist when the lab started";
-        return Err(Outcome::error(location, reason));
+        return Err(Outcome::grader_error(location, reason));
     };
     match difference(before, pod, "") {
         None => Ok(()),

@@ -7,6 +7,7 @@ pub mod choice;
 pub mod cold_database;
 pub mod command;
 pub mod connect;
+pub mod connections;
 pub mod data_dir;
 pub mod field;
 pub mod file;
@@ -19,6 +20,7 @@ pub mod key;
 pub mod manifest;
 pub mod members;
 pub mod object;
+pub mod permissions;
 pub mod pods;
 pub mod process;
 pub mod restore_order;
@@ -46,6 +48,7 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<handover::HandoverProbe>(),
     DynProbe::new::<object::ObjectProbe>(),
     DynProbe::new::<connect::ConnectProbe>(),
+    DynProbe::new::<connections::ConnectionsProbe>(),
     DynProbe::new::<pods::PodsProbe>(),
     DynProbe::new::<file::FileProbe>(),
     DynProbe::new::<key::KeyProbe>(),
@@ -55,6 +58,7 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<unit::UnitProbe>(),
     DynProbe::new::<command::CommandProbe>(),
     DynProbe::new::<access::AccessProbe>(),
+    DynProbe::new::<permissions::PermissionsProbe>(),
     DynProbe::new::<restore_order::RestoreOrderProbe>(),
     DynProbe::new::<cold_database::ColdDatabaseProbe>(),
     DynProbe::new::<answer::AnswerProbe>(),
@@ -87,7 +91,7 @@ impl DynProbe {
                 Box::pin(async move {
                     match P::deserialize(keys) {
                         Ok(probe) => probe.check(context).await,
-                        Err(error) => Err(Outcome::error(P::KEY, error.to_string())),
+                        Err(error) => Err(Outcome::grader_error(P::KEY, error.to_string())),
                     }
                 })
             },
@@ -115,9 +119,9 @@ pub fn command_for(check: &Check) -> Option<(Exec, u32)> {
 /// Runs the probe of `check`.
 pub async fn run(check: &Check, context: &ProbeContext<'_>) -> Outcome {
     let Some((kind, keys)) = find(check) else {
-        return Outcome::error(&check.name, "unknown probe");
+        return Outcome::grader_error(&check.name, "unknown probe");
     };
     match (kind.check)(keys, context).await {
-        Ok(outcome) | Err(outcome) => outcome,
+        Ok(outcome) | Err(outcome) => outcome.attributed(),
     }
 }

@@ -1,6 +1,6 @@
 //! The `object` probe.
 
-use std::sync::Arc;
+use std::{slice::from_ref, sync::Arc};
 
 use kube_api::object::list;
 use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource};
@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::{field::Fields, snapshot};
 use crate::{
+    evidence::corroborate,
     live::Found,
     node::Node,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, has_uid, uid},
@@ -129,6 +130,7 @@ impl Probe for ObjectProbe {
             check_matches_snapshot(context, self, &location, &key, &object)?;
         }
         let seen = self.fields.check(&location, &object, &self.container)?;
+        corroborate(context, from_ref(&*object), &self.ready, &self.fields.paths()).await?;
         if self.since_start {
             check_since_start(context, self, &location, &key).await?;
         }

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::{command::last_line, field::Fields, object};
 use crate::{
+    evidence::corroborate,
     live::Found,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,
@@ -95,6 +96,7 @@ impl Probe for PodsProbe {
                 self.check_exec(context, pod).await?;
             }
         }
+        corroborate(context, &pods, &self.ready, &self.fields.paths()).await?;
         let names: Vec<_> = pods.iter().map(name).collect();
         Ok(Outcome::passed(match names[..] {
             [name] => format!("checked the Pod {name}"),

@@ -88,7 +88,7 @@ impl Probe for ProcessProbe {
 /// The grader can't see them.
 pub fn all(context: &ProbeContext<'_>, location: &str) -> Result<Vec<NodeProcess>> {
     let seen = context.node.sandbox.node_processes(context.node.name);
-    seen.map_err(|error| Outcome::error(location, error.to_string()))
+    seen.map_err(|error| Outcome::sandbox_error(location, &error))
 }
 
 /// The process of that name that was started last.

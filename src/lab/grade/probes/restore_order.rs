@@ -124,7 +124,7 @@ impl Timeline {
         let processes = node
             .sandbox
             .node_processes(node.name)
-            .map_err(|error| Outcome::error(location, error.to_string()))?;
+            .map_err(|error| Outcome::sandbox_error(location, &error))?;
         let started = |name| process::newest(&processes, name).map(|found| found.started_at);
         // What runs now may have been started again since.
         let first = logs::etcd_lines(node, START_MESSAGE)?

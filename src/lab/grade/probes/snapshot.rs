@@ -136,7 +136,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
     if length == 0 {
         return Err(failed("an empty file".into()));
     }
-    let cannot_check = |error: io::Error| Outcome::error(&location, error.to_string());
+    let cannot_check = |error: io::Error| Outcome::io_error(&location, &error);
     let whole = declared_bytes(&file).map(|database| database.saturating_add(CHECKSUM_BYTES));
     if let Some(whole) = whole.filter(|whole| length < *whole && length + CHECKSUM_BYTES != *whole)
     {

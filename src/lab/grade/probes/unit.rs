@@ -65,7 +65,10 @@ impl Probe for UnitProbe {
                 return Err(Outcome::error(location, "systemd did not answer"));
             }
             Some(CommandOutput::NotRun(reason)) => return Err(Outcome::error(location, reason)),
-            None => return Err(Outcome::error(location, "systemctl was not run")),
+            Some(CommandOutput::NotStarted(reason)) => {
+                return Err(Outcome::grader_error(location, reason));
+            }
+            None => return Err(Outcome::grader_error(location, "systemctl was not run")),
         };
         let state = |name: &str| {
             let line = text.lines().find_map(|line| line.strip_prefix(name));

@@ -33,7 +33,7 @@ impl Source {
     pub fn node(context: &ProbeContext<'_>, name: &str) -> Result<Self> {
         match context.node.sandbox.node_network(name) {
             Ok(network) => Ok(Self::new(name, network)),
-            Err(error) => Err(Outcome::error(name, error.to_string())),
+            Err(error) => Err(Outcome::sandbox_error(name, &error)),
         }
     }
 
@@ -58,7 +58,7 @@ impl Source {
         {
             Ok(Some(network)) => Ok(Self::new(&label, network)),
             Ok(None) => Err(Outcome::error(label, "its processes were not found")),
-            Err(error) => Err(Outcome::error(label, error.to_string())),
+            Err(error) => Err(Outcome::sandbox_error(label, &error)),
         }
     }
 }

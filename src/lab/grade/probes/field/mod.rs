@@ -82,6 +82,11 @@ impl Fields {
         self.image.is_empty() && self.conditions().next().is_none()
     }
 
+    /// The JSONPaths of all conditions.
+    pub fn paths(&self) -> Vec<&str> {
+        self.conditions().map(|one| one.path.as_str()).collect()
+    }
+
     /// What passing means for the object `reference`.
     pub fn default_name(&self, reference: &str) -> String {
         match (&Vec::from_iter(self.conditions())[..], self.image.as_str()) {
