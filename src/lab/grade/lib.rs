@@ -7,8 +7,6 @@
 //! This crate never changes the cluster.
 #![forbid(unsafe_code)]
 
-mod cause;
-mod evidence;
 pub mod exam_report;
 mod format;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::{
 use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
-use crate::cause::Cause;
+use crate::verdict::Cause;
 
 /// How much of a command's output is kept.
 const MAX_OUTPUT_BYTES: u64 = 1 << 16;

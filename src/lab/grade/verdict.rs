@@ -1,12 +1,14 @@
 //! The outcomes of checks, and the resulting grades of tasks and labs.
 
+mod cause;
+
 use std::{collections::BTreeMap, fmt, path::Path};
 
 use lab_format::standard;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::cause::Cause;
+pub(crate) use cause::Cause;
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -9,6 +9,7 @@ pub mod command;
 pub mod connect;
 pub mod connections;
 pub mod data_dir;
+pub mod evidence;
 pub mod field;
 pub mod file;
 pub mod flags;

@@ -9,9 +9,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{field::Fields, snapshot};
+use super::{evidence::corroborate, field::Fields, snapshot};
 use crate::{
-    evidence::corroborate,
     live::Found,
     node::Node,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, has_uid, uid},

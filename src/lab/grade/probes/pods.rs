@@ -8,9 +8,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{command::last_line, field::Fields, object};
+use super::{command::last_line, evidence::corroborate, field::Fields, object};
 use crate::{
-    evidence::corroborate,
     live::Found,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,

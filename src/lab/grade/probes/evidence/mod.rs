@@ -10,9 +10,9 @@ use kube_api::object::{
 use kube_api::resources::{JOBS, PODS, REPLICA_SETS};
 use serde_json::Value;
 
+use super::object;
 use crate::{
     probe::{ProbeContext, Result, SETTLE_TIMEOUT},
-    probes::object,
     verdict::Outcome,
 };
 use runtime::Runtime;

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use crate::verdict::{Outcome, escape_controls};
+use super::{Outcome, escape_controls};
 
 /// What kept a check from looking.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
