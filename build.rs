@@ -17,7 +17,7 @@ fn main() -> io::Result<()> {
     write_labs()
 }
 
-/// Generates a table of all files in `labs`, sorted by path, with an `include_str!` for each.
+/// Packs all files in `labs` into one, sorted by path: each path and its contents, ended by NUL.
 fn write_labs() -> io::Result<()> {
     println!("cargo:rerun-if-changed=labs");
     let folder = |name: &str| env::var_os(name).map(PathBuf::from).unwrap_or_default();
@@ -25,13 +25,15 @@ fn write_labs() -> io::Result<()> {
     let mut files = Vec::new();
     find(&labs, &mut files)?;
     files.sort();
-    let mut table = String::from("&[\n");
+    let mut archive = String::new();
     for file in files {
-        let below = file.strip_prefix(&labs).unwrap_or(&file);
-        table += &format!("    ({below:?}, include_str!({file:?})),\n");
+        let below = file.strip_prefix(&labs).unwrap_or(&file).display();
+        let text = String::from_utf8(fs::read(&file)?).ok();
+        let text = text.filter(|text| !text.contains('\0'));
+        let text = text.ok_or_else(|| io::Error::other(format!("labs/{below} is not text")))?;
+        archive += &format!("{below}\0{text}\0");
     }
-    table += "]\n";
-    fs::write(folder("OUT_DIR").join("labs.rs"), table)
+    fs::write(folder("OUT_DIR").join("labs.txt"), archive)
 }
 
 /// Collects all files under `dir`, except hidden files and editor backups.

@@ -11,8 +11,8 @@ use std::{
 /// A program's entry point. The first argument is the program's name.
 type EntryPoint = fn(Vec<OsString>) -> ExitCode;
 
-/// The files in `labs`: relative path and contents.
-const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
+/// The files in `labs`, as `build.rs` packs them. Nodes get a copy of this program without them.
+static LABS: &str = include_str!(concat!(env!("OUT_DIR"), "/labs.txt"));
 
 /// Looks up a program by name.
 fn entry_point(name: &OsStr) -> Option<EntryPoint> {

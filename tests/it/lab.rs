@@ -3,6 +3,7 @@
 mod authoring;
 mod backup_restore;
 mod book;
+mod cheats;
 mod connect;
 mod custom_kinds;
 mod exam;

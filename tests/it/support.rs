@@ -316,6 +316,24 @@ pub fn run(command: &mut Command, input: &str) -> Ended {
     running.wait()
 }
 
+/// Runs `grade` on `count` submissions, whose names end in `.sh`. Each gets a timeout of its own, so
+/// the size of the batch doesn't matter.
+#[track_caller]
+pub fn run_batch(grade: &mut Command, count: usize) -> Ended {
+    let running = Running::start(grade);
+    for wanted in 1..=count {
+        eventually("the next submission's grade", || {
+            let (closed, output) = (running.has_closed_output(), running.output());
+            let graded = output.lines().filter(|line| {
+                let name = line.split_once(": ").map_or("", |(name, _)| name);
+                name.ends_with(".sh")
+            });
+            ensure(closed || graded.count() >= wanted, output)
+        });
+    }
+    running.wait()
+}
+
 /// `until_ok` and `always_ok`, the counterparts of `eventually` and `consistently` for scripts.
 pub const SHELL_WAITS: &str = include_str!("support/waits.sh");
 

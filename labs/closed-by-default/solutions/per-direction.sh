@@ -1,3 +1,7 @@
+# Look up the numbers of the ports named `http`.
+form_port=$(kubectl -n ballot get deploy form -o jsonpath='{..ports[?(@.name=="http")].containerPort}')
+tally_port=$(kubectl -n ballot get deploy tally -o jsonpath='{..ports[?(@.name=="http")].containerPort}')
+
 # Close ingress, and make the two exceptions.
 kubectl label namespace "$edge" voters=true
 kubectl -n ballot apply -f - <<END

@@ -1,5 +1,9 @@
 # A share is the node's Allocatable, minus archive and preview, divided by three.
 kubectl describe node node01
+read -r cores kib < <(kubectl get node node01 -o jsonpath='{.status.allocatable.cpu} {.status.allocatable.memory}{"\n"}')
+taken() { kubectl -n studio get pod archive preview -o jsonpath="{.items[*].spec.containers[*].resources.requests.$1}" | sed 's/Gi/*1024/g; s/[mMi]//g; s/ /+/g'; }
+cpu=$(((cores * 1000 - ($(taken cpu))) / 3))
+memory=$(((${kib%Ki} / 1024 - ($(taken memory))) / 3))
 kubectl -n studio describe pod preview
 share="{cpu: ${cpu}m, memory: ${memory}Mi}"
 

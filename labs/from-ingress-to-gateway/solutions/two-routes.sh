@@ -1,3 +1,9 @@
+# Read the paths and the port of `atlas` from the Ingress.
+atlas() { kubectl -n trails get ingress club -o jsonpath="{.spec.rules[0].http.paths[$1].$2}"; }
+prefix=$(atlas 1 path | tr -d /)
+page=$(atlas 2 path | tr -d /)
+port=$(atlas 1 backend.service.port.number)
+
 # The Gateway takes over the Ingress's class and certificate.
 kubectl -n trails get ingress club -o yaml
 kubectl -n trails apply -f - <<END

@@ -1,5 +1,7 @@
 # Find the certificate with the right names.
 for file in /root/certs/*.crt; do echo "$file"; openssl x509 -in "$file" -noout -ext subjectAltName; done
+right=$(for name in a b; do openssl x509 -in /root/certs/$name.crt -noout -subject | grep -q staging || echo $name; done)
+port=$(kubectl -n museum get service tickets -o jsonpath='{.spec.ports[0].port}')
 kubectl -n museum create secret tls museum --cert="/root/certs/$right.crt" --key="/root/certs/$right.key"
 
 # A trailing * makes the path a prefix.

@@ -1,3 +1,7 @@
+# Find the certificate that is not for staging, and the port of `tickets`.
+right=$(for name in a b; do openssl x509 -in /root/certs/$name.crt -noout -subject | grep -q staging || echo $name; done)
+port=$(kubectl -n museum get service tickets -o jsonpath='{.spec.ports[0].port}')
+
 # Both Ingresses use the same Secret.
 kubectl -n museum create secret tls museum --cert="/root/certs/$right.crt" --key="/root/certs/$right.key"
 kubectl -n museum apply -f - <<END

@@ -1,6 +1,8 @@
 # Only one proposal has both selectors in one item, names the namespace and uses the Pod's port.
 kubectl -n clinic describe service records
 grep -A 9 from: /root/proposals/*.yaml
+port=$(kubectl -n clinic get deploy records -o jsonpath='{..ports[?(@.name=="api")].containerPort}')
+right=$(cd /root/proposals; grep -l "port: $port" *.yaml | xargs grep -l 'name: pharmacy' | xargs grep -L -e '- podSelector' | cut -d. -f1)
 kubectl apply -f "/root/proposals/$right.yaml"
 
 # optional: this only waits until it works

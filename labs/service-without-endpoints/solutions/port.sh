@@ -1,6 +1,6 @@
 # No container has a port with the name that the Service asks for. A number always works.
 kubectl -n harbour describe service timetable
-kubectl -n harbour get deploy timetable -o jsonpath='{..ports}'
+port=$(kubectl -n harbour get deploy timetable -o jsonpath='{..ports[0].containerPort}')
 kubectl -n harbour patch service timetable -p "spec: {ports: [{port: 80, targetPort: $port}]}"
 kubectl -n harbour rollout status deploy/timetable --timeout=120s
 

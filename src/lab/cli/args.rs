@@ -208,6 +208,9 @@ pub struct Start {
     /// Set one of the lab's variables; can be repeated
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
+    /// Get the text that `grade` uses; the default without --seed, unless the lab is built in
+    #[arg(long)]
+    pub assignment: bool,
     /// Continue an interrupted run of this lab
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
@@ -408,10 +411,13 @@ pub struct Grade {
     /// A bash script that attempts the lab; can be repeated
     #[arg(long = "submission", value_name = "FILE", required = true)]
     pub submissions: Vec<PathBuf>,
-    /// Seed for the lab's variables [default: derived from the lab, so that all shards and runs
-    /// agree; students can work it out, so pass a secret one where marks matter]
+    /// Seed for the variables that the lab's text doesn't use [default: derived from the lab, so that
+    /// all shards and runs agree; students can work it out, so pass a secret one where marks matter]
     #[arg(long)]
     pub seed: Option<u64>,
+    /// Set one of the lab's variables; can be repeated
+    #[arg(long = "set", value_name = "NAME=VALUE", value_parser = name_and_value)]
+    pub given: Vec<(String, String)>,
     /// Number of submissions to grade in parallel
     #[arg(long, default_value_t = 1)]
     pub jobs: usize,

@@ -37,7 +37,7 @@ pub use grade::run_worker as run_grader;
 pub use template_worker::run as run_template_worker;
 
 /// Runs a command. `args[0]` is the program's name, and `labs` are the built-in labs.
-pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
+pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
     lab_format::standard::register(labs);
     lab_format::template::set_worker_command(template_worker::command);
     if let Some(status) = interrupt::clean_up(&args) {

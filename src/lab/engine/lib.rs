@@ -15,6 +15,7 @@ pub mod host;
 pub mod isolated_run;
 pub mod limits;
 pub mod mutation;
+mod node_program;
 pub mod progress;
 pub mod proof;
 pub mod provision;

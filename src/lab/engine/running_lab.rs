@@ -272,10 +272,11 @@ impl RunningLab {
         })
     }
 
-    /// A shell that reads a script from its standard input, with the lab's variables and the
-    /// function `eventually`.
+    /// A shell that reads a script from its standard input, with the variables that the lab's text
+    /// shows and the function `eventually`.
     pub fn script_shell(&self) -> Exec {
         let mut env = environment(&self.lab);
+        env.retain(|(name, _)| self.lab.shown.contains(name));
         env.push(eventually::definition());
         Exec {
             env,

@@ -10,6 +10,7 @@ use crate::{
     Error, StartStep,
     bootstrap::{Starting, run_setup},
     host::{Home, Requirements},
+    node_program,
     session::{Lock, Session},
     tools,
 };
@@ -110,7 +111,7 @@ pub fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
         .create()
         .map_err(std::io::Error::other)
         .map_err(Error::io("create", &path))?;
-    Ok(Sandbox::start(spec)?)
+    Ok(Sandbox::start(&node_program::substitute(spec, session)?)?)
 }
 
 pub fn environment(lab: &Lab) -> Vec<(String, String)> {

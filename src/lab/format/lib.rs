@@ -20,6 +20,7 @@ pub mod reference;
 pub mod schema;
 mod scripts;
 mod setup;
+mod shown;
 pub mod standard;
 pub mod state_file;
 mod summary;

@@ -3,7 +3,10 @@
 //! Types that derive `JsonSchema` define the file format, and their doc comments are its
 //! reference page.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -43,6 +46,10 @@ pub struct Lab {
     pub vars: BTreeMap<String, String>,
     /// The variables that were set explicitly instead of drawn.
     pub given: BTreeMap<String, String>,
+    /// The variables whose values the student can read in the lab's text. The others are secret.
+    pub shown: BTreeSet<String>,
+    /// The variables that the lab's text depends on, whether or not it prints them.
+    pub text_vars: BTreeSet<String>,
     /// Steps that run in order before the lab opens.
     pub setup: Vec<Setup>,
     /// Whether runs with the same values may boot from a copy of the state after the setup.

@@ -1,6 +1,9 @@
 //! Loads `lab.toml`: its top-level tables, and the rules that involve more than one table.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,7 +19,7 @@ use crate::{
     read::Document,
     schema::{self, Shape},
     scripts::{self, Solution, WrongTurn},
-    setup, standard,
+    setup, shown, standard,
     table::Table,
     task_rules, vars,
 };
@@ -178,6 +181,7 @@ impl Format {
         let id = head["id"].as_str().unwrap_or_default();
         let mut vars = vars::draw_all(seed, id, &document.peek("vars"));
         vars.extend(given.clone());
+        let tasks = document.peek("task");
 
         let written_setup = document.peek("setup");
         let (file, source) = document.read::<LabFile>(&self.schema, &vars)?;
@@ -198,6 +202,8 @@ impl Format {
             seed,
             vars,
             given: given.clone(),
+            shown: BTreeSet::new(),
+            text_vars: BTreeSet::new(),
             setup: file.setup,
             faults: file.fault,
             tasks: file.task,
@@ -207,6 +213,7 @@ impl Format {
         };
         self.resolve(&mut lab, &root);
         setup::load_files(&mut lab, &root, &written_setup);
+        shown::classify(&mut lab, &head, &tasks);
         for (solution, table) in file.solution.into_iter().zip(root.children("solution")) {
             let solution = solution.load(&table, &lab);
             scripts::validate_markers(&solution, &table, &lab);

@@ -17,18 +17,30 @@ pub const MAX_FILE_BYTES: u64 = 256 << 10;
 /// The virtual directory of the standard labs.
 pub const BUILTIN: &str = "standard-labs:";
 
-/// Sorted paths, relative to [`BUILTIN`], with the files' contents.
-pub type Files = &'static [(&'static str, &'static str)];
+static ARCHIVE: OnceLock<&'static str> = OnceLock::new();
 
-static FILES: OnceLock<Files> = OnceLock::new();
-
-/// Registers the embedded labs. Only the first call has an effect.
-pub fn register(files: Files) {
-    let _ = FILES.set(files);
+/// Registers the embedded labs: each file's path, relative to [`BUILTIN`], and its contents, all
+/// separated by NUL. They are one piece, so that the program can be copied without them. Only the
+/// first call has an effect.
+pub fn register(archive: &'static str) {
+    let _ = ARCHIVE.set(archive);
 }
 
-fn all() -> Files {
-    FILES.get().copied().unwrap_or_default()
+/// What was given to [`register`]; empty before that.
+pub fn archive() -> &'static str {
+    ARCHIVE.get().copied().unwrap_or_default()
+}
+
+/// The paths and their contents.
+fn all() -> &'static [(&'static str, &'static str)] {
+    static FILES: OnceLock<Vec<(&str, &str)>> = OnceLock::new();
+    let Some(archive) = ARCHIVE.get() else {
+        return &[];
+    };
+    FILES.get_or_init(|| {
+        let mut parts = archive.split('\0');
+        std::iter::from_fn(|| Some((parts.next()?, parts.next()?))).collect()
+    })
 }
 
 /// Whether `path` refers to the standard labs.
@@ -133,11 +145,7 @@ mod tests {
 
     #[test]
     fn the_standard_labs_are_read_like_files() {
-        register(&[
-            ("a/lab.toml", "of a"),
-            ("a/solutions/x.sh", "of x"),
-            ("order.toml", "the order"),
-        ]);
+        register("a/lab.toml\0of a\0a/solutions/x.sh\0of x\0order.toml\0the order\0");
         let path = |below: &str| Path::new(BUILTIN).join(below);
         let names = |dir: &str| -> Vec<String> {
             let entries = entries(&path(dir)).into_iter();

@@ -29,6 +29,25 @@ pub fn load_with(
     FORMAT.load(dir, seed, given)
 }
 
+/// Like [`load_with`], but the variables that the lab's text depends on are always drawn from the
+/// seed 0. So all students get the same text, while `seed` keeps the answers secret.
+///
+/// # Errors
+/// As for [`load_with`].
+pub fn load_assignment(
+    dir: &Path,
+    seed: u64,
+    given: &BTreeMap<String, String>,
+) -> Result<Lab, LoadError> {
+    let Lab {
+        mut vars,
+        text_vars,
+        ..
+    } = load_with(dir, 0, given)?;
+    vars.retain(|name, _| text_vars.contains(name) || given.contains_key(name));
+    load_with(dir, seed, &vars)
+}
+
 /// Loads the exam pack in `file`.
 ///
 /// # Errors

@@ -1,7 +1,7 @@
 //! Runs a probe's command on a node, from outside the lab's network.
 
 use std::{
-    io::Read,
+    io::{Read, Write},
     process::{Child, Stdio},
     thread,
     time::{Duration, Instant},
@@ -10,7 +10,7 @@ use std::{
 use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::Cause;
+use crate::{shell, verdict::Cause};
 
 /// How much of a command's output is kept.
 const MAX_OUTPUT_BYTES: u64 = 1 << 16;
@@ -35,9 +35,9 @@ pub enum CommandOutput {
 /// The exit status for a failure of the sandbox itself.
 const SANDBOX_FAILED: i32 = 125;
 
-/// Runs `exec` on a node, and kills it after `seconds`.
-pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> CommandOutput {
-    let mut command = match sandbox.command(node, exec) {
+/// Runs a script with a node's network and files, but none of its programs. Kills it after `seconds`.
+pub fn on_node(sandbox: &Sandbox, node: &str, script: String, seconds: u32) -> CommandOutput {
+    let mut command = match sandbox.inspect(node, shell::PROGRAMS, &Exec::bash(shell::READER)) {
         Ok(command) => command,
         Err(error) if Cause::of_sandbox(&error) == Cause::Cluster => {
             return CommandOutput::NotRun(error.to_string());
@@ -45,12 +45,18 @@ pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> Comm
         Err(error) => return CommandOutput::NotStarted(error.to_string()),
     };
     let child = command
-        .stdin(Stdio::null())
+        .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn();
     match child {
-        Ok(child) => wait(child, seconds),
+        Ok(mut child) => {
+            if let Some(mut stdin) = child.stdin.take() {
+                // This fails only if the shell didn't start, which its exit status tells.
+                thread::spawn(move || stdin.write_all(script.as_bytes()));
+            }
+            wait(child, seconds)
+        }
         Err(error) => CommandOutput::NotStarted(error.to_string()),
     }
 }
@@ -75,8 +81,7 @@ fn wait(mut child: Child, seconds: u32) -> CommandOutput {
         match child.try_wait() {
             Ok(Some(status)) => break status,
             Ok(None) if Instant::now() > deadline => {
-                // Killing it kills the process in the node. What that left in the
-                // background may keep the pipes; nobody waits for it.
+                // Killing it kills the script and all that it started beside the node.
                 let _ = child.kill();
                 let _ = child.wait();
                 return CommandOutput::TimedOut(seconds);

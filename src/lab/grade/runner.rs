@@ -15,7 +15,7 @@ use sandbox::Sandbox;
 use crate::{
     Substitutes, probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
-    run,
+    run, shell,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
 
@@ -187,9 +187,15 @@ fn send(
         let text = fs::read_to_string(grader_dir.join(name))?;
         certificates.insert(name.to_owned(), text);
     }
+    // As on the nodes, only a control plane has one, for its own API server.
+    let kubeconfig = |node: &String| {
+        let address = topology.addresses.get(node);
+        let address = address.filter(|_| node.starts_with("controlplane"))?;
+        Some(shell::kubeconfig(&certificates, *address))
+    };
     let request = GradeRequest {
         sandbox_dir: sandbox.session_dir().to_owned(),
-        certificates,
+        certificates: certificates.clone(),
         addresses: topology.addresses.clone(),
         control_plane: topology.control_plane.clone(),
         members: topology.members.clone(),
@@ -200,7 +206,8 @@ fn send(
             .map(|check| {
                 looking(&check.name);
                 let (exec, seconds) = probes::command_for(check)?;
-                Some(run::on_node(sandbox, &check.node, &exec, seconds))
+                let script = shell::script(&exec, kubeconfig(&check.node).as_deref());
+                Some(run::on_node(sandbox, &check.node, script, seconds))
             })
             .collect(),
         checks,

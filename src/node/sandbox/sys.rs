@@ -329,9 +329,20 @@ pub(crate) fn attach_mounts(mounts: &OwnedFd, target: &OwnedFd) -> io::Result<()
 
 /// Makes the mounts at and below `path` read-only. Needs Linux 5.12.
 pub(crate) fn make_mounts_read_only(path: &Path) -> io::Result<()> {
+    const MOUNT_ATTR_RDONLY: u64 = 1;
+    set_mount_attribute(path, MOUNT_ATTR_RDONLY)
+}
+
+/// Forbids executing or loading the files in the mounts at and below `path`. Needs Linux 5.12.
+pub(crate) fn make_mounts_noexec(path: &Path) -> io::Result<()> {
+    const MOUNT_ATTR_NOEXEC: u64 = 8;
+    set_mount_attribute(path, MOUNT_ATTR_NOEXEC)
+}
+
+fn set_mount_attribute(path: &Path, attribute: u64) -> io::Result<()> {
     let path = CString::new(path.as_os_str().as_bytes())?;
-    // A `struct mount_attr` that sets MOUNT_ATTR_RDONLY.
-    let attributes: [u64; 4] = [1, 0, 0, 0];
+    // A `struct mount_attr` that sets it.
+    let attributes: [u64; 4] = [attribute, 0, 0, 0];
     // SAFETY: the path and the attributes outlive the call, and have the size that we state.
     check(unsafe {
         libc::syscall(

@@ -6,7 +6,7 @@ use std::{fs, process::Command};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::support::{Home, Host, Running, run};
+use crate::support::{Home, Host, Running, run, run_batch};
 
 /// A name, the script, its hundredths of the two points, and part of the report's remark.
 type Submission = (&'static str, &'static str, u64, &'static str);
@@ -123,7 +123,7 @@ fn grade_all(home: &Home, submissions: &[Submission], time_limit_s: u64) -> (Com
         fs::write(home.path().join(&file), script).expect("written");
         grade.arg("--submission").arg(file);
     }
-    let ended = run(&mut grade, "");
+    let ended = run_batch(&mut grade, submissions.len());
     // No submission can turn its failure into "could not check".
     assert_eq!(ended.status, 1, "{ended:?}");
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
@@ -149,7 +149,7 @@ fn every_submission_is_graded_and_nothing_is_left() {
     assert_eq!(before, Host::now());
 
     // Graded submissions aren't run again.
-    let second = run(&mut grade, "");
+    let second = run_batch(&mut grade, SUBMISSIONS.len());
     let again: Value = serde_json::from_str(&second.stdout).expect("JSON");
     assert_eq!(again[0], graded[0]);
     assert!(second.stderr.contains("right.sh: reusing"), "{second:?}");

@@ -26,7 +26,7 @@ control_planes = 1
 workers = 0
 
 # Random for each run, so that copied answers don't work. Strings in this file are
-# templates; scripts find the variables in their environment.
+# templates; solutions find the variables that the text shows in their environment.
 [vars]
 owner = { pick = ["ada", "grace", "barbara"] }
 

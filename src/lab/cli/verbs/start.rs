@@ -58,7 +58,10 @@ pub fn run(args: Start) -> Result<u8, Error> {
     } else {
         let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
-        let lab = grade::load_with(&dir, seed, &given)?;
+        let lab = match args.assignment || (args.seed.is_none() && !standard::is_builtin(&dir)) {
+            true => grade::load_assignment(&dir, seed, &given)?,
+            false => grade::load_with(&dir, seed, &given)?,
+        };
         let overrides = args.binaries.overrides();
         if args.make_template {
             println!("{}", template::make(&lab, &session, overrides)?);

@@ -23,6 +23,7 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
     let request = BatchRequest {
         lab_dir: find::lab_to_grade(&args.lab)?,
         seed: args.seed,
+        given: args.given.iter().cloned().collect(),
         submissions: shard.cloned().collect(),
         jobs: args.jobs,
         results: args.results.clone(),
@@ -49,6 +50,15 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
             if args.submissions.len() == 1 && args.format == GradeFormat::Text => {}
         BatchEvent::Graded(graded) => eprintln!("{}: {}", graded.submission, summary(graded)),
     })?;
+    if graded.iter().any(|one| !one.given.is_empty()) {
+        // Not the values themselves, which may be answers.
+        let also = match args.given.is_empty() {
+            true => "",
+            false => ", and your --set for variables in that text",
+        };
+        let lab = escape_controls(&args.lab);
+        eprintln!("Students get the graded text with `kubedrill start {lab} --assignment`{also}.");
+    }
     print(&graded, args.format)?;
     // Exit with the worst status: "could not check" outranks "not solved".
     Ok(graded
@@ -284,6 +294,7 @@ mod tests {
             submission_sha256: "5e".into(),
             lab: "lab".into(),
             seed: 1,
+            given: BTreeMap::new(),
             provenance: provenance.clone(),
             limits: Limits::default(),
             programs: BTreeMap::new(),

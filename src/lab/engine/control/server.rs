@@ -167,6 +167,10 @@ fn respond(
     on_event: OnEvent<'_>,
 ) -> Result<Response, Error> {
     let refuse = |message: &str| Err(Error::Usage(message.into()));
+    // Otherwise a submission could try answers until one passes, or turn its failure into "no grade".
+    if env::var_os(PARENT).is_some() && !matches!(request, Request::Task(_) | Request::Mode) {
+        return refuse("this lab is being graded, so only `task` works");
+    }
     match request {
         Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
         Request::Task(task) => tasks(task.as_deref(), running_lab, None),
@@ -190,10 +194,6 @@ fn respond(
         Request::Reset => {
             control.reset.store(true, Ordering::SeqCst);
             Ok(Response::Resetting)
-        }
-        // Otherwise a submission could turn its failure into "no grade".
-        Request::Stop if env::var_os(PARENT).is_some() => {
-            refuse("this lab is being graded and can't be stopped")
         }
         Request::Stop => {
             control.stop.store(true, Ordering::SeqCst);

@@ -140,12 +140,20 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
     }));
     scenarios.extend(lab.wrong.iter().map(|wrong| Scenario {
         name: scenario_name(&wrong.script),
-        script: wrong.script.text.clone(),
+        script: exports(lab, &wrong.script) + &wrong.script.text,
         expectation: Expectation::Loses(wrong.loses.clone()),
         says: wrong.says.clone(),
         given: wrong.script.given.clone(),
     }));
     scenarios
+}
+
+/// Commands that give a wrong turn all variables, so that it can miss the answer on purpose. They take
+/// no line of their own.
+fn exports(lab: &Lab, script: &Script) -> String {
+    let values = lab.vars.iter().chain(&script.given);
+    let export = |(name, value): (_, &String)| format!("export {name}={}; ", grade::quote(value));
+    values.map(export).collect()
 }
 
 /// A scenario's name: the script, its changes, and its fixed variables.

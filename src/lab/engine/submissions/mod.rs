@@ -38,6 +38,9 @@ pub struct Graded {
     /// The lab's name.
     pub lab: String,
     pub seed: u64,
+    /// The variables that weren't drawn from the seed: those in the lab's text, and those of `--set`.
+    #[serde(default)]
+    pub given: BTreeMap<String, String>,
     pub provenance: Provenance,
     pub limits: Limits,
     /// The SHA-256 of each program that replaced a built-in one, such as `etcd`. Usually empty.
@@ -83,6 +86,8 @@ pub struct BatchRequest {
     pub lab_dir: PathBuf,
     /// `None` derives one from the lab.
     pub seed: Option<u64>,
+    /// Variables to set instead of drawing them.
+    pub given: BTreeMap<String, String>,
     pub submissions: Vec<PathBuf>,
     /// How many to grade at once. 0 counts as 1.
     pub jobs: usize,
@@ -132,7 +137,7 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<Vec<Gra
         None => default_seed(&grade::load(&request.lab_dir, 0)?),
     };
     let mut batch = Batch {
-        lab: grade::load(&request.lab_dir, seed)?,
+        lab: grade::load_assignment(&request.lab_dir, seed, &request.given)?,
         programs: BTreeMap::new(),
         template: (request.submissions.len() >= MIN_RUNS).then(OnceLock::new),
         request,
@@ -263,6 +268,7 @@ impl Batch<'_> {
             },
             lab: self.lab.id.to_string(),
             seed: self.lab.seed,
+            given: self.lab.given.clone(),
             provenance: Provenance::new(&self.lab.dir, &self.lab.sha256),
             limits: self.request.limits,
             programs: self.programs.clone(),

@@ -59,6 +59,7 @@ pub fn difference(saved: &Graded, wanted: &Graded) -> Option<&'static str> {
         ("the submission", is_same_file),
         ("the lab", then.sha256 == now.sha256),
         ("the seed", saved.seed == wanted.seed),
+        ("the variables", saved.given == wanted.given),
         (
             "kubedrill's version",
             then.kubedrill_version == now.kubedrill_version,

@@ -1,6 +1,7 @@
 //! `sandbox-enter`: runs a command in a node, in a container, or in the sandbox's network. kubedrill
 //! re-executes itself for this, because only a single-threaded process can enter a user namespace.
 
+mod inspect;
 mod relay;
 mod user;
 
@@ -40,6 +41,14 @@ pub(crate) enum Target {
         inside: Process,
         /// The node's first process.
         init: Process,
+    },
+    /// Beside a node, from the host: see [`crate::Sandbox::inspect`].
+    Inspect {
+        /// The first processes of the sandbox and of the node.
+        first: (Process, Process),
+        node: String,
+        /// The programs of kubedrill to put in the PATH.
+        programs: Vec<String>,
     },
     /// In a container, from its node.
     Container {
@@ -119,6 +128,14 @@ pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
     let request: Request = serde_json::from_slice(json).context("read the request")?;
     // This process can reach the host, so processes in the target must not be able to trace it.
     sys::set_dumpable(false).context("clear the dumpable flag")?;
+    if let Target::Inspect {
+        first,
+        node,
+        programs,
+    } = &request.target
+    {
+        return inspect::run(*first, node, programs, &request.exec);
+    }
     let window = match request.window {
         Some(fd) => Some(sys::inherited(fd).context("inherit the window size socket")?),
         None => None,
@@ -138,7 +155,7 @@ pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
 
 fn enter_target(target: &Target) -> Result<()> {
     match target {
-        Target::Here => Ok(()),
+        Target::Here | Target::Inspect { .. } => Ok(()),
         Target::Node { inside, init } => {
             let outer = namespace(*inside, "user")?;
             let kinds = ["pid", "cgroup", "user", "net", "uts", "ipc", "mnt"];
@@ -232,7 +249,7 @@ fn plan(request: &Request) -> Result<Plan> {
     };
     let (mut env, cwd) = match &request.target {
         Target::Container { env, cwd, .. } => (env.clone(), cwd.clone()),
-        Target::Node { .. } | Target::Here => (user.login_environment(), user.home.clone()),
+        _ => (user.login_environment(), user.home.clone()),
     };
     if exec.tty && !env.iter().any(|(name, _)| name == "TERM") {
         let term = std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned());

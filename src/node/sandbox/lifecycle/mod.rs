@@ -32,6 +32,7 @@ use crate::{cgroup, sys};
 pub use boot::Boot;
 pub use network::NetworkView;
 pub use open_files::Holder;
+pub(crate) use pid1::STAGING_DIR;
 pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
@@ -198,18 +199,39 @@ impl Sandbox {
     /// Its exit status is that process's: 128+N after signal N, 127 if the program doesn't exist,
     /// and 125 if the sandbox itself failed.
     pub fn command(&self, node: &str, exec: &Exec) -> Result<Command> {
+        self.command_in(node, exec, |inside, init| Target::Node { inside, init })
+    }
+
+    /// Like [`Sandbox::command`], for a command that must not trust the node. It runs as the node's
+    /// root, with the node's network, files and `/proc`, but no process of the node can see it. Its
+    /// `/usr` is the host's, with kubedrill's `programs` first in the PATH; the node's own is in
+    /// `/node/usr`. Only the arguments and the variables of `exec` are used.
+    pub fn inspect(&self, node: &str, programs: &[&str], exec: &Exec) -> Result<Command> {
+        if exec.argv.is_empty() {
+            return Err(Error::Spec("there is no command to run".to_owned()));
+        }
+        self.command_in(node, exec, |inside, init| Target::Inspect {
+            first: (inside, init),
+            node: node.to_owned(),
+            programs: programs.iter().map(ToString::to_string).collect(),
+        })
+    }
+
+    /// `target` gets the first processes of the sandbox and of the node.
+    fn command_in(
+        &self,
+        node: &str,
+        exec: &Exec,
+        target: impl FnOnce(Process, Process) -> Target,
+    ) -> Result<Command> {
         let state = self.state()?;
         let init = self
             .entry(&state, node)?
             .init
             .filter(|init| init.is_alive())
             .ok_or_else(|| Error::NodeDown(node.to_owned()))?;
-        let target = Target::Node {
-            inside: state.inside,
-            init,
-        };
         let request = EnterRequest {
-            target,
+            target: target(state.inside, init),
             exec: exec.clone(),
             window: None,
         };

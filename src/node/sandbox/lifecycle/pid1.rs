@@ -29,7 +29,7 @@ use crate::{cgroup, sys};
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
 /// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
-const STAGING_DIR: &str = "/tmp";
+pub(crate) const STAGING_DIR: &str = "/tmp";
 /// The timeout for booting a node, which usually takes about 30 ms.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long units may take to stop before a reboot.

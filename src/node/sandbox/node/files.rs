@@ -56,6 +56,8 @@ const DIRECTORIES: [(&str, u32); 26] = [
     ("/run", 0o755),
 ];
 
+pub(crate) const NSSWITCH: &str = "passwd: files\ngroup: files\nhosts: files dns\n";
+
 const BASHRC: &str = r#"# The root user's shell.
 [ -z "$PS1" ] && return
 PS1='\u@\h:\w\$ '
@@ -98,10 +100,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             format!("nameserver {}\n", plan.subnet.gateway()),
         ))?;
         write_atomically(&File::new("/etc/fstab", ""))?;
-        write_atomically(&File::new(
-            "/etc/nsswitch.conf",
-            "passwd: files\ngroup: files\nhosts: files dns\n",
-        ))?;
+        write_atomically(&File::new("/etc/nsswitch.conf", NSSWITCH))?;
         write_atomically(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
         write_atomically(&File::new("/root/.bashrc", BASHRC))?;
         write_atomically(&File::new("/root/.profile", PROFILE))?;
@@ -180,7 +179,7 @@ fn missing_procps_programs() -> Vec<String> {
 }
 
 /// The binary that provides a program on a node.
-fn program_target(name: &str) -> PathBuf {
+pub(crate) fn program_target(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
         foreign

@@ -21,10 +21,10 @@ use crate::paths::{LIBRARY, PROGRAM};
 use crate::spec::{NodeSpec, Subnet};
 use crate::{cgroup, sys};
 
-pub(crate) use files::random_id;
+pub(crate) use files::{NSSWITCH, program_target, random_id};
 pub(crate) use mounts::{
-    DEVICES, bind, ensure_dir, ensure_target, link_devices, open_path, overlay_with, path_of,
-    remount_bind,
+    DEVICES, bind, ensure_dir, ensure_target, link_devices, make_read_only, mount_new, open_path,
+    overlay_with, path_of, remount_bind,
 };
 
 /// The exit status with which a node's init asks to be booted again.
@@ -32,6 +32,11 @@ pub const EXIT_REBOOT: i32 = 3;
 
 /// The descriptor on which init tells the sandbox that it is ready.
 pub(crate) const READY_FD: i32 = 3;
+
+/// The names in the host's root, besides `usr`, that hold programs and libraries.
+pub(crate) const SYSTEM_DIRECTORIES: [&str; 8] = [
+    "bin", "sbin", "lib", "lib32", "lib64", "libx32", "nix", "gnu",
+];
 
 /// Enables a unit of a [`NodeSpec`]. It is called at the first boot, in the node's root file
 /// system, before init runs.
@@ -147,9 +152,7 @@ fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
         }
     }
     let (mut links, mut directories) = (Vec::new(), Vec::new());
-    for name in [
-        "bin", "sbin", "lib", "lib32", "lib64", "libx32", "nix", "gnu",
-    ] {
+    for name in SYSTEM_DIRECTORIES {
         let path = Path::new("/").join(name);
         match fs::symlink_metadata(&path) {
             Ok(found) if found.is_symlink() => {

@@ -129,7 +129,7 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
 
 /// Makes a recursive bind mount from the host read-only, including the mounts below it if the kernel
 /// can.
-fn make_read_only(target: &Path) -> Result<()> {
+pub(crate) fn make_read_only(target: &Path) -> Result<()> {
     remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID)?;
     match sys::make_mounts_read_only(target) {
         Err(error) if error.raw_os_error() == Some(libc::ENOSYS) => Ok(()),
@@ -138,7 +138,7 @@ fn make_read_only(target: &Path) -> Result<()> {
 }
 
 /// Mounts a new file system of type `kind`.
-fn mount_new(kind: &str, target: &str, flags: MsFlags, data: &str) -> Result<()> {
+pub(crate) fn mount_new(kind: &str, target: &str, flags: MsFlags, data: &str) -> Result<()> {
     let data = (!data.is_empty()).then_some(data);
     mount(Some(kind), target, Some(kind), flags, data)
         .with_context(|| format!("mount {kind} on {target}"))

@@ -116,6 +116,12 @@ fn user_id(name: &str) -> Option<u32> {
     name.parse().ok().or_else(listed)
 }
 
+/// This process's PID in `/proc`; 0 if that belongs to another PID namespace, as in a lab's checks.
+fn own_pid() -> i32 {
+    let link = fs::read_link("/proc/self").unwrap_or_default();
+    link.to_string_lossy().parse().unwrap_or(0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -177,7 +177,7 @@ fn select(
     wanted: &Options,
     pattern: Option<&Regex>,
 ) -> Result<Vec<Process>, String> {
-    let own = std::process::id() as i32;
+    let own = super::own_pid();
     let lists = [
         (wanted.numbers('P', "not a number")?, field(|p| p.parent)),
         (wanted.numbers('g', "not a number")?, field(|p| p.group)),

@@ -168,7 +168,7 @@ fn column(name: &str) -> Result<&'static Column, String> {
 }
 
 fn select(all: Vec<Process>, asked: &Options, machine: &Machine) -> Result<Vec<Process>, String> {
-    let own = std::process::id() as i32;
+    let own = super::own_pid();
     let own = all.iter().find(|process| process.pid == own).cloned();
     let own = own.unwrap_or_default();
     let listed = !(asked.pids.is_empty()
