@@ -77,11 +77,17 @@ pub fn substitute(spec: &SandboxSpec, session: &Session) -> Result<SandboxSpec, 
 /// Finds or makes this build's copy in `cache`. Returns its path, and the lock that keeps it.
 fn copy_in(cache: &Path) -> io::Result<(PathBuf, File)> {
     let cache_lock = open_private(cache)?;
-    cache_lock.lock()?;
     let dir = cache.join(key(Path::new(ORIGINAL))?);
-    let in_use = open_private(&dir)?;
-    in_use.lock_shared()?;
     let program = dir.join(PROGRAM);
+    let hold = || open_private(&dir).and_then(|dir| dir.lock_shared().map(|()| dir));
+    // A copy that exists needn't wait while another build's is being made.
+    if let Ok(in_use) = hold()
+        && program.is_file()
+    {
+        return Ok((program, in_use));
+    }
+    cache_lock.lock()?;
+    let in_use = hold()?;
     if !program.is_file() {
         remove_stale(cache);
         write_copy(&dir).inspect_err(|_| remove(&dir))?;
@@ -162,7 +168,8 @@ fn remove_stale(cache: &Path) {
         let is_current = key(&source).is_ok_and(|key| entry.file_name() == *key);
         if source.is_symlink()
             && !is_current
-            && open_private(&dir).is_ok_and(|dir| dir.try_lock().is_ok())
+            && let Ok(unused) = open_private(&dir)
+            && unused.try_lock().is_ok()
         {
             remove(&dir);
         }

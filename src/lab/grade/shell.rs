@@ -36,8 +36,9 @@ pub const PROGRAMS: &[&str] = &[
 ];
 
 /// Reads the script from standard input. In an argument or a file, a link on the node could lead a
-/// check to it, and the check's message would quote it.
-pub const READER: &str = r#"eval "$(cat)""#;
+/// check to it, and the check's message would quote it. The script ends with NUL, so that one that was
+/// cut short never runs.
+pub const READER: &str = r#"IFS= read -rd '' || exit 125; exec </dev/null; eval "$REPLY""#;
 
 /// `on_node PROGRAM ARGUMENT…` runs a program inside the node, which sees only these words.
 const ON_NODE: &str = r#"on_node() { ssh root@127.0.0.1 "$(printf '%q ' "$@")"; }; "#;
@@ -54,12 +55,13 @@ pub fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
     if let Some(text) = kubeconfig {
         script += &format!("mkdir ~/.kube; echo {} >~/.kube/config; ", quote(text));
     }
-    match &exec.argv[..] {
+    let script = match &exec.argv[..] {
         [program, flag, text] if program == "bash" && flag == "-c" => script + text,
         words => words
             .iter()
             .fold(script, |all, word| all + &quote(word) + " "),
-    }
+    };
+    script + "\0"
 }
 
 /// The grader's own access to the API server at `address`. The student's kubeconfig could lead to

@@ -27,8 +27,8 @@ hints = [{ text = "It is {{ secret }}." }]
 [[task.check]]
 name = "the answer is right"
 command = """
-# THE-CHECK {{ secret }}
 pgrep -f sandbox-init >/dev/null && cat <(echo) /dev/stdin || exit 125
+# THE-CHECK {{ secret }}
 sleep 0.3
 said=$(tr -d '\\0' </root/{{ file }} | awk '{ print $0 }') || exit
 echo "it says $said"
@@ -95,7 +95,9 @@ fn cheats_get_no_points() {
     for (index, (name, _)) in CHEATS.iter().enumerate() {
         let report = &graded[index]["report"];
         assert_eq!(report["earned_hundredths"], 0, "{name}: {report:#}");
-        let text = report.to_string();
+        let check = &report["tasks"][0]["checks"][0];
+        assert_eq!(check["verdict"], "failed", "{name}: {report:#}");
+        let text = check.to_string();
         for leak in ["THE-CHECK", "preloaded.so"] {
             assert!(!text.contains(leak), "{name}: {report:#}");
         }
