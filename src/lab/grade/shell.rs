@@ -1,11 +1,9 @@
 //! The shell in which a probe's command runs: its programs, its functions and its kubeconfig.
 
-use std::net::Ipv4Addr;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use sandbox::Exec;
 use serde_json::json;
-
-use crate::request::Certificates;
 
 /// The programs that come from kubedrill, whether or not the node has them.
 pub const PROGRAMS: &[&str] = &[
@@ -66,7 +64,7 @@ pub fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
 
 /// The grader's own access to the API server at `address`. The student's kubeconfig could lead to
 /// another server, or name a program to run.
-pub fn kubeconfig(certificates: &Certificates, address: Ipv4Addr) -> String {
+pub fn kubeconfig(certificates: &BTreeMap<String, String>, address: Ipv4Addr) -> String {
     let data = |name: &str| certificates.get(name).map(go::base64::encode);
     let config = json!({
         "apiVersion": "v1",

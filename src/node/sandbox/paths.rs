@@ -14,3 +14,6 @@ pub const SSH_KEY: &str = "/run/kubedrill/ssh.key";
 
 /// Relative to `/usr`: the file that marks a node's programs as linked into its PATH.
 pub(crate) const LINKED_MARKER: &str = "local/lib/.linked";
+
+/// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
+pub(crate) const STAGING_DIR: &str = "/tmp";

@@ -17,9 +17,8 @@ use nix::unistd::{Pid, chdir, pivot_root};
 
 use super::{DEFAULT_PATH, Plan, User, clone_flag, enter, namespace, not_running_error, relay};
 use crate::error::{Context as _, Error, Result};
-use crate::lifecycle::STAGING_DIR;
 use crate::node::{self, bind, ensure_dir, make_read_only, mount_new};
-use crate::paths::LIBRARY;
+use crate::paths::{LIBRARY, STAGING_DIR};
 use crate::process::Process;
 use crate::spec::Exec;
 use crate::sys;

@@ -32,7 +32,6 @@ use crate::{cgroup, sys};
 pub use boot::Boot;
 pub use network::NetworkView;
 pub use open_files::Holder;
-pub(crate) use pid1::STAGING_DIR;
 pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};

@@ -23,13 +23,12 @@ use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::netlink::Netlink;
 use crate::node::{self, EXIT_REBOOT, EnableUnit, Plan};
+use crate::paths::STAGING_DIR;
 use crate::spec::{NodeSpec, SandboxSpec};
 use crate::{cgroup, sys};
 
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
-/// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
-pub(crate) const STAGING_DIR: &str = "/tmp";
 /// The timeout for booting a node, which usually takes about 30 ms.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long units may take to stop before a reboot.
