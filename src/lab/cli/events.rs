@@ -19,6 +19,7 @@ pub fn print_event(event: Event) {
     let text = match event {
         Event::Starting(_) | Event::Checking(_) => return,
         Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
+        Event::Settling => "Waiting until everything runs as it did when you left.".into(),
         Event::ApiUnavailable => "The API server is still not responding. If it worked before, \
                                   check\n`crictl ps -a` and `crictl logs`."
             .into(),

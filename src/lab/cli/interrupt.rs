@@ -95,6 +95,11 @@ pub fn install_handlers(
                 let _ = tcsetattr(io::stdin(), SetArg::TCSANOW, &terminal);
             }
             if let Some(how) = kept().filter(|_| !has_parent) {
+                // An exam's labs have sessions of their own.
+                let labs = session.labs().unwrap_or_default();
+                for lab in labs.iter().chain([&session]) {
+                    engine::breaks::before_interruption(lab);
+                }
                 eprintln!();
                 error::print_message(&format!("interrupted; {how}"));
             } else {

@@ -219,7 +219,7 @@ const MAX_PAUSE: Duration = Duration::from_millis(50);
 const QUOTED_BYTES: u64 = 16 << 10;
 
 /// Runs a setup command, and kills it after `seconds`.
-fn run_step(
+pub fn run_step(
     sandbox: &Sandbox,
     node: &str,
     step: &str,

@@ -17,6 +17,8 @@ pub enum Event {
     AwaitingApi,
     /// It never responded. The lab goes on, since the student may be in the middle of a repair.
     ApiUnavailable,
+    /// After a resume, what worked on leaving is taking a while to come back.
+    Settling,
     /// The node of this name is shutting down or coming back.
     Node(String, NodeChange),
 }

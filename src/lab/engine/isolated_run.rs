@@ -83,6 +83,12 @@ pub fn run(
     if let Some(template) = template {
         args.extend(["--copy-from".into(), template.home().into()]);
     }
+    args.extend(limit_args(limits));
+    run_program(&args, lab.seed, script, overrides)
+}
+
+pub(crate) fn limit_args(limits: &Limits) -> Vec<OsString> {
+    let mut args = Vec::new();
     for (flag, limit) in [
         ("--time-limit", limits.time_limit),
         ("--output-limit", limits.output_limit),
@@ -91,7 +97,7 @@ pub fn run(
     ] {
         args.extend([flag.into(), limit.to_string().into()]);
     }
-    run_program(&args, lab.seed, script, overrides)
+    args
 }
 
 pub(crate) fn start_args(dir: &Path, given: &BTreeMap<String, String>) -> Vec<OsString> {
@@ -111,9 +117,11 @@ pub(crate) fn command(
 ) -> Command {
     // This is the running binary even if a new build has replaced the file.
     let mut command = Command::new("/proc/self/exe");
+    let resumes = args.iter().any(|arg| arg == "--resume");
     command
         .args(args)
-        .args(["--again", "--format", "json", "--seed", &seed.to_string()])
+        .args((!resumes).then_some("--again"))
+        .args(["--format", "json", "--seed", &seed.to_string()])
         .env("KUBEDRILL_HOME", home.path())
         .env(host::PARENT, std::process::id().to_string());
     for (name, path) in &overrides.binaries {
@@ -139,14 +147,24 @@ pub fn run_program<T: DeserializeOwned>(
     script: &[u8],
     overrides: &BinaryOverrides,
 ) -> Result<Run<T>, Error> {
+    run_in(&TemporaryHome::new()?, args, seed, script, overrides)
+}
+
+/// Like [`run_program`], in a home directory that outlasts the run.
+pub(crate) fn run_in<T: DeserializeOwned>(
+    home: &TemporaryHome,
+    args: &[OsString],
+    seed: u64,
+    script: &[u8],
+    overrides: &BinaryOverrides,
+) -> Result<Run<T>, Error> {
     let io = |what| Error::io(what, "a run of the lab");
     let begun = Instant::now();
-    let home = TemporaryHome::new()?;
     let mut input = tempfile::tempfile().map_err(io("write the script of"))?;
     input.write_all(script).map_err(io("write the script of"))?;
     input.rewind().map_err(io("write the script of"))?;
     let mut log = tempfile::tempfile().map_err(io("capture the output of"))?;
-    let output = command(args, seed, overrides, &home)
+    let output = command(args, seed, overrides, home)
         .stdin(input)
         .stdout(Stdio::piped())
         .stderr(log.try_clone().map_err(io("capture the output of"))?)

@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod bootstrap;
+pub mod breaks;
 pub mod control;
 pub mod error;
 mod event;

@@ -2,7 +2,7 @@
 
 use std::{
     path::Path,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use grade::{Baseline, Report, Substitutes, runner::Topology};
@@ -12,7 +12,7 @@ use time::OffsetDateTime;
 
 use crate::{
     Error, Event, OnEvent, StartStep,
-    bootstrap::await_api,
+    breaks::Nodes,
     eventually, faults,
     host::{self, Home, PARENT},
     progress::{self, Attempt, Best, Kind},
@@ -117,7 +117,7 @@ impl RunningLab {
         })
     }
 
-    /// Boots the nodes of an interrupted run from its files.
+    /// Boots the nodes of an interrupted run from its files, and waits until it is as it was left.
     ///
     /// # Errors
     /// There is no such run, it never finished starting, or it can't be booted.
@@ -139,16 +139,20 @@ impl RunningLab {
         session.require_no_links()?;
         let mut spec: SandboxSpec = load(&session.spec_path())?;
         provision::rebind(&mut spec, &session);
-        let baseline: Baseline = load(&session.baseline_path())?;
+        let mut baseline: Baseline = load(&session.baseline_path())?;
         let topology = topology(&spec, &lab);
         // If the supervisor was killed, its sandbox may still be shutting down.
         if let Some(leftover) = Sandbox::attach(&session.sandbox_dir())? {
             leftover.stop()?;
         }
+        let booted_at = SystemTime::now();
         let sandbox = boot(&spec, &session)?;
-        if let Some(node) = &topology.control_plane {
-            await_api(&sandbox, node, on_event)?;
-        }
+        let nodes = Nodes {
+            sandbox: &sandbox,
+            session: &session,
+            topology: &topology,
+        };
+        nodes.resume(&mut baseline, booted_at, on_event)?;
         let ready_after = begun.elapsed();
         Ok(Self {
             lab,
@@ -163,6 +167,23 @@ impl RunningLab {
             template: None,
             _lock: lock,
         })
+    }
+
+    /// Stops the nodes for a break, after recording what [`Self::resume`] has to bring back.
+    ///
+    /// # Errors
+    /// The nodes can't be stopped.
+    pub fn leave(&self) -> Result<(), Error> {
+        let nodes = Nodes {
+            sandbox: &self.sandbox,
+            session: &self.session,
+            topology: &self.topology,
+        };
+        if let Err(error) = nodes.leave(&self.lab, &self.baseline) {
+            // The lab can still be resumed, as after a kill.
+            tracing::debug!(%error, "could not record the lab's state");
+        }
+        Ok(self.sandbox.stop()?)
     }
 
     /// Grades the current state.
@@ -295,6 +316,7 @@ impl RunningLab {
         let can_copy =
             self.template.is_some() && lab.sha256 == self.lab.sha256 && self.can_be_copied();
         let template = self.template.take().filter(|_| can_copy);
+        self.sandbox.stop()?;
         drop(self);
         let start = |source| {
             let overrides = record.overrides.clone();
@@ -332,7 +354,7 @@ impl RunningLab {
 
 impl Drop for RunningLab {
     fn drop(&mut self) {
-        if let Err(error) = self.sandbox.stop() {
+        if let Err(error) = self.leave() {
             tracing::error!(%error, "could not stop the nodes");
         }
     }

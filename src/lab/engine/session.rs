@@ -329,6 +329,11 @@ impl Session {
         self.grader_dir().join("facts.json")
     }
 
+    /// What worked when the student left. It exists only during a break.
+    pub(crate) fn checkpoint_path(&self) -> PathBuf {
+        self.grader_dir().join("checkpoint.json")
+    }
+
     fn record_path(&self) -> PathBuf {
         self.dir.join("session.json")
     }

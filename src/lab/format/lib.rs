@@ -19,6 +19,7 @@ mod read;
 pub mod reference;
 pub mod schema;
 mod scripts;
+mod selectors;
 mod setup;
 mod shown;
 pub mod standard;

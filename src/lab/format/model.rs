@@ -50,6 +50,9 @@ pub struct Lab {
     pub shown: BTreeSet<String>,
     /// The variables that the lab's text depends on, whether or not it prints them.
     pub text_vars: BTreeSet<String>,
+    /// The variables that select a fault, with all their values: those that a `when` depends on or
+    /// that a solution sets, unless they have too many values to try.
+    pub selectors: BTreeMap<String, Vec<String>>,
     /// Steps that run in order before the lab opens.
     pub setup: Vec<Setup>,
     /// Whether runs with the same values may boot from a copy of the state after the setup.

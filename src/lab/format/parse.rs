@@ -178,6 +178,7 @@ impl Format {
         let document = Document::parse(&dir.join("lab.toml").to_string_lossy(), text)?;
         // Variables come first, because any other string may use them.
         let head = document.peek("lab");
+        let selectors = crate::selectors::find(&document);
         let id = head["id"].as_str().unwrap_or_default();
         let mut vars = vars::draw_all(seed, id, &document.peek("vars"));
         vars.extend(given.clone());
@@ -204,6 +205,7 @@ impl Format {
             given: given.clone(),
             shown: BTreeSet::new(),
             text_vars: BTreeSet::new(),
+            selectors,
             setup: file.setup,
             faults: file.fault,
             tasks: file.task,

@@ -63,6 +63,20 @@ pub fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, S
     vars
 }
 
+/// All values of a `pick`, or of a `number` that has at most eight. `None` if there is no choice.
+pub fn few_values(definition: &Value) -> Option<Vec<String>> {
+    let mut values = match Domain::from_definition(definition)? {
+        Domain::Pick(words) => words,
+        Domain::Number(from, to) if to.abs_diff(from) < 8 => {
+            (from..=to).map(|number| number.to_string()).collect()
+        }
+        Domain::Number(..) | Domain::Word(_) => return None,
+    };
+    let mut seen = std::collections::BTreeSet::new();
+    values.retain(|value| seen.insert(value.clone()));
+    (values.len() > 1).then_some(values)
+}
+
 /// Reports invalid definitions, and names in `given` that the lab doesn't define.
 pub fn validate(
     root: &Table<'_>,

@@ -4,9 +4,10 @@
 //! files from outside. A check fails if the state of the cluster keeps it from looking. Only the
 //! grader's own trouble makes it neither pass nor fail.
 //!
-//! This crate never changes the cluster.
+//! Grading never changes the cluster. Only after a break is etcd's leadership handed back.
 #![forbid(unsafe_code)]
 
+pub mod breaks;
 pub mod exam_report;
 mod format;
 #[cfg(test)]

@@ -5,7 +5,12 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
-use crate::{Substitutes, run::CommandOutput, verdict::Outcome};
+use crate::{
+    Substitutes,
+    breaks::{Breaks, Checkpoint, Step},
+    run::CommandOutput,
+    verdict::Outcome,
+};
 
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
 pub type Certificates = BTreeMap<String, String>;
@@ -30,6 +35,9 @@ pub struct Baseline {
     /// The static Pods' manifests before the lab's faults, by place: `node:path`.
     #[serde(default)]
     pub manifests: BTreeMap<String, serde_json::Value>,
+    /// What leaving and resuming the lab has caused since.
+    #[serde(default)]
+    pub breaks: Breaks,
 }
 
 /// The input of the grader process.
@@ -47,6 +55,8 @@ pub struct GradeRequest {
     pub members: Vec<String>,
     /// `None` asks the process to record them.
     pub baseline: Option<Baseline>,
+    /// If set, the process does this instead of grading.
+    pub step: Option<Step>,
     pub checks: Vec<Check>,
     pub substitutes: Substitutes,
     /// The result of each check's command, if it has one, in the order of `checks`.
@@ -57,6 +67,8 @@ pub struct GradeRequest {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum GraderMessage {
     Baseline(Baseline),
+    Left(Checkpoint),
+    Resumed(Breaks),
     /// One for each check, in order.
     Outcomes(Vec<Outcome>),
     /// The grader itself failed.

@@ -7,13 +7,16 @@ use std::{
     net::Ipv4Addr,
     path::Path,
     process::{Command, Stdio},
+    time::SystemTime,
 };
 
 use lab_format::{Lab, model::Check};
 use sandbox::Sandbox;
 
 use crate::{
-    Substitutes, probes,
+    Substitutes,
+    breaks::{Breaks, Checkpoint, Step},
+    probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
     run, shell,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
@@ -64,12 +67,82 @@ pub fn record_baseline(
     grader_dir: &Path,
     topology: &Topology,
 ) -> Result<Baseline, GradeError> {
-    match send(sandbox, grader_dir, topology, None, Vec::new(), &|_| ())? {
+    match send(
+        sandbox,
+        grader_dir,
+        topology,
+        None,
+        None,
+        Vec::new(),
+        &|_| (),
+    )? {
         GraderMessage::Baseline(baseline) => Ok(baseline),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed(
             "the grader recorded no initial state".into(),
         )),
+    }
+}
+
+/// Records what works in a lab that the student is leaving.
+///
+/// # Errors
+/// The grader process failed.
+pub fn leave(
+    sandbox: &Sandbox,
+    grader_dir: &Path,
+    topology: &Topology,
+    baseline: &Baseline,
+    lab: &Lab,
+) -> Result<Checkpoint, GradeError> {
+    let checks = lab.tasks.iter().flat_map(|task| &task.checks);
+    let answers = checks.filter(|check| check.probe.get("answer").is_some());
+    let (baseline, step) = (Some(baseline.clone()), Some(Step::Leave));
+    match send(
+        sandbox,
+        grader_dir,
+        topology,
+        baseline,
+        step,
+        answers.cloned().collect(),
+        &|_| (),
+    )? {
+        GraderMessage::Left(checkpoint) => Ok(checkpoint),
+        GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
+        _ => Err(GradeError::Failed("the grader recorded no state".into())),
+    }
+}
+
+/// Waits, for a limited time, until a resumed lab is as it was `left`. Returns the new value of
+/// [`Baseline::breaks`].
+///
+/// # Errors
+/// The grader process failed.
+pub fn resume(
+    sandbox: &Sandbox,
+    grader_dir: &Path,
+    topology: &Topology,
+    baseline: &Baseline,
+    left: Option<Checkpoint>,
+    booted_at: SystemTime,
+) -> Result<Breaks, GradeError> {
+    let left = left.map(Box::new);
+    let (baseline, step) = (
+        Some(baseline.clone()),
+        Some(Step::Resume { left, booted_at }),
+    );
+    match send(
+        sandbox,
+        grader_dir,
+        topology,
+        baseline,
+        step,
+        Vec::new(),
+        &|_| (),
+    )? {
+        GraderMessage::Resumed(breaks) => Ok(breaks),
+        GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
+        _ => Err(GradeError::Failed("the grader recorded no break".into())),
     }
 }
 
@@ -93,7 +166,9 @@ pub fn grade(
         .flat_map(|task| task.checks.clone())
         .collect();
     let baseline = Some(baseline.clone());
-    let mut outcomes = match send(sandbox, grader_dir, topology, baseline, checks, looking)? {
+    let mut outcomes = match send(
+        sandbox, grader_dir, topology, baseline, None, checks, looking,
+    )? {
         GraderMessage::Outcomes(outcomes) => outcomes.into_iter(),
         GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
         _ => return Err(GradeError::Failed("the grader returned no results".into())),
@@ -178,6 +253,7 @@ fn send(
     grader_dir: &Path,
     topology: &Topology,
     baseline: Option<Baseline>,
+    step: Option<Step>,
     checks: Vec<Check>,
     looking: &dyn Fn(&str),
 ) -> Result<GraderMessage, GradeError> {
@@ -201,6 +277,7 @@ fn send(
         members: topology.members.clone(),
         baseline,
         substitutes: topology.substitutes.clone(),
+        step,
         ran: checks
             .iter()
             .map(|check| {

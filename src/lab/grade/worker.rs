@@ -11,6 +11,7 @@ use std::{
 use sandbox::Sandbox;
 
 use crate::{
+    breaks::{Observer, Step},
     live::{Api, Etcd, Found, Identity},
     node::Node,
     probe::{ProbeContext, SETTLE_TIMEOUT, uid},
@@ -86,6 +87,21 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
     api.substitutes.clone_from(&request.substitutes);
     let mut outcomes = Vec::new();
     let retry_budget = RetryBudget::default();
+    if let Some(step) = &request.step {
+        let context = ProbeContext {
+            node: Node { sandbox, name: "" },
+            addresses: &request.addresses,
+            address: control_plane,
+            has_kubernetes: request.control_plane.is_some(),
+            baseline,
+            etcd: &etcd,
+            api: &api,
+            retry_budget: &retry_budget,
+            certificates: &request.certificates,
+            ran: None,
+        };
+        return take_step(step, request, Observer(&context)).await;
+    }
     for (at, check) in request.checks.iter().enumerate() {
         report_progress(at);
         let context = ProbeContext {
@@ -110,6 +126,15 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
         outcomes.push(probes::run(check, &context).await);
     }
     GraderMessage::Outcomes(outcomes)
+}
+
+async fn take_step(step: &Step, request: &GradeRequest, observer: Observer<'_>) -> GraderMessage {
+    match step {
+        Step::Leave => GraderMessage::Left(observer.checkpoint(&request.checks).await),
+        Step::Resume { left, booted_at } => {
+            GraderMessage::Resumed(observer.settle(left.as_deref(), *booted_at).await)
+        }
+    }
 }
 
 /// The state of the most up-to-date member of the original cluster. Some members may lag, or have

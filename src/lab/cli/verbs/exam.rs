@@ -275,12 +275,12 @@ impl Candidate {
             }
             // The exam command blocks until the nodes stop, so its shell changes nothing meanwhile.
             let report = grade_lab(&running_lab)?;
-            running_lab.sandbox.stop()?;
+            running_lab.leave()?;
             child.wait().map_err(wait_error)?;
             Ok((left, report))
         });
         if let (Err(_), Some(child)) = (&result, &mut shell) {
-            let _ = running_lab.sandbox.stop();
+            let _ = running_lab.leave();
             let _ = child.wait();
         }
         if let Some(clock) = &control.clock {

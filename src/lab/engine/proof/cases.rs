@@ -35,6 +35,10 @@ pub enum Expectation {
     LosesSomething,
     /// All tasks are solved, and no undeclared mutation of the result solves them too.
     CatchesMutants,
+    /// It gets full marks, and breaks before and after it change no grade.
+    SolvesAcrossBreaks,
+    /// The lab lacks a script for this case, which fails with this message.
+    Missing(String),
 }
 
 /// A command that `--incomplete` doesn't leave out, and why.
@@ -157,19 +161,24 @@ fn exports(lab: &Lab, script: &Script) -> String {
 }
 
 /// A scenario's name: the script, its changes, and its fixed variables.
-fn scenario_name(script: &Script) -> String {
+pub fn scenario_name(script: &Script) -> String {
     let mut name = script.file.clone();
     if script.changed {
         name += &format!(" but {}", script.title);
     }
-    let values = script.given.iter();
+    name + &with(&script.given)
+}
+
+/// The end of a name, which shows the fixed variables.
+pub fn with(given: &BTreeMap<String, String>) -> String {
+    let values = given.iter();
     let values: Vec<String> = values
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
-    if !values.is_empty() {
-        name += &format!(" with {}", values.join(", "));
+    match values.is_empty() {
+        true => String::new(),
+        false => format!(" with {}", values.join(", ")),
     }
-    name
 }
 
 #[cfg(test)]

@@ -1,10 +1,12 @@
 //! Proves that labs and exam packs grade correctly.
 
+mod breaks;
 mod cases;
 mod exam;
 mod mutants;
 mod read_only;
 mod result;
+mod values;
 
 use std::{
     cmp::Reverse,
@@ -60,7 +62,7 @@ pub struct ProofRequest {
 pub enum Coverage {
     /// The untouched lab and its first solution.
     Quick,
-    /// The untouched lab, all solutions and all wrong turns.
+    /// The untouched lab and the solutions for every fault, also across breaks, and all wrong turns.
     #[default]
     All,
     /// Those, and each solution without each of its commands.
@@ -147,7 +149,10 @@ fn plan(request: &ProofRequest) -> Result<(VecDeque<Job>, Vec<Optional>), Error>
         for repeat in 1..=request.repeat.max(1) {
             // Each repeat gets different values, which must not affect the verdicts.
             let lab = grade::load(dir, request.seed.wrapping_add(u64::from(repeat - 1)))?;
-            let mut scenarios = cases::scenarios(&lab);
+            let mut scenarios = match request.coverage {
+                Coverage::Quick => cases::scenarios(&lab),
+                _ => values::scenarios(&lab),
+            };
             match request.coverage {
                 Coverage::Quick => scenarios.truncate(1 + lab.solutions.len().min(1)),
                 Coverage::WithIncomplete if repeat == 1 => {
@@ -228,8 +233,8 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
     let mut proof = CaseResult::new(&lab.id, provenance, &scenario.name, repeat, lab.seed);
     let limits = Limits {
         time_limit: match scenario.expectation {
-            Expectation::Loses(_) | Expectation::CatchesMutants => TIME_LIMIT,
             Expectation::LosesSomething => INCOMPLETE_TIME_LIMIT,
+            _ => TIME_LIMIT,
         },
         output_limit: OUTPUT_LIMIT_MIB,
         ..Limits::default()
@@ -243,18 +248,26 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
         return proof;
     }
     let shared = job.template.as_deref();
-    let template = shared.and_then(|shared| {
-        shared
+    let template = || {
+        shared?
             .get_or_init(|| Template::spawn(lab, overrides))
             .as_ref()
-    });
-    let run = template
-        .map_or(Ok(None), Template::session)
-        .and_then(|template| isolated_run::run(lab, template, script, &limits, overrides));
+    };
+    let run = match &scenario.expectation {
+        Expectation::Missing(reason) => Err(Error::Failed(reason.clone())),
+        Expectation::SolvesAcrossBreaks => breaks::prove(lab, script, &limits, overrides),
+        _ => template()
+            .map_or(Ok(None), Template::session)
+            .and_then(|template| isolated_run::run(lab, template, script, &limits, overrides))
+            .map(|run| {
+                let reason = mismatch(scenario, &run.report);
+                (run, reason)
+            }),
+    };
     match run {
-        Ok(run) => {
+        Ok((run, reason)) => {
             proof.record(&run.report, run.took);
-            proof.reason = mismatch(scenario, &run.report);
+            proof.reason = reason;
             proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
         }
@@ -271,7 +284,7 @@ fn mismatch(scenario: &Scenario, report: &Report) -> String {
         Expectation::LosesSomething if report.solved() => {
             return "no check fails when this command is left out".into();
         }
-        Expectation::LosesSomething | Expectation::CatchesMutants => return String::new(),
+        _ => return String::new(),
     };
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);
@@ -323,9 +336,9 @@ fn by_task(verdicts: &str) -> String {
 /// Fails repeats of a scenario that differ in any check. Untouched labs are compared by task
 /// instead, because the random fault decides which checks fail.
 fn compare_repeats(proofs: &mut [CaseResult], on_event: OnProofEvent<'_>) {
-    let verdicts = |proof: &CaseResult| match proof.scenario.as_str() {
-        UNTOUCHED => by_task(&proof.verdicts),
-        _ => proof.verdicts.clone(),
+    let verdicts = |proof: &CaseResult| match proof.scenario.starts_with(UNTOUCHED) {
+        true => by_task(&proof.verdicts),
+        false => proof.verdicts.clone(),
     };
     for at in 0..proofs.len() {
         let first = proofs

@@ -7,8 +7,9 @@ use net::tls::ClientConfig;
 use wire::request::prefix_end;
 use wire::{
     etcdserverpb::{
-        Member, MemberListRequest, RangeRequest, RangeResponse, StatusRequest, StatusResponse,
-        cluster_client::ClusterClient, kv_client::KvClient, maintenance_client::MaintenanceClient,
+        Member, MemberListRequest, MoveLeaderRequest, RangeRequest, RangeResponse, StatusRequest,
+        StatusResponse, cluster_client::ClusterClient, kv_client::KvClient,
+        maintenance_client::MaintenanceClient,
     },
     mvccpb::KeyValue,
 };
@@ -108,6 +109,16 @@ impl Etcd {
         let answer = client.status(StatusRequest {}).await;
         let answer = answer.map_err(error_message)?;
         Ok(answer.into_inner())
+    }
+
+    /// Asks the leader at `address` to hand over to the member `target_id`.
+    ///
+    /// # Errors
+    /// It does not answer, or is not the leader.
+    pub async fn move_leader(&self, address: Ipv4Addr, target_id: u64) -> Result<(), String> {
+        let mut client = MaintenanceClient::new(self.channel(address).await?);
+        let answer = client.move_leader(MoveLeaderRequest { target_id }).await;
+        answer.map(drop).map_err(error_message)
     }
 
     async fn range(channel: Connection, request: RangeRequest) -> Result<RangeResponse, String> {

@@ -1,5 +1,7 @@
 //! The `handover` probe, which reads the members' logs.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -43,15 +45,13 @@ impl Probe for HandoverProbe {
             let found = format!("{} is the leader", leader.name);
             return Err(Outcome::failed(location, found, expected));
         }
-        let mut terms = Vec::new();
-        for node in context.nodes() {
-            for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
-                terms.extend(line["msg"].as_str().and_then(term_after_handover));
-            }
-        }
+        let terms = terms(context)?;
         // The term in which the first leader after the lab's start came to lead. Elections
         // after that may have reasons of their own, a slow machine for one.
-        let first = context.baseline.raft_term + 1;
+        let first = context
+            .baseline
+            .breaks
+            .term_after(context.baseline.raft_term);
         if terms.contains(&first) {
             let found = format!("the leadership was handed over in term {first}");
             return Ok(Outcome::passed(found));
@@ -62,6 +62,17 @@ impl Probe for HandoverProbe {
         );
         Err(Outcome::failed("etcd's logs", found, expected))
     }
+}
+
+/// The terms that began with a handover.
+pub fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<u64>> {
+    let mut terms = context.baseline.breaks.handovers.clone();
+    for node in context.nodes() {
+        for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
+            terms.extend(line["msg"].as_str().and_then(term_after_handover));
+        }
+    }
+    Ok(terms)
 }
 
 /// The term that follows a message that told the member to take over: raft's "… [term 2]

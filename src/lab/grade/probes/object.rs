@@ -105,7 +105,7 @@ impl Probe for ObjectProbe {
             other => Ok(other),
         };
         let found = context.retry_budget.retry(SETTLE_TIMEOUT, get).await?;
-        let object = match found.map_err(|reason| Outcome::error(&location, reason))? {
+        let mut object = match found.map_err(|reason| Outcome::error(&location, reason))? {
             Found::Missing if self.exists => {
                 return Err(words::missing(location, &resource.kind, name));
             }
@@ -124,6 +124,7 @@ impl Probe for ObjectProbe {
             }
             Found::Object(object) => object,
         };
+        context.baseline.breaks.discount_restarts(&mut object);
         let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
             check_matches_snapshot(context, self, &location, &key, &object)?;
@@ -272,6 +273,7 @@ async fn check_since_start(
     let cannot_check = |reason: String| Outcome::error(location, reason);
     let start = context.baseline.revision;
     let mut revision = 0;
+    let mut history = context.baseline.breaks.history();
     for _ in 0..MAX_VERSIONS {
         let stored = context.etcd.get_at(context.address, key, revision).await;
         let stored = stored.map_err(cannot_check)?;
@@ -281,6 +283,7 @@ async fn check_since_start(
         };
         let object = serde_json::from_slice(&stored.value)
             .map_err(|_| cannot_check("its earlier versions are not stored as JSON".into()))?;
+        let object = history.without_breaks(stored.mod_revision, object);
         let then = format!("{location}, earlier in this lab");
         probe.fields.check(&then, &object, &probe.container)?;
         if probe.fields.is_empty() || stored.mod_revision <= start {

@@ -205,6 +205,9 @@ pub async fn find(
         }
     };
     pods.retain(|pod| !is_deleting(pod));
+    for pod in &mut pods {
+        context.baseline.breaks.discount_restarts(pod);
+    }
     match pods.is_empty() {
         true => Err(Outcome::failed(
             location,

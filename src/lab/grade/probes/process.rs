@@ -69,7 +69,8 @@ impl Probe for ProcessProbe {
                 let found = format!("{} is not running", self.started_after);
                 return Err(Outcome::failed(location, found, "it to be running"));
             };
-            if process.started_at < other.started_at {
+            let started = |one| context.baseline.breaks.started_at(context.node.name, one);
+            if started(process) < started(other) {
                 let found = format!(
                     "this {} has been running since before {} was started",
                     self.name, self.started_after

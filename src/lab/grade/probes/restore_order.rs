@@ -125,7 +125,10 @@ impl Timeline {
             .sandbox
             .node_processes(node.name)
             .map_err(|error| Outcome::sandbox_error(location, &error))?;
-        let started = |name| process::newest(&processes, name).map(|found| found.started_at);
+        let started = |name| {
+            let found = process::newest(&processes, name)?;
+            Some(context.baseline.breaks.started_at(node.name, found))
+        };
         // What runs now may have been started again since.
         let first = logs::etcd_lines(node, START_MESSAGE)?
             .iter()

@@ -5,8 +5,13 @@ use std::fs;
 use super::super::unit;
 use super::{Manager, Outcome};
 
+/// The units that were active when the lab was left, one per line. The lab engine writes this file,
+/// and removes it once the lab has been resumed.
+const ACTIVE_BEFORE_BREAK: &str = "/var/lib/kubedrill/break/active";
+
 impl Manager {
     /// Starts the units wanted by `multi-user.target` and similar targets, respecting `After=`.
+    /// After a break, starts those that were active instead.
     pub(crate) fn start_enabled(&mut self) {
         let mut names = Vec::new();
         for target in [
@@ -23,6 +28,9 @@ impl Manager {
                 let entries = fs::read_dir(path).into_iter().flatten().flatten();
                 names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
             }
+        }
+        if let Ok(active) = fs::read_to_string(ACTIVE_BEFORE_BREAK) {
+            names = active.lines().map(str::to_owned).collect();
         }
         names.sort();
         names.dedup();

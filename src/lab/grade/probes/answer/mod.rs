@@ -1,6 +1,7 @@
 //! The `answer` probe.
 
 mod compare;
+mod kept;
 
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
@@ -16,6 +17,7 @@ use crate::{
     verdict::Outcome,
 };
 use compare::Expected;
+pub use kept::fingerprint_if_right;
 
 const ETCD_URL_PORT: u16 = 2379;
 
@@ -172,6 +174,9 @@ impl Probe for AnswerProbe {
                 Outcome::failed(&location, found, "an answer")
             })?
         };
+        if kept::was_right(self, context, &answer) {
+            return Ok(Outcome::passed("the answer was right before the break"));
+        }
         let truth = expected(context, self).await?;
         match compare::mismatch(&truth, &answer) {
             None => Ok(Outcome::passed("")),

@@ -1,0 +1,135 @@
+//! Leaving a lab and resuming it, without changing its grade.
+//!
+//! Each node keeps a note of its own units and servers. The grader keeps a checkpoint of the cluster,
+//! which exists from leaving until the resumed lab has settled.
+
+use std::{
+    fs,
+    sync::{Mutex, PoisonError, mpsc},
+    thread,
+    time::{Duration, SystemTime},
+};
+
+use grade::{Baseline, breaks::Checkpoint, runner::Topology};
+use lab_format::{Lab, state_file};
+use sandbox::{Exec, Sandbox};
+
+use crate::{
+    Error, Event, OnEvent,
+    bootstrap::{await_api, run_step},
+    session::Session,
+    startup::{load, topology},
+};
+
+/// The time limit of a script on a node, which the student may have broken.
+const SCRIPT_SECONDS: u32 = 30;
+
+/// A resume that takes longer than this is explained.
+const QUIET_WAIT: Duration = Duration::from_secs(5);
+
+/// A lab's running nodes, and its files.
+pub(crate) struct Nodes<'a> {
+    pub sandbox: &'a Sandbox,
+    pub session: &'a Session,
+    pub topology: &'a Topology,
+}
+
+impl Nodes<'_> {
+    /// Records what works, right before the nodes are stopped.
+    pub fn leave(&self, lab: &Lab, baseline: &Baseline) -> Result<(), Error> {
+        // A signal's handler and the main thread may both get here.
+        static LEAVING: Mutex<()> = Mutex::new(());
+        let _leaving = LEAVING.lock().unwrap_or_else(PoisonError::into_inner);
+        let path = self.session.checkpoint_path();
+        // A lab that is left while it settles is still in its previous break.
+        if !self.sandbox.is_running() || path.exists() {
+            return Ok(());
+        }
+        self.on_each_node(include_str!("leave.sh"), |_| Vec::new());
+        let dir = self.session.grader_dir();
+        let left = grade::runner::leave(self.sandbox, &dir, self.topology, baseline, lab)?;
+        replace(&path, &left)
+    }
+
+    /// After booting: brings back what worked on leaving, and adds the break to `baseline`.
+    pub fn resume(
+        &self,
+        baseline: &mut Baseline,
+        booted_at: SystemTime,
+        on_event: OnEvent<'_>,
+    ) -> Result<(), Error> {
+        let path = self.session.checkpoint_path();
+        // There is none if kubedrill was killed.
+        let left: Option<Checkpoint> = load(&path).ok();
+        if let (None, Some(node)) = (&left, &self.topology.control_plane) {
+            await_api(self.sandbox, node, on_event)?;
+        }
+        let (done, waiting) = mpsc::channel::<()>();
+        baseline.breaks = thread::scope(|scope| {
+            scope.spawn(move || {
+                if waiting.recv_timeout(QUIET_WAIT) == Err(mpsc::RecvTimeoutError::Timeout) {
+                    on_event(Event::Settling);
+                }
+            });
+            let _done = done;
+            self.on_each_node(include_str!("resume.sh"), |node| {
+                let lacks_leader = left.as_ref().is_some_and(|left| left.lacks_leader(node));
+                vec![("LACKS_LEADER".into(), lacks_leader.to_string())]
+            });
+            let dir = self.session.grader_dir();
+            grade::runner::resume(self.sandbox, &dir, self.topology, baseline, left, booted_at)
+        })?;
+        replace(&self.session.baseline_path(), baseline)?;
+        // From here on, a reboot is the student's own.
+        self.on_each_node("rm -rf $saved", |_| Vec::new());
+        match fs::remove_file(&path) {
+            Err(error) if path.exists() => Err(Error::io("remove", &path)(error)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs a script on all nodes at once. A node that is off or broken just boots as usual.
+    fn on_each_node(&self, script: &str, env: impl Fn(&str) -> Vec<(String, String)>) {
+        thread::scope(|scope| {
+            for node in self.topology.addresses.keys() {
+                let exec = Exec {
+                    env: env(node),
+                    ..Exec::bash([include_str!("common.sh"), script].concat())
+                };
+                scope.spawn(move || {
+                    let ran = run_step(self.sandbox, node, "a break", &exec, "", SCRIPT_SECONDS);
+                    if let Err(error) = ran {
+                        tracing::debug!(node, %error, "a node's state is not kept across the break");
+                    }
+                });
+            }
+        });
+    }
+}
+
+fn replace(path: &std::path::Path, value: &impl serde::Serialize) -> Result<(), Error> {
+    let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
+    state_file::replace(path, &text).map_err(Error::io("write", path))
+}
+
+/// Prepares the lab in `session` for a break, when a signal is about to end the process that runs
+/// it. Does nothing unless it is running and ready.
+pub fn before_interruption(session: &Session) {
+    let leave = || -> Result<(), Error> {
+        let record = session.load()?;
+        let sandbox = Sandbox::attach(&session.sandbox_dir())?;
+        let Some(sandbox) = sandbox.filter(|_| record.ready) else {
+            return Ok(());
+        };
+        let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
+        let nodes = Nodes {
+            sandbox: &sandbox,
+            session,
+            topology: &topology(&load(&session.spec_path())?, &lab),
+        };
+        nodes.leave(&lab, &load(&session.baseline_path())?)
+    };
+    if let Err(error) = leave() {
+        tracing::debug!(%error, "could not record the lab's state");
+    }
+}
