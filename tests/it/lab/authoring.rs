@@ -21,7 +21,8 @@ fn a_new_lab_verifies_without_changes() {
     let mut verify = home.kubedrill(["verify", "--incomplete"]);
     let ended = run(verify.arg(&dir), "").expect(0);
     let says = |line: &str| assert!(ended.stdout.contains(line), "{ended:?}");
-    says("5 passed, 0 failed");
+    says("6 passed, 0 failed");
+    says("solutions/create.sh across breaks");
     says("1 of 1 incomplete solutions lose points; 0 skipped as optional");
 
     let quick = run(home.kubedrill(["verify", "--quick"]).arg(&dir), "").expect(0);
@@ -48,7 +49,7 @@ fn ungraded_steps_of_a_solution_are_reported() {
     text += "kubectl create namespace unasked\n\
              # optional: nobody asked for it\nkubectl create namespace more\n";
     fs::write(&solution, text).expect("written");
-    let mut verify = home.kubedrill(["verify", "--incomplete"]);
+    let mut verify = home.kubedrill(["verify", "--incomplete", "--only", "without:"]);
     let ended = run(verify.arg(&dir), "").expect(1);
     let says = |line: &str| assert!(ended.stdout.contains(line), "{ended:?}");
     says("without: kubectl create namespace unasked");

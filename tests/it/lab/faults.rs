@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::support::{Home, run};
+use crate::support::{Home, Running, run};
 
 const TASK: &str = r#"
 [[task]]
@@ -94,8 +94,16 @@ says = "found"
                 ssh -n controlplane2 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/\n";
     fs::write(dir.join("line.sh"), mend).expect("written");
     fs::write(dir.join("mend.sh"), format!("{mend}{free}")).expect("written");
-    let ended = run(home.kubedrill(["verify"]).arg(&dir), "").expect(0);
-    assert!(ended.stdout.contains("3 passed, 0 failed"), "{ended:?}");
+    // All cases but the one across breaks, at the same time.
+    let runs = [("--quick", 2), ("--only=line.sh", 1)].map(|(flag, cases)| {
+        let mut verify = home.kubedrill(["verify", flag]);
+        (Running::start(verify.arg(&dir)), cases)
+    });
+    for (verify, cases) in runs {
+        let ended = verify.wait().expect(0);
+        let summary = format!("{cases} passed, 0 failed");
+        assert!(ended.stdout.contains(&summary), "{ended:?}");
+    }
 }
 
 /// A name, a fault's definition, and the error that it must cause.

@@ -166,6 +166,35 @@ fn a_script_is_graded_after_its_reboot() {
 }
 
 #[test]
+fn a_break_keeps_what_ran_but_a_reboot_does_not() {
+    let home = Home::new();
+    let dir = home.path().join("labs/units");
+    fs::create_dir_all(&dir).expect("a directory");
+    let text = "[lab]\nid = \"units\"\ntitle = \"Units\"\n[cluster]\ncontrol_planes = 0\nspare = 1\n\
+                [[task]]\nid = \"none\"\ntext = \"None.\"\n\
+                [[task.check]]\nunit = \"started.service\"\nactive = true\n\
+                [[task.check]]\nunit = \"enabled.service\"\nactive = false\n\
+                [[task.check]]\ncommand = \"etcdctl endpoint health\"\n";
+    fs::write(dir.join("lab.toml"), text).expect("the lab is written");
+    let start = |flag, script: &str| run(home.kubedrill(["start", flag]).arg(&dir), script);
+    let script = format!(
+        "{SHELL_WAITS}for unit in started enabled; do
+           printf '[Service]\\nExecStart=/bin/sleep infinity\\n[Install]\\nWantedBy=multi-user.target\\n' \\
+             >/etc/systemd/system/$unit.service
+         done
+         systemctl enable enabled; systemctl start started
+         nohup etcd >/var/log/etcd.log 2>&1 </dev/null &
+         until_ok 'etcdctl endpoint health'"
+    );
+    start("--again", &script).expect(0);
+    let awaits_etcd = format!("{SHELL_WAITS}until_ok 'etcdctl endpoint health'");
+    start("--resume", &awaits_etcd).expect(0);
+    start("--resume", "reboot\n").expect(1);
+    let ended = start("--resume", "systemctl is-active enabled started").expect(1);
+    assert!(ended.stdout.starts_with("active\ninactive\n"), "{ended:?}");
+}
+
+#[test]
 #[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     rerun_as_an_ordinary_user(module_path!(), &[]);

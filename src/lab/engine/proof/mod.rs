@@ -17,7 +17,7 @@ use std::{
 
 use cases::{Expectation, Scenario, UNTOUCHED};
 pub use cases::{LEFT_OUT, Optional};
-use grade::{Provenance, Report, TaskReport};
+use grade::{Provenance, Report, TaskReport, verdict::points};
 use lab_format::Lab;
 pub use result::CaseResult;
 

@@ -54,7 +54,9 @@ impl Probe for AccessProbe {
         };
         let is_cluster_scoped = |resource: &String| {
             let plural = resource.split(['.', '/']).next().unwrap_or_default();
-            Registry::builtin().by_name(plural).is_some_and(|resource| !resource.namespaced)
+            Registry::builtin()
+                .by_name(plural)
+                .is_some_and(|resource| !resource.namespaced)
         };
         let (verbs, resources) = (self.verb.join(", "), self.resource.join(", "));
         let scope = match self.namespace.as_str() {

@@ -130,7 +130,13 @@ impl Probe for ObjectProbe {
             check_matches_snapshot(context, self, &location, &key, &object)?;
         }
         let seen = self.fields.check(&location, &object, &self.container)?;
-        corroborate(context, from_ref(&*object), &self.ready, &self.fields.paths()).await?;
+        corroborate(
+            context,
+            from_ref(&*object),
+            &self.ready,
+            &self.fields.paths(),
+        )
+        .await?;
         if self.since_start {
             check_since_start(context, self, &location, &key).await?;
         }
