@@ -270,6 +270,7 @@ impl Candidate {
             };
             // Only now does the socket exist, which a script may use at once.
             let (child, left) = self.run_shells(&running_lab, clock, &mut shell)?;
+            interrupt::yield_to_signal();
             if left == LabExit::Time {
                 eprintln!("\r\nTime is up.\r");
             }

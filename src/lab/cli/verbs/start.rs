@@ -83,6 +83,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         greet(&running_lab)?;
         let control = LabControl::default();
         run_shell(&running_lab, &control)?;
+        interrupt::yield_to_signal();
         if control.stop.load(Ordering::SeqCst) {
             drop(running_lab);
             // The cursor is still on the prompt's line.
@@ -346,6 +347,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         );
         run.map_err(failed)
     })?;
+    interrupt::yield_to_signal();
     output.drain();
     let report = match exceeded {
         Some(Exceeded::Stopped) => {
@@ -384,6 +386,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         }
     };
     save_grade(running_lab, &report);
+    interrupt::yield_to_signal();
     let text = match (args.format, unsolved) {
         (_, Some(unsolved)) => {
             render::json(&mutation::run(running_lab, &unsolved?, report.clone())?)?

@@ -88,10 +88,15 @@ impl Nodes<'_> {
         }
     }
 
-    /// Runs a script on all nodes at once. A node that is off or broken just boots as usual.
+    /// Runs a script on all nodes at once. One that is off, shutting down or broken just boots as
+    /// usual.
     fn on_each_node(&self, script: &str, env: impl Fn(&str) -> Vec<(String, String)>) {
         thread::scope(|scope| {
             for node in self.topology.addresses.keys() {
+                let boot = self.sandbox.boot(node).ok().flatten();
+                if boot.is_none_or(|boot| boot.is_shutting_down()) {
+                    continue;
+                }
                 let exec = Exec {
                     env: env(node),
                     ..Exec::bash([include_str!("common.sh"), script].concat())
