@@ -97,7 +97,7 @@ pub fn install_handlers(
             if let Some(how) = kept().filter(|_| !has_parent) {
                 // An exam's labs have sessions of their own.
                 let labs = session.labs().unwrap_or_default();
-                for lab in labs.iter().chain([&session]) {
+                for lab in labs.iter().chain([session]) {
                     engine::breaks::before_interruption(lab);
                 }
                 eprintln!();
