@@ -17,6 +17,7 @@ mod live;
 mod logs;
 mod member;
 mod node;
+mod observer;
 mod overlay;
 mod probe;
 mod probes;

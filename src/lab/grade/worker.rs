@@ -11,9 +11,10 @@ use std::{
 use sandbox::Sandbox;
 
 use crate::{
-    breaks::{Observer, Step},
+    breaks::Step,
     live::{Api, Etcd, Found, Identity},
     node::Node,
+    observer::Observer,
     probe::{ProbeContext, SETTLE_TIMEOUT, uid},
     probes,
     request::{Baseline, GradeRequest, GraderMessage},

@@ -4,8 +4,7 @@
 //! and adds what happened meanwhile to [`Breaks`], so that probes don't blame the student for it.
 
 mod checkpoint;
-mod settle;
-mod workloads;
+pub(crate) mod workloads;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use checkpoint::Checkpoint;
-pub(crate) use checkpoint::Observer;
+pub(crate) use checkpoint::Member;
 
 /// What the grader process is asked to do about a break.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -32,9 +31,9 @@ pub enum Step {
 
 /// The numbers after `left`, up to and including `settled`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Span<T> {
-    left: T,
-    settled: T,
+pub(crate) struct Span<T> {
+    pub left: T,
+    pub settled: T,
 }
 
 impl<T: Ord> Span<T> {
@@ -45,11 +44,11 @@ impl<T: Ord> Span<T> {
 
 /// What happened from leaving a lab until it had settled again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Break {
-    revisions: Span<i64>,
-    terms: Span<u64>,
+pub(crate) struct Break {
+    pub revisions: Span<i64>,
+    pub terms: Span<u64>,
     /// By [`workloads::container_key`].
-    restarts: BTreeMap<String, u64>,
+    pub restarts: BTreeMap<String, u64>,
 }
 
 /// When the processes that the last resume started had been started originally.
@@ -74,6 +73,18 @@ pub struct Breaks {
 }
 
 impl Breaks {
+    /// Adds a break that has just ended.
+    pub(crate) fn add(&mut self, one: Break, left: Checkpoint, booted_at: SystemTime) {
+        self.all.push(one);
+        self.restarted = Some(Restarted {
+            booted_at,
+            settled_at: SystemTime::now(),
+            originals: left.processes,
+        });
+        self.handovers.extend(left.handovers);
+        self.right_answers = left.right_answers;
+    }
+
     /// The first raft term after `term` that no break began.
     pub(crate) fn term_after(&self, term: u64) -> u64 {
         let next = term.saturating_add(1);

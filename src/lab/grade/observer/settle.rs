@@ -5,9 +5,9 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-use super::{
-    Break, Breaks, Checkpoint, Observer, Restarted, Span,
-    checkpoint::{self, Member},
+use super::Observer;
+use crate::breaks::{
+    Break, Breaks, Checkpoint, Member, Span,
     workloads::{self, Counts},
 };
 
@@ -32,15 +32,14 @@ impl Observer<'_> {
             let running = left.containers.values().filter(|one| one.is_running);
             let stale = running.map(|one| one.id.as_str()).collect();
             let count_pods = async || {
-                let pods = checkpoint::pods(&api).await?;
+                let pods = super::pods(&api).await?;
                 Some(workloads::count_pods(&pods, &left.kubelets, &stale))
             };
             if await_counts(&left.pods, STEADY_POLLS, count_pods).await {
-                let count =
-                    async || checkpoint::derived(&api, &checkpoint::pods(&api).await?).await;
+                let count = async || super::derived(&api, &super::pods(&api).await?).await;
                 await_counts(&left.derived, 2, count).await;
             }
-            let now = checkpoint::pods(&api).await.unwrap_or_default();
+            let now = super::pods(&api).await.unwrap_or_default();
             restarts = workloads::restarts_since(&left.containers, &workloads::containers(&now));
         }
         // Last, because a busy machine may cause further elections while everything starts.
@@ -49,18 +48,12 @@ impl Observer<'_> {
         }
         let now = self.members(&left).await;
         let mut breaks = self.0.baseline.breaks.clone();
-        breaks.all.push(Break {
+        let one = Break {
             revisions: span(&left.members, &now, |member| member.revision),
             terms: span(&left.members, &now, |member| member.term),
             restarts,
-        });
-        breaks.restarted = Some(Restarted {
-            booted_at,
-            settled_at: SystemTime::now(),
-            originals: left.processes,
-        });
-        breaks.handovers.extend(left.handovers);
-        breaks.right_answers = left.right_answers;
+        };
+        breaks.add(one, left, booted_at);
         breaks
     }
 
