@@ -26,16 +26,17 @@ mod retry_budget;
 mod run;
 pub mod runner;
 mod shell;
+mod substitutes;
 pub mod verdict;
 mod words;
 mod worker;
 
 pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_assignment, load_pack, load_with};
-pub use live::Substitutes;
 pub use probes::command::script_of;
 pub use request::{Baseline, GradeRequest};
 pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected};
 pub use shell::quote;
+pub use substitutes::Substitutes;
 pub use verdict::{Outcome, Provenance, Report, TaskReport};
 pub use worker::run as run_worker;

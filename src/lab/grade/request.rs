@@ -6,9 +6,9 @@ use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Substitutes,
     breaks::{Breaks, Checkpoint, Step},
     run::CommandOutput,
+    substitutes::Substitutes,
     verdict::Outcome,
 };
 

@@ -14,11 +14,11 @@ use lab_format::{Lab, model::Check};
 use sandbox::Sandbox;
 
 use crate::{
-    Substitutes,
     breaks::{Breaks, Checkpoint, Step},
     probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
     run, shell,
+    substitutes::Substitutes,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
 

@@ -151,15 +151,15 @@ fn plan(request: &ProofRequest) -> Result<(VecDeque<Job>, Vec<Optional>), Error>
             let lab = grade::load(dir, request.seed.wrapping_add(u64::from(repeat - 1)))?;
             let mut scenarios = match request.coverage {
                 Coverage::Quick => cases::scenarios(&lab),
-                _ => values::scenarios(&lab),
+                Coverage::Mutations => mutants::scenarios(&lab),
+                Coverage::All | Coverage::WithIncomplete => values::scenarios(&lab),
             };
             match request.coverage {
                 Coverage::Quick => scenarios.truncate(1 + lab.solutions.len().min(1)),
                 Coverage::WithIncomplete if repeat == 1 => {
                     scenarios.extend(cases::incomplete(&lab, &mut optional));
                 }
-                Coverage::Mutations => scenarios = mutants::scenarios(&lab),
-                Coverage::All | Coverage::WithIncomplete => {}
+                Coverage::All | Coverage::WithIncomplete | Coverage::Mutations => {}
             }
             scenarios.retain(|scenario| scenario.name.contains(&request.only));
             work.extend(jobs(&lab, scenarios, repeat)?);

@@ -9,11 +9,11 @@ use net::{Dialer, ErrorKind, tls::ClientConfig};
 use serde_json::Value;
 
 use super::{
-    Substitutes, TIMEOUT,
+    TIMEOUT,
     exec::{self, ExecOutput},
     tls,
 };
-use crate::request::Certificates;
+use crate::{request::Certificates, substitutes::Substitutes};
 
 /// What a GET found.
 #[derive(Debug, Clone)]
