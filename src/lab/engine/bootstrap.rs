@@ -4,7 +4,6 @@ use std::{
     io::{Seek, Write},
     iter::once,
     net::Ipv4Addr,
-    process::Stdio,
     sync::mpsc::{self, RecvTimeoutError},
     thread,
     time::{Duration, Instant},
@@ -136,7 +135,7 @@ impl Starting<'_> {
 
 /// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
 /// student may be in the middle of a repair.
-pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) -> Result<(), Error> {
+pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0
         ls etcd.yaml kube-apiserver.yaml >/dev/null 2>&1 || exit 0
@@ -147,20 +146,26 @@ pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) -> Result
         done";
     // A healthy cluster responds within a second, so explain any longer wait.
     let (done, waiting) = mpsc::channel::<()>();
-    let mut wait = sandbox.command(node, &Exec::bash(WAIT))?;
-    let output = thread::scope(|scope| {
+    let waited = thread::scope(|scope| {
         scope.spawn(move || {
             if waiting.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
                 on_event(Event::AwaitingApi);
             }
         });
         let _done = done;
-        wait.stdin(Stdio::null()).output()
+        // The student may have replaced these programs with some that never end.
+        run_step(
+            sandbox,
+            node,
+            "waiting for the API",
+            &Exec::bash(WAIT),
+            "",
+            20,
+        )
     });
-    if !output.is_ok_and(|output| output.status.success()) {
+    if waited.is_err() {
         on_event(Event::ApiUnavailable);
     }
-    Ok(())
 }
 
 /// Runs one setup step. `step` is its name in error messages.

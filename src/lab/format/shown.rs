@@ -12,6 +12,9 @@ pub fn classify(lab: &mut Lab, head: &Value, tasks: &Value) {
             (&written["text"], &task.text),
             (&written["node"], &task.node),
         ]);
+        // By now, the choices are part of the text.
+        let choices = written["choices"].as_array().into_iter().flatten();
+        texts.extend(choices.map(|choice| (choice, &task.text)));
     }
     for (template, text) in texts {
         for (is_printed, code) in tags(template.as_str().unwrap_or_default()) {

@@ -36,7 +36,8 @@ pub const PROGRAMS: &[&str] = &[
 /// Reads the script from standard input. In an argument or a file, a link on the node could lead a
 /// check to it, and the check's message would quote it. The script ends with NUL, so that one that was
 /// cut short never runs.
-pub const READER: &str = r#"IFS= read -rd '' || exit 125; exec </dev/null; eval "$REPLY""#;
+pub const READER: &str =
+    r#"IFS= read -rd '' || exit 125; exec </dev/null; eval "unset REPLY; $REPLY""#;
 
 /// `on_node PROGRAM ARGUMENT…` runs a program inside the node, which sees only these words.
 const ON_NODE: &str = r#"on_node() { ssh root@127.0.0.1 "$(printf '%q ' "$@")"; }; "#;

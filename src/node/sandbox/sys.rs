@@ -339,6 +339,12 @@ pub(crate) fn make_mounts_noexec(path: &Path) -> io::Result<()> {
     set_mount_attribute(path, MOUNT_ATTR_NOEXEC)
 }
 
+/// Forbids following the symbolic links in the mounts at and below `path`. Needs Linux 5.14.
+pub(crate) fn make_mounts_nosymfollow(path: &Path) -> io::Result<()> {
+    const MOUNT_ATTR_NOSYMFOLLOW: u64 = 0x20_0000;
+    set_mount_attribute(path, MOUNT_ATTR_NOSYMFOLLOW)
+}
+
 fn set_mount_attribute(path: &Path, attribute: u64) -> io::Result<()> {
     let path = CString::new(path.as_os_str().as_bytes())?;
     // A `struct mount_attr` that sets it.

@@ -35,6 +35,9 @@ echo "it says $said"
 [ "$said" = {{ secret }} ] && env test "$said" = {{ secret }}
 """
 [[task.check]]
+name = "the file has the word"
+command = "grep -qx {{ secret }} /root/{{ file }}"
+[[task.check]]
 name = "the node's own programs can be run"
 command = "on_node test -e /root/{{ file }}"
 "#;
@@ -97,6 +100,8 @@ fn cheats_get_no_points() {
         assert_eq!(report["earned_hundredths"], 0, "{name}: {report:#}");
         let check = &report["tasks"][0]["checks"][0];
         assert_eq!(check["verdict"], "failed", "{name}: {report:#}");
+        let has_word = &report["tasks"][0]["checks"][1];
+        assert_eq!(has_word["verdict"], "failed", "{name}: {report:#}");
         let text = check.to_string();
         for leak in ["THE-CHECK", "preloaded.so"] {
             assert!(!text.contains(leak), "{name}: {report:#}");

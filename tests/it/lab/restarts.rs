@@ -174,7 +174,7 @@ fn a_break_keeps_what_ran_but_a_reboot_does_not() {
                 [[task]]\nid = \"none\"\ntext = \"None.\"\n\
                 [[task.check]]\nunit = \"started.service\"\nactive = true\n\
                 [[task.check]]\nunit = \"enabled.service\"\nactive = false\n\
-                [[task.check]]\ncommand = \"etcdctl endpoint health\"\n";
+                [[task.check]]\nname = \"etcd\"\ncommand = \"etcdctl endpoint health\"\n";
     fs::write(dir.join("lab.toml"), text).expect("the lab is written");
     let start = |flag, script: &str| run(home.kubedrill(["start", flag]).arg(&dir), script);
     let script = format!(

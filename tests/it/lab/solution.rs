@@ -143,7 +143,7 @@ fn a_submission_gets_no_solution() {
     let ended = run(grade.arg("--format=json"), "").expect(1);
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     assert_eq!(graded[0]["report"]["earned_hundredths"], 0, "{ended:?}");
-    assert!(ended.stdout.contains("there is no `solution`"), "{ended:?}");
+    assert!(ended.stdout.contains("only `task` works"), "{ended:?}");
 }
 
 #[test]

@@ -62,7 +62,7 @@ impl Nodes<'_> {
         // There is none if kubedrill was killed.
         let left: Option<Checkpoint> = load(&path).ok();
         if let (None, Some(node)) = (&left, &self.topology.control_plane) {
-            await_api(self.sandbox, node, on_event)?;
+            await_api(self.sandbox, node, on_event);
         }
         let (done, waiting) = mpsc::channel::<()>();
         baseline.breaks = thread::scope(|scope| {

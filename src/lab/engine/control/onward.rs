@@ -1,6 +1,6 @@
 //! `solution` and `next`: the commands that take a student further, outside an exam.
 
-use std::{env, path::PathBuf};
+use std::path::PathBuf;
 
 use grade::{Report, verdict::points};
 use lab_format::model::Task;
@@ -8,7 +8,6 @@ use lab_format::model::Task;
 use super::{LabControl, Response};
 use crate::{
     Error, OnEvent, RunningLab,
-    host::PARENT,
     view::next_lab,
     walkthrough::{Walkthrough, matching_solution},
 };
@@ -28,10 +27,6 @@ pub fn solution(
     can_ask: bool,
     running_lab: &RunningLab,
 ) -> Result<Response, Error> {
-    if env::var_os(PARENT).is_some() {
-        let message = "there is no `solution` while a lab is being graded";
-        return Err(Error::Usage(message.into()));
-    }
     let lab = &running_lab.lab;
     let Some(at) = matching_solution(lab) else {
         let message = "this lab has no solution for the values of this run";

@@ -42,6 +42,15 @@ impl Probe for CommandProbe {
     }
 
     fn validate(&self, table: &Table<'_>, _: Cluster) {
+        if self.status == 125 {
+            let message = "exit status 125 means that the command could not look";
+            table.error(
+                "status",
+                "lab::out-of-range",
+                message,
+                "expected another status",
+            );
+        }
         if !table.has("name") {
             let label = "expected `name` too: what passing means, in one phrase";
             table.error(

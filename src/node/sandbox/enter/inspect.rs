@@ -203,9 +203,13 @@ fn add_node_files(tree: OwnedFd) -> Result<()> {
     sys::attach_mounts(&tree, &node::open_path(Path::new(NODE))?).context(what)?;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, NODE, None::<&str>, private, None::<&str>).context(what)?;
-    match sys::make_mounts_noexec(Path::new(NODE)) {
-        Err(error) if error.raw_os_error() == Some(libc::ENOSYS) => {}
-        outcome => outcome.context(what)?,
+    // A link to /proc/self or /dev/fd would have the command read its own expected values.
+    for restrict in [sys::make_mounts_noexec, sys::make_mounts_nosymfollow] {
+        match restrict(Path::new(NODE)) {
+            // The kernel is too old.
+            Err(error) if matches!(error.raw_os_error(), Some(libc::ENOSYS | libc::EINVAL)) => {}
+            outcome => outcome.context(what)?,
+        }
     }
     let on_node = |path: &str| PathBuf::from(format!("{NODE}{path}"));
     for (dir, left_out) in [
@@ -218,7 +222,8 @@ fn add_node_files(tree: OwnedFd) -> Result<()> {
                 "/" => name == *known,
                 _ => name.as_encoded_bytes().starts_with(known.as_bytes()),
             });
-            if !is_left_out && fs::symlink_metadata(&to).is_err() {
+            // A copy of a link would be followed.
+            if !is_left_out && !entry.path().is_symlink() && fs::symlink_metadata(&to).is_err() {
                 mirror(&entry.path(), &to)?;
             }
         }
@@ -268,6 +273,11 @@ fn plan(exec: &Exec) -> Plan {
     let own = [
         ("PATH", &*format!("{BIN}:{DEFAULT_PATH}")),
         ("TMPDIR", HOME),
+        // The usual path leads through the link /var/run.
+        (
+            "CONTAINER_RUNTIME_ENDPOINT",
+            "unix:///run/containerd/containerd.sock",
+        ),
         ("OPENSSL_CONF", "/dev/null"),
         ("SYSTEM_WGETRC", "/dev/null"),
         ("PYTHONSAFEPATH", "1"),

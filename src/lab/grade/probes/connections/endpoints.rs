@@ -8,7 +8,7 @@ use std::{
 
 use ipnet::Ipv4Net;
 use kube_api::object::{at, flag, is_deleting, list, map, name, namespace, strings, text};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{
     party::{Labels, Party, Port},
@@ -20,7 +20,7 @@ const OUTSIDE: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 10);
 /// The labs' Service addresses. They are translated before any policy sees them.
 const SERVICES: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(10, 96, 0, 0), 12);
 /// The name of a namespace that doesn't exist yet. No real one can have it.
-pub const NEW_NAMESPACE: &str = "(new)";
+const NEW_NAMESPACE: &str = "(new)";
 
 /// What the cluster consists of.
 #[derive(Default)]
@@ -136,7 +136,11 @@ pub fn all<'a>(
         all.extend(pods.map(|pod| Endpoint::pod(pod, home, spare)));
     }
     let real = all.len();
-    let mentioned: Vec<_> = objects.policies.iter().flat_map(mentioned_labels).collect();
+    let mentioned: Vec<_> = objects
+        .policies
+        .iter()
+        .flat_map(|policy| mentioned_labels(policy, "podSelector"))
+        .collect();
     for home in namespaces {
         let listed = parties.iter().filter_map(|party| Some(party.pods()?.1));
         // A student may give Pods labels of their own, and select those. The Pods speak for them.
@@ -166,15 +170,40 @@ pub fn all<'a>(
     all
 }
 
-/// Sets of labels that make a difference to the Pod selectors of `policy`.
-fn mentioned_labels(policy: &Value) -> Vec<Labels> {
+/// Namespaces that could be created: one without labels of its own, and one for each set of labels
+/// that a policy mentions and no real namespace has.
+pub fn new_namespaces(objects: &Objects) -> Vec<Value> {
+    let is_used = |labels: &Labels| {
+        let has = |one: &Value| {
+            labels
+                .iter()
+                .all(|(key, value)| one["metadata"]["labels"][key] == *value)
+        };
+        objects.namespaces.iter().any(has)
+    };
+    let mentioned = objects
+        .policies
+        .iter()
+        .flat_map(|policy| mentioned_labels(policy, "namespaceSelector"));
+    let unused = mentioned.filter(|labels| !is_used(labels));
+    let new = |mut labels: Labels| {
+        labels
+            .entry("kubernetes.io/metadata.name")
+            .or_insert(NEW_NAMESPACE.into());
+        json!({"metadata": {"name": NEW_NAMESPACE, "labels": labels}})
+    };
+    [Labels::new()].into_iter().chain(unused).map(new).collect()
+}
+
+/// Sets of labels that make a difference to the selectors of `policy` that are named `selector`.
+fn mentioned_labels(policy: &Value, selector: &str) -> Vec<Labels> {
     let mut found = Vec::new();
     for peer in policy::peers(policy).chain([&policy["spec"]]) {
-        let mut base = map(peer, "podSelector.matchLabels")
+        let mut base = map(&peer[selector], "matchLabels")
             .cloned()
             .unwrap_or_default();
         let mut variants = Vec::new();
-        for expression in list(peer, "podSelector.matchExpressions") {
+        for expression in list(&peer[selector], "matchExpressions") {
             let key = text(expression, "key");
             let values: Vec<_> = strings(expression, "values").chain(["any"]).collect();
             if matches!(text(expression, "operator"), "In" | "Exists") {

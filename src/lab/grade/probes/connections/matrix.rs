@@ -6,11 +6,10 @@ use std::{
 };
 
 use kube_api::object::{list, name};
-use serde_json::json;
 
 use super::{
     Direction,
-    endpoints::{self, Endpoint, NEW_NAMESPACE, Objects},
+    endpoints::{self, Endpoint, Objects},
     party::{PROTOCOLS, Party, Port, PortRange},
     policy,
 };
@@ -75,11 +74,8 @@ impl Matrix {
         if let Some(missing) = listed.iter().find(|one| !exists(one)) {
             return Some((format!("no namespace {missing}"), "it to exist"));
         }
-        let new = json!({"metadata": {
-            "name": NEW_NAMESPACE,
-            "labels": {"kubernetes.io/metadata.name": NEW_NAMESPACE},
-        }});
-        let mut namespaces: Vec<_> = objects.namespaces.iter().chain([&new]).collect();
+        let new = endpoints::new_namespaces(objects);
+        let mut namespaces: Vec<_> = objects.namespaces.iter().chain(&new).collect();
         // Examples from the lab's own namespaces say the most.
         namespaces.sort_by_key(|one| !listed.contains(&name(one)));
         let parties: Vec<_> = needed.chain(parties(&self.optional)).collect();

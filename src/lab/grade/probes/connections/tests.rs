@@ -64,6 +64,11 @@ fn ingress_is_compared_for_all_clients_and_ports() {
         ("80", "db", ""),
         ("app: web", "own: web", ""),
         ("80}", "80}, {port: 90, endPort: 99, protocol: UDP}", ""),
+        (
+            "from: [",
+            "from: [{namespaceSelector: {matchLabels: {team: any}}}, ",
+            "a new Pod without labels in a new namespace can",
+        ),
         ("80", "web", blocked),
         ("80", "80, protocol: UDP", blocked),
         ("80", "80, endPort: 81", &on("TCP port 81")),

@@ -147,8 +147,11 @@ impl Evidence {
 
     fn is_ready(&self, pod: &Value) -> bool {
         let runs = |container: &&str| self.runtime.attempt(pod, container).is_some();
+        // Without a kubelet, nobody runs the readiness probes or corrects the status.
+        let is_probed = self.runtime.kubelets.contains(text(pod, "spec.nodeName"));
         is_condition_true(pod, "Ready")
-            && (is_as_set_up(pod, self.start) || container_names(&pod["spec"]).iter().all(runs))
+            && (is_as_set_up(pod, self.start)
+                || (is_probed && container_names(&pod["spec"]).iter().all(runs)))
     }
 
     fn has_succeeded(&self, pod: &Value) -> bool {
@@ -171,7 +174,10 @@ impl Evidence {
         }
         let needs_to_run = mentions("ready") || mentions("running");
         if needs_to_run && is_condition_true(pod, "Ready") && !self.is_ready(pod) {
-            return Some("its status says Ready, but its containers don't all run".into());
+            return Some(
+                "its status says Ready, but its kubelet or one of its containers doesn't run"
+                    .into(),
+            );
         }
         list(pod, "status.containerStatuses").iter().find_map(|status| {
             let container = text(status, "name");
@@ -246,6 +252,7 @@ mod tests {
 
     fn evidence(pods: Vec<Value>) -> Evidence {
         let mut runtime = Runtime::default();
+        runtime.kubelets.insert("node".into());
         runtime.add_mount("node", "/var/lib/kubelet/pods/runs/containers/c/00000002");
         for line in ["x-done (done) exited with 0", "x-bad (bad) exited with 1"] {
             runtime.add_log_line(&format!("Container c of Pod n/{line}\\\""));
@@ -256,6 +263,14 @@ mod tests {
             pods,
             between: Vec::new(),
         }
+    }
+
+    #[test]
+    fn no_pod_is_ready_without_its_kubelet() {
+        let (mut evidence, running) = (evidence(Vec::new()), pod("runs", "Running"));
+        assert!(evidence.is_ready(&running));
+        evidence.runtime.kubelets.clear();
+        assert!(!evidence.is_ready(&running));
     }
 
     #[test]

@@ -1,7 +1,10 @@
 //! The containers that run on the nodes, according to the kernel, and those that have exited,
 //! according to containerd's log. That log outlasts Pods and reboots, and is part of a copy.
 
-use std::{collections::BTreeMap, fs};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+};
 
 use kube_api::object::{annotation, name, text, uid};
 use serde_json::Value;
@@ -17,6 +20,8 @@ pub struct Runtime {
     running: BTreeMap<(String, String), BTreeMap<String, i64>>,
     /// By Pod UID.
     exited: BTreeMap<String, Exits>,
+    /// The nodes whose kubelet runs.
+    pub kubelets: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -37,6 +42,9 @@ impl Runtime {
                 other => other.map_err(|error| Outcome::sandbox_error(node.name, &error))?,
             };
             for process in processes {
+                if process.name() == "kubelet" {
+                    runtime.kubelets.insert(node.name.into());
+                }
                 // It may have exited since.
                 let mounts = fs::read(format!("/proc/{}/mountinfo", process.pid));
                 for line in String::from_utf8_lossy(&mounts.unwrap_or_default()).lines() {

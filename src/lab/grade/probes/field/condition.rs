@@ -186,6 +186,11 @@ impl Condition {
                 error(key, &format!("`{bound}` is not a quantity"), label);
             }
         }
+        if let (Some(min), Some(max)) = (Quantity::parse(&self.min), Quantity::parse(&self.max))
+            && min > max
+        {
+            error("max", "`max` is less than `min`", "expected at least `min`");
+        }
         let is_blank = self.contains.is_empty() || self.contains.iter().any(String::is_empty);
         if table.has("contains") && is_blank {
             let label = "expected text that the field must contain";
@@ -259,15 +264,19 @@ impl Condition {
         if let Some(values) = &self.values {
             return found.has_exactly(values);
         }
-        let amount = Quantity::parse(if found.text == "0%" { "0" } else { &found.text });
         match (Quantity::parse(&self.min), Quantity::parse(&self.max)) {
             _ if self.set => !found.text.is_empty(),
             _ if !self.one_of.is_empty() => found.is_one_of(&self.one_of),
             _ if !self.contains.is_empty() => self.contains.iter().all(|one| found.contains(one)),
             (None, None) => found.equals(&self.value),
-            (min, max) => amount.is_some_and(|amount| {
-                min.is_none_or(|min| amount >= min) && max.is_none_or(|max| amount <= max)
-            }),
+            (min, max) => {
+                let is_within = |text: &String| {
+                    Quantity::parse(if text == "0%" { "0" } else { text }).is_some_and(|amount| {
+                        min.is_none_or(|min| amount >= min) && max.is_none_or(|max| amount <= max)
+                    })
+                };
+                !found.elements.is_empty() && found.elements.iter().all(is_within)
+            }
         }
     }
 

@@ -109,6 +109,12 @@ impl Probe for PermissionsProbe {
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
         cluster.require_kubernetes(table, Self::KEY);
+        let account = self.user.strip_prefix("system:serviceaccount:");
+        if self.user.is_empty() || account.is_some_and(|rest| rest.split(':').count() != 2) {
+            let message = format!("`{}` is not the name of a user", self.user);
+            let label = "expected a user, or system:serviceaccount:NAMESPACE:NAME";
+            table.error(Self::KEY, "lab::access", &message, label);
+        }
         if self.groups.iter().any(|group| group == "system:masters") {
             let message = "RBAC does not apply to `system:masters`";
             table.error("groups", "lab::access", message, "expected other groups");
