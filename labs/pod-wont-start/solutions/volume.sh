@@ -4,7 +4,10 @@ eventually "kubectl -n canteen describe pod menu | grep 'FailedMount'"
 echo volume > /root/cause
 
 # task: repair
-# Use the ConfigMap that exists, and recreate the Pod.
+# The volume names a ConfigMap `meals`. See which ones exist.
+kubectl -n canteen get configmaps
+
+# Use `dishes`. A Pod's volumes can't be changed, so recreate it.
 sed -i 's/meals/dishes/' /root/menu.yaml
 kubectl replace --force -f /root/menu.yaml
 kubectl -n canteen wait pod/menu --for=condition=Ready --timeout=120s
