@@ -1,6 +1,8 @@
 # task: retry
-# A failed Job stays failed, so replace it.
+# The log shows the only attempt that the Job was allowed.
 kubectl -n bakery logs job/orders
+
+# backoffLimit is the number of retries. A failed Job stays failed, so replace it.
 sed -i "s/backoffLimit: 0/backoffLimit: $retries/" /root/orders.yaml
 kubectl replace --force -f /root/orders.yaml
 
@@ -9,13 +11,15 @@ kubectl replace --force -f /root/orders.yaml
 kubectl -n bakery patch job invoices -p "spec: {activeDeadlineSeconds: $deadline}"
 
 # task: overlap
-# Start no run while another is active.
+# Forbid starts no run while another is active. Replace would stop the old one.
 kubectl -n bakery patch cronjob ovens \
   -p "spec: {suspend: false, concurrencyPolicy: Forbid, successfulJobsHistoryLimit: $keep}"
 
 # task: schedule
 # In a schedule, the minute comes first.
 kubectl -n bakery create cronjob dough --image=busybox:1.37 --schedule="$minute $hour * * *" -- echo knead
+
+# A Job made from the CronJob tests it without waiting for that time.
 kubectl -n bakery create job dough-test --from=cronjob/dough
 kubectl -n bakery wait job/dough-test --for=condition=Complete --timeout=120s
 

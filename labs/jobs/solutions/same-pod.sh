@@ -15,7 +15,8 @@ kubectl -n bakery patch cronjob ovens \
 
 # task: schedule
 # In a schedule, the minute comes first.
-kubectl -n bakery create cronjob dough --image=busybox:1.37 --schedule="$minute $hour * * *" -- echo knead
+kubectl -n bakery create cronjob dough --image=docker.io/library/busybox:1.37 \
+  --schedule="$minute $hour ? * 0-6" -- /bin/sh -c 'echo knead'
 kubectl -n bakery create job dough-test --from=cronjob/dough
 kubectl -n bakery wait job/dough-test --for=condition=Complete --timeout=120s
 
