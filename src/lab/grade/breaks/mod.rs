@@ -115,6 +115,15 @@ impl Breaks {
         }
     }
 
+    /// How often all breaks together restarted each container.
+    pub(crate) fn restarts(&self) -> workloads::Counts {
+        let mut total = workloads::Counts::new();
+        for (container, count) in self.all.iter().flat_map(|one| &one.restarts) {
+            *total.entry(container.clone()).or_default() += count;
+        }
+        total
+    }
+
     /// For reading the versions of one object, newest first.
     pub(crate) fn history(&self) -> History<'_> {
         History {

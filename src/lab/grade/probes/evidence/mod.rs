@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::object;
 use crate::{
+    breaks::workloads::{Counts, container_key},
     probe::{ProbeContext, Result, SETTLE_TIMEOUT},
     verdict::Outcome,
 };
@@ -66,6 +67,7 @@ pub async fn corroborate(
         let mut evidence = Evidence {
             runtime: Runtime::read(context)?,
             start,
+            break_restarts: context.baseline.breaks.restarts(),
             ..Evidence::default()
         };
         if kind != "Pod" {
@@ -105,6 +107,8 @@ struct Evidence {
     runtime: Runtime,
     /// The revision at which the lab opened.
     start: i64,
+    /// The restarts that breaks caused, which the statuses under test no longer include.
+    break_restarts: Counts,
     /// The Pods of the namespace.
     pods: Vec<Value>,
     /// Its ReplicaSets or Jobs, through which a Deployment or CronJob owns Pods.
@@ -182,7 +186,10 @@ impl Evidence {
         list(pod, "status.containerStatuses").iter().find_map(|status| {
             let container = text(status, "name");
             let restarts = int(status, "restartCount").unwrap_or(0);
-            match self.runtime.attempt(pod, container) {
+            let caused = self.break_restarts.get(&container_key(uid(pod), status));
+            let caused = caused.map_or(0, |count| *count as i64);
+            let attempt = self.runtime.attempt(pod, container);
+            match attempt.map(|attempt| (attempt - caused).max(0)) {
                 None if needs_to_run && status["ready"] == true => Some(format!(
                     "its status says that {container} is ready, but it doesn't run"
                 )),
@@ -261,7 +268,7 @@ mod tests {
             runtime,
             start: 10,
             pods,
-            between: Vec::new(),
+            ..Evidence::default()
         }
     }
 
@@ -288,6 +295,16 @@ mod tests {
         ] {
             let found = evidence(vec![]).contradiction("Pod", &pod(uid, phase), &[path]);
             assert_eq!(found.is_none(), is_believed, "{uid} {phase}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn the_restarts_of_breaks_are_not_held_against_a_status() {
+        for (caused, is_believed) in [(1, false), (2, true), (3, true)] {
+            let mut evidence = evidence(vec![]);
+            evidence.break_restarts.insert("runs/c".into(), caused);
+            let found = evidence.about_pod(&pod("runs", "Running"), &[".status..restartCount"]);
+            assert_eq!(found.is_none(), is_believed, "{caused}: {found:?}");
         }
     }
 
