@@ -1,3 +1,4 @@
+# task: ship, finish
 # Mount a shared volume in the payroll's container.
 sed -i '/volumeMounts:/a\        - name: audit\n          mountPath: /var/log/audit' /root/payroll.yaml
 
@@ -8,7 +9,8 @@ cat >> /root/payroll.yaml <<END
       initContainers:
       - name: $shipper
         image: busybox:1.37
-        command: [/app/ship]
+        command: [sh]
+        args: [/app/ship]
         restartPolicy: Always
         lifecycle:
           postStart:

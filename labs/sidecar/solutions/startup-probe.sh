@@ -1,10 +1,18 @@
-# Mount a shared volume in the payroll's container.
-sed -i '/volumeMounts:/a\        - name: audit\n          mountPath: /var/log/audit' /root/payroll.yaml
-
-# Add the volume and the sidecar. The payroll starts once the startup probe has succeeded.
-cat >> /root/payroll.yaml <<END
-      - name: audit
-        emptyDir: {}
+# task: ship, finish
+# Add three things to the manifest. An emptyDir, mounted in both containers, shares the trail. An
+# init container with `restartPolicy: Always` is a sidecar: it starts first, and is stopped last.
+# Its startup probe holds the payroll back until /tmp/ready exists.
+cat > /root/payroll.yaml <<END
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: payroll
+  namespace: office
+spec:
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
       initContainers:
       - name: $shipper
         image: busybox:1.37
@@ -21,9 +29,27 @@ cat >> /root/payroll.yaml <<END
           mountPath: /app
         - name: audit
           mountPath: /var/log/audit
+      containers:
+      - name: payroll
+        image: busybox:1.37
+        command: [/app/payroll]
+        volumeMounts:
+        - name: app
+          mountPath: /app
+        - name: audit
+          mountPath: /var/log/audit
+      volumes:
+      - name: app
+        configMap:
+          name: programs
+          defaultMode: 0755
+      - name: audit
+        emptyDir: {}
 END
 
 # A Job's template is immutable, so replace the Job.
 kubectl replace --force -f /root/payroll.yaml
 kubectl -n office wait job/payroll --for=condition=Complete --timeout=120s
-kubectl -n office logs job/payroll --all-containers --prefix
+
+# The sidecar's log should have the whole trail, and end with `stopped`.
+kubectl -n office logs job/payroll -c $shipper

@@ -10,7 +10,4 @@ sed -i -e '/containers:/r /root/shipper.yaml' \
   -e '/volumeMounts:/a\        - {name: audit, mountPath: /var/log/audit}' \
   -e '/volumes:/a\      - {name: audit, emptyDir: {}}' /root/payroll.yaml
 kubectl replace --force -f /root/payroll.yaml
-for attempt in $(seq 240); do
-  [ "$(kubectl -n office logs job/payroll --all-containers | grep -c -e closed -e paid)" = 2 ] && break
-  sleep 0.5
-done
+eventually '[ "$(kubectl -n office logs job/payroll --all-containers | grep -c -e closed -e paid)" = 2 ]'
