@@ -5,8 +5,5 @@ add forecast "livenessProbe: null"
 # Gives the collector a probe that misses the hang, and restarts it by hand.
 add collector "livenessProbe: {tcpSocket: {port: http}}"
 kubectl -n weather rollout status deploy/collector --timeout=120s
-for attempt in $(seq 120); do
-  kubectl -n weather exec deploy/collector -- nginx -c /app/nginx.conf -s stop && break
-  sleep 0.5
-done
+eventually 'kubectl -n weather exec deploy/collector -- nginx -c /app/nginx.conf -s stop'
 kubectl -n weather rollout status deploy/forecast --timeout=120s

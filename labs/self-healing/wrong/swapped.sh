@@ -2,4 +2,4 @@
 add() { kubectl -n weather patch deploy "$1" -p "spec: {template: {spec: {containers: [{name: app, $2}]}}}"; }
 add collector "readinessProbe: {httpGet: {path: /$health, port: http}, periodSeconds: 1}"
 add alerts "livenessProbe: {httpGet: {path: /active, port: http}, periodSeconds: 1, failureThreshold: 1}"
-for attempt in $(seq 240); do kubectl -n weather get pods | grep 'alerts.* ago)' && break; sleep 0.5; done
+eventually "kubectl -n weather get pods | grep 'alerts.* ago)'"
