@@ -46,6 +46,11 @@ fn optional(value: Option<&Bytes>) -> Frame {
 }
 
 impl Data {
+    /// The number of keys.
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
     /// The commands that recreate the data.
     pub fn dump(&self) -> Bytes {
         let mut dump = Vec::new();
@@ -97,7 +102,7 @@ impl Data {
 
     fn key_command(&mut self, name: &str, args: &[Bytes]) -> Reply {
         Ok(match (name, args) {
-            ("dbsize", []) => Frame::count(self.0.len()),
+            ("dbsize", []) => Frame::count(self.count()),
             ("del", [_, ..]) => {
                 Frame::count(args.iter().filter_map(|key| self.0.remove(key)).count())
             }

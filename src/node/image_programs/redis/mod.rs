@@ -278,6 +278,10 @@ impl Redis {
             let words = Frame::read(&mut rest).ok()?.into_words();
             self.data.execute(&text(words.first()?), &words[1..]).ok()?;
         }
+        let keys = self.data.count();
+        log(&format!(
+            "* Done loading RDB, keys loaded: {keys}, keys expired: 0."
+        ));
         log("* DB loaded from disk");
         Some(())
     }
