@@ -1,4 +1,6 @@
-# The claim template gives each Pod its own volume.
+# task: create
+# The Service selects app=league, and the claim template gives each Pod its own volume. The probe
+# isn't required, but with it, a Pod is ready only once Redis listens.
 kubectl -n chess apply -f - <<END
 apiVersion: apps/v1
 kind: StatefulSet
@@ -31,17 +33,23 @@ spec:
 END
 kubectl -n chess rollout status statefulset/league --timeout=120s
 
+# task: restart
 # The replacement has the same name, and so the same claim.
 kubectl -n chess exec league-0 -- sh -c "redis-cli set champion $first; redis-cli save"
 kubectl -n chess delete pod league-0
 kubectl -n chess wait pod/league-0 --for=create --timeout=120s
 kubectl -n chess wait pod/league-0 --for=condition=Ready --timeout=120s
 
-# Scaling down removes the Pods, but keeps their claims.
+# task: scale
+# Each server has its own data, so each needs its own champion.
 kubectl -n chess exec league-1 -- sh -c "redis-cli set champion $second; redis-cli save"
 kubectl -n chess exec league-2 -- sh -c "redis-cli set champion $third; redis-cli save"
+
+# Scaling down removes the Pods, but keeps their claims.
 kubectl -n chess scale statefulset/league --replicas=1
-kubectl -n chess wait statefulset/league --for=jsonpath='{.status.replicas}'=1 --timeout=120s
+kubectl -n chess wait --for=delete pod/league-1 pod/league-2 --timeout=120s
 kubectl -n chess get pods,pvc
+
+# The new Pods find those claims by name.
 kubectl -n chess scale statefulset/league --replicas=3
 kubectl -n chess rollout status statefulset/league --timeout=120s
