@@ -1,13 +1,14 @@
-# CoreDNS crashes, and its log says why.
+# task: resolve
+# CoreDNS crashes, and its log names the line of the Corefile that it doesn't understand.
+kubectl -n kube-system get pods -l k8s-app=kube-dns
 kubectl -n kube-system logs -l k8s-app=kube-dns
+
+# Correct the spelling in the ConfigMap. kubectl edit works too.
 kubectl -n kube-system get configmap coredns -o yaml | sed s/foward/forward/ | kubectl replace -f -
 
 # optional: the Pods would also recover after their back-off
 kubectl -n kube-system rollout restart deploy/coredns
 kubectl -n kube-system rollout status deploy/coredns --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n weather exec deploy/collector -- curl -sS -m 2 "$store" && break
-  sleep 0.3
-done
+# Try the name again.
+eventually "kubectl -n weather exec deploy/collector -- curl -sS -m 2 $store"
