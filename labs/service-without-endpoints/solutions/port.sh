@@ -1,11 +1,12 @@
-# No container has a port with the name that the Service asks for. A number always works.
+# task: repair
+# The Pods are ready and match the selector, but the Service's target port is called http.
+kubectl -n harbour get pods --show-labels
 kubectl -n harbour describe service timetable
-port=$(kubectl -n harbour get deploy timetable -o jsonpath='{..ports[0].containerPort}')
-kubectl -n harbour patch service timetable -p "spec: {ports: [{port: 80, targetPort: $port}]}"
-kubectl -n harbour rollout status deploy/timetable --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour && break
-  sleep 0.3
-done
+# The container calls its port web. Use that name, or the port's number.
+kubectl -n harbour get deploy timetable -o yaml | grep -A 3 ports:
+kubectl -n harbour patch service timetable -p 'spec: {ports: [{port: 80, targetPort: web}]}'
+
+# The Service works as soon as kube-proxy has seen the endpoints.
+kubectl -n harbour rollout status deploy/timetable --timeout=120s
+eventually 'kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour'

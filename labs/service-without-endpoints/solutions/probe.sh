@@ -1,12 +1,16 @@
-# The Pods aren't ready, because the probe requests a path that nginx doesn't serve.
+# task: repair
+# The Pods run but aren't ready, so they get no traffic. The events say that their probe gets a 404.
+kubectl -n harbour get pods
 kubectl -n harbour get events --field-selector reason=Unhealthy
-kubectl -n harbour describe configmap timetable
-kubectl -n harbour patch deploy timetable --type=json -p '[{"op": "replace",
-  "path": "/spec/template/spec/containers/0/readinessProbe/httpGet/path", "value": "/healthz"}]'
-kubectl -n harbour rollout status deploy/timetable --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour && break
-  sleep 0.3
-done
+# The probe requests /status, but nginx serves /healthz.
+kubectl -n harbour describe deploy timetable | grep Readiness
+kubectl -n harbour describe configmap timetable
+
+# Correct the path in the Deployment, so that future Pods have it too. kubectl edit also works.
+kubectl -n harbour patch deploy timetable -p 'spec: {template: {spec: {containers: [
+  {name: timetable, readinessProbe: {httpGet: {path: /healthz}}}]}}}'
+
+# The Service works as soon as kube-proxy has seen the endpoints.
+kubectl -n harbour rollout status deploy/timetable --timeout=120s
+eventually 'kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour'

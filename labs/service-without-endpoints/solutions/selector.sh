@@ -1,11 +1,11 @@
-# The Service selects a label that no Pod has.
-kubectl -n harbour get service timetable -o wide
+# task: repair
+# The Service has no endpoints: it selects track=stable, which no Pod has.
+kubectl -n harbour describe service timetable
 kubectl -n harbour get pods --show-labels
-kubectl -n harbour patch service timetable -p 'spec: {selector: {track: live}}'
-kubectl -n harbour rollout status deploy/timetable --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour && break
-  sleep 0.3
-done
+# Correct that label. Without it, the Service would also select the preview.
+kubectl -n harbour patch service timetable -p 'spec: {selector: {track: live}}'
+
+# The Service works as soon as kube-proxy has seen the endpoints.
+kubectl -n harbour rollout status deploy/timetable --timeout=120s
+eventually 'kubectl -n pier exec deploy/kiosk -- curl -sS -m 2 timetable.harbour'
