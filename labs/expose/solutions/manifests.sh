@@ -1,7 +1,9 @@
-# Name the ports. At a terminal, you would use kubectl edit.
+# task: inside
+# Name the ports. kubectl edit works too.
 kubectl -n radio patch deploy player -p "spec: {template: {spec: {containers: [{name: player,
   ports: [{name: web, containerPort: $web}, {name: stats, containerPort: $stats}]}]}}}"
 
+# task: inside, nodes, public
 # Three Services can select the same Pods.
 kubectl -n radio apply -f - <<END
 apiVersion: v1
@@ -32,8 +34,5 @@ END
 kubectl -n radio rollout status deploy/player --timeout=120s
 kubectl -n radio wait --for=jsonpath=.status.loadBalancer.ingress service/public --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl exec deploy/studio -- curl -sS -m 2 player.radio && break
-  sleep 0.3
-done
+# Try it from a Pod.
+eventually 'kubectl exec deploy/studio -- curl -sS -m 2 player.radio'
