@@ -1,17 +1,33 @@
-# A share is the node's Allocatable, minus archive and preview, divided by three.
+# task: shares
+# The scheduler hands out the node's Allocatable, and subtracts what the Pods request.
 kubectl describe node node01
-read -r cores kib < <(kubectl get node node01 -o jsonpath='{.status.allocatable.cpu} {.status.allocatable.memory}{"\n"}')
-taken() { kubectl -n studio get pod archive preview -o jsonpath="{.items[*].spec.containers[*].resources.requests.$1}" | sed 's/Gi/*1024/g; s/[mMi]//g; s/ /+/g'; }
-cpu=$(((cores * 1000 - ($(taken cpu))) / 3))
-memory=$(((${kib%Ki} / 1024 - ($(taken memory))) / 3))
+kubectl -n studio describe pod preview
 
-# Request a little less than that. Recreate removes the old Pods first, which makes room.
+# Take the node's numbers and the archive's from that output, in millicores and MiB.
+cores=$(kubectl get node node01 -o jsonpath='{.status.allocatable.cpu}')
+node_mib=$(kubectl get node node01 -o jsonpath='{.status.allocatable.memory}' |
+  numfmt --from=auto --to-unit=Mi --round=down)
+archive_cpu=$(kubectl -n studio get pod archive -o jsonpath='{.spec..requests.cpu}' | tr -d m)
+archive_mib=$(kubectl -n studio get pod archive -o jsonpath='{.spec..requests.memory}' |
+  numfmt --from=auto --to-unit=Mi)
+
+# preview needs 100m and 100Mi. A share is a third of the rest.
+cpu_share=$(((cores * 1000 - archive_cpu - 100) / 3))
+mib_share=$(((node_mib - archive_mib - 100) / 3))
+
+# task: shares, run
+# Request a little less than that; a limit of the whole node does no harm. Recreate removes the old
+# Pods first, which makes room.
 kubectl -n studio patch deploy render -p "
 spec:
   strategy: {type: Recreate, rollingUpdate: null}
   template:
     spec:
       initContainers: [{name: fetch, resources: {requests: {cpu: 10m, memory: 16Mi}}}]
-      containers: [{name: render, resources: {requests: {cpu: $((cpu - 20))m, memory: ${memory}M}}}]"
+      containers:
+      - name: render
+        resources:
+          requests: {cpu: $((cpu_share - 20))m, memory: ${mib_share}M}
+          limits: {cpu: $cores}"
 kubectl -n studio rollout status deploy/render --timeout=120s
 kubectl -n studio wait pod/preview --for=condition=Ready --timeout=120s
