@@ -1,14 +1,12 @@
+# task: choose
 # `describe` spells out what each policy means. Don't do this with real patients' records.
-kubectl apply -f /root/proposals
+cd /root/proposals
+kubectl apply -f .
 kubectl -n clinic describe networkpolicies
-port=$(kubectl -n clinic get deploy records -o jsonpath='{..ports[?(@.name=="api")].containerPort}')
-right=$(cd /root/proposals; grep -l "port: $port" *.yaml | xargs grep -l 'name: pharmacy' | xargs grep -L -e '- podSelector' | cut -d. -f1)
 
-# Policies add up, so the others have to go.
-for number in $(seq 5 | grep -v "$right"); do kubectl delete -f "/root/proposals/$number.yaml"; done
+# Policies add up, so the wrong ones have to go: first those with too many clients.
+kubectl delete -f $(grep -l '{}' *.yaml) -f $(grep -l -e '- podSelector' *.yaml)
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n pharmacy exec deploy/dispenser -- curl -sSm 2 records.clinic && break
-  sleep 0.3
-done
+# Then the one that opens all ports, and the one that names the Service's port instead of the Pod's.
+kubectl delete -f $(grep -L ports: *.yaml) -f $(grep -l 'port: 80$' *.yaml)
+eventually 'kubectl -n pharmacy exec deploy/dispenser -- curl -sSm 3 records.clinic'

@@ -1,12 +1,16 @@
-# Only one proposal has both selectors in one item, names the namespace and uses the Pod's port.
+# task: choose
+# A policy sees the Pod's port, not the Service's. The Service forwards to the port named `api`.
 kubectl -n clinic describe service records
-grep -A 9 from: /root/proposals/*.yaml
-port=$(kubectl -n clinic get deploy records -o jsonpath='{..ports[?(@.name=="api")].containerPort}')
-right=$(cd /root/proposals; grep -l "port: $port" *.yaml | xargs grep -l 'name: pharmacy' | xargs grep -L -e '- podSelector' | cut -d. -f1)
-kubectl apply -f "/root/proposals/$right.yaml"
+api=$(kubectl -n clinic get deploy records -o jsonpath='{..ports[?(@.name=="api")].containerPort}')
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  kubectl -n pharmacy exec deploy/dispenser -- curl -sSm 2 records.clinic && break
-  sleep 0.3
-done
+# Compare the rules. One opens port 80, and one has no `ports`, which opens them all.
+cd /root/proposals
+grep -A 9 from: *.yaml
+
+# Of the other three, one admits every namespace with `{}`. In another, a dash before `podSelector`
+# makes either selector enough. That leaves $right.yaml.
+proposal=$(grep -l "port: $api" *.yaml | xargs grep -L -e '{}' -e '- podSelector')
+kubectl apply -f $proposal
+
+# The policy takes effect after a moment.
+eventually 'kubectl -n pharmacy exec deploy/dispenser -- curl -sSm 3 records.clinic'
