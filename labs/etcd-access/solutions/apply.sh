@@ -1,5 +1,9 @@
-kubectl delete clusterrolebinding $bot-anything
-cat > /root/rbac.yaml <<END
+# task: rbac
+# A binding without subjects grants nothing.
+kubectl patch clusterrolebinding $bot-anything --type=merge -p '{"subjects": []}'
+
+# A RoleBinding grants a ClusterRole's rights only in its own namespace.
+kubectl apply -f - <<END
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -23,7 +27,14 @@ subjects:
   name: $bot
   namespace: $space
 END
-kubectl apply -f /root/rbac.yaml
-sed -i -e 's|--client-cert-auth=false|--client-cert-auth=true|; s|^    - --snapshot-count=10000|&\n    - --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt|' /etc/kubernetes/manifests/etcd.yaml
-for attempt in $(seq 300); do pgrep -f '^etcd .*--client-cert-auth=true' >/dev/null && break; sleep 0.1; done
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
+
+# task: etcd
+# The CAs for clients can have a file of their own, in a directory that the container mounts.
+cd /etc/kubernetes/pki
+cp etcd/ca.crt etcd/clients.crt
+sed -i 's|--client-cert-auth=false|--client-cert-auth=true\n    - --trusted-ca-file=/etc/kubernetes/pki/etcd/clients.crt|' \
+  /etc/kubernetes/manifests/etcd.yaml
+
+# The kubelet restarts etcd, and the API server reconnects.
+eventually 'pgrep -af "^etcd .*--client-cert-auth=true"'
+eventually 'kubectl get --raw /readyz'
