@@ -1,9 +1,11 @@
+# task: routes, tls
 # Find the certificate that is not for staging, and the port of `tickets`.
-right=$(for name in a b; do openssl x509 -in /root/certs/$name.crt -noout -subject | grep -q staging || echo $name; done)
-port=$(kubectl -n museum get service tickets -o jsonpath='{.spec.ports[0].port}')
+cd /root/certs
+openssl x509 -in a.crt -noout -subject | grep -q staging && pair=b || pair=a
+tickets=$(kubectl -n museum get service tickets -o jsonpath='{.spec.ports[0].port}')
 
 # Both Ingresses use the same Secret.
-kubectl -n museum create secret tls museum --cert="/root/certs/$right.crt" --key="/root/certs/$right.key"
+kubectl -n museum create secret tls museum --cert=$pair.crt --key=$pair.key
 kubectl -n museum apply -f - <<END
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -16,7 +18,7 @@ spec:
     http:
       paths:
       - {path: /, pathType: Prefix, backend: {service: {name: gallery, port: {number: 80}}}}
-      - {path: /$prefix, pathType: Prefix, backend: {service: {name: tickets, port: {number: $port}}}}
+      - {path: /$prefix, pathType: Prefix, backend: {service: {name: tickets, port: {number: $tickets}}}}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -28,11 +30,8 @@ spec:
   - host: tickets.$site
     http:
       paths:
-      - {path: /, pathType: Prefix, backend: {service: {name: tickets, port: {number: $port}}}}
+      - {path: /, pathType: Prefix, backend: {service: {name: tickets, port: {number: $tickets}}}}
 END
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  curl -fsSm 5 --cacert "/root/certs/$right.crt" --resolve '*:30443:192.168.10.160' "https://tickets.$site:30443" && break
-  sleep 0.3
-done
+# The controller needs a moment to load them. It also has a node port.
+eventually 'curl -fsS --cacert $pair.crt --resolve tickets.$site:30443:192.168.10.160 https://tickets.$site:30443'
