@@ -1,8 +1,10 @@
-# Read the paths and the port of `atlas` from the Ingress.
-atlas() { kubectl -n trails get ingress club -o jsonpath="{.spec.rules[0].http.paths[$1].$2}"; }
-prefix=$(atlas 1 path | tr -d /)
-page=$(atlas 2 path | tr -d /)
-port=$(atlas 1 backend.service.port.number)
+# task: https, redirect
+# Read the Ingress. It has the certificate's Secret and three paths: / and /$prefix are prefixes,
+# but /$page is exact. The last two go to port $port of `atlas`.
+kubectl -n trails get ingress club -o yaml
+prefix_path=$(kubectl -n trails get ingress club -o jsonpath='{.spec.rules[0].http.paths[1].path}')
+exact_path=$(kubectl -n trails get ingress club -o jsonpath='{.spec.rules[0].http.paths[2].path}')
+atlas_port=$(kubectl -n trails get service atlas -o jsonpath='{.spec.ports[0].port}')
 
 # Routes without hostnames inherit the listener's. The most specific match wins across routes.
 kubectl -n trails apply -f - <<END
@@ -33,8 +35,8 @@ metadata: {name: atlas}
 spec:
   parentRefs: [{name: club, sectionName: secure}]
   rules:
-  - matches: [{path: {value: /$prefix}}, {path: {type: Exact, value: /$page}}]
-    backendRefs: [{name: atlas, port: $port}]
+  - matches: [{path: {value: $prefix_path}}, {path: {type: Exact, value: $exact_path}}]
+    backendRefs: [{name: atlas, port: $atlas_port}]
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
@@ -45,12 +47,11 @@ spec:
   - backendRefs: [{name: news, port: 80}]
 END
 
-# optional: this only waits until the new address works
-for attempt in $(seq 100); do
-  address=$(kubectl -n trails get service club-nginx -o jsonpath='{..ingress[0].ip}')
-  curl -fsSm 2 --cacert /root/club.crt --resolve "$site:443:$address" "https://$site/" && break
-  sleep 0.3
-done
+# The Gateway gets an address of its own. Test the site there.
+kubectl -n trails wait gateway/club --for=jsonpath='{.status.addresses[0].value}' --timeout=120s
+address=$(kubectl -n trails get gateway club -o jsonpath='{.status.addresses[0].value}')
+eventually 'curl -fsSm 5 --cacert /root/club.crt --resolve $site:443:$address https://$site/'
 
-# Now the Ingress can go.
+# task: retire
+# Delete only the Ingress. The Gateway still needs the Secret and the Services.
 kubectl -n trails delete ingress club
