@@ -1,15 +1,26 @@
-# 503: the Ingress names a port that the Service doesn't have.
-kubectl -n bakery describe ingress bakery
+# task: home
+# The controller answers 503, so it has a rule, but nowhere to send the request.
+curl -H 'Host: bakery.example' node01:30080/
+
+# The Ingress names port 8000, but the Service has port 80.
+kubectl -n bakery describe ingress/bakery service/storefront
 kubectl -n bakery patch ingress bakery --type=json -p '[{"op": "replace",
   "path": "/spec/rules/0/http/paths/0/backend/service/port/number", "value": 80}]'
 
-# Two digits of the ledger's port are swapped. nginx needs a restart to see the change.
+# The controller needs a moment to notice.
+eventually 'curl -fsSm 5 -H "Host: bakery.example" node01:30080/'
+
+# task: order
+# Try the next hop from the Pod that makes it. `orders` answers, but with an error.
+kubectl -n bakery exec deploy/storefront -- curl -sSm 3 orders
+
+# It calls the ledger on port 5894, but that Service has port 5984.
+kubectl -n bakery describe configmap/orders service/ledger
 kubectl -n bakery get configmap orders -o yaml | sed s/ledger:5894/ledger:5984/ | kubectl replace -f -
+
+# nginx reads its configuration only when it starts.
 kubectl -n bakery rollout restart deploy/orders
 kubectl -n bakery rollout status deploy/orders --timeout=120s
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  curl -fsS -m 5 -H 'Host: bakery.example' node01:30080/order && break
-  sleep 0.3
-done
+# Order as a customer would.
+eventually 'curl -fsSm 5 -H "Host: bakery.example" node01:30080/order'

@@ -1,13 +1,22 @@
-# 404: no controller serves the Ingress's class.
+# task: home
+# The controller answers 404, so it knows no rule for this host.
+curl -H 'Host: bakery.example' node01:30080/
+
+# It serves only the Ingresses of its own class, and this one names a class that doesn't exist.
 kubectl -n bakery get ingress,ingressclass
 kubectl -n bakery patch ingress bakery -p 'spec: {ingressClassName: nginx}'
 
-# 502: the Service orders has no endpoints.
-kubectl -n bakery get endpointslices
+# The controller needs a moment to notice.
+eventually 'curl -fsSm 5 -H "Host: bakery.example" node01:30080/'
+
+# task: order
+# Try the next hop from the Pod that makes it. It can't connect to `orders`.
+kubectl -n bakery exec deploy/storefront -- curl -sSm 3 orders
+
+# That Service has no endpoints, because its selector doesn't match the Pod's label.
+kubectl -n bakery get endpointslices,services -o wide
+kubectl -n bakery get pods --show-labels
 kubectl -n bakery patch service orders -p 'spec: {selector: {app: orders}}'
 
-# optional: this only waits until it works
-for attempt in $(seq 100); do
-  curl -fsS -m 5 -H 'Host: bakery.example' node01:30080/order && break
-  sleep 0.3
-done
+# Order as a customer would.
+eventually 'curl -fsSm 5 -H "Host: bakery.example" node01:30080/order'
