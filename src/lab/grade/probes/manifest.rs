@@ -3,7 +3,7 @@
 use lab_format::{Cluster, Table};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::flags;
 use crate::{
@@ -31,9 +31,13 @@ pub struct ManifestProbe {
     #[serde(default)]
     flags: Vec<String>,
     /// It must be equivalent to what it was before the lab's faults. Formatting and order don't
-    /// matter.
+    /// matter, and a path in a flag counts as the file on the node that it leads to.
     #[serde(default)]
     unchanged: bool,
+    /// What `unchanged` ignores: flags such as `--etcd-servers`, and fields of any depth such as
+    /// `mountPath`. Check their effect instead.
+    #[serde(default)]
+    except: Vec<String>,
 }
 
 impl Probe for ManifestProbe {
@@ -53,6 +57,10 @@ impl Probe for ManifestProbe {
             let message = "`volume` and `host_path` must be used together";
             table.error("", "lab::manifest", message, "expected both or neither");
         }
+        if !self.except.is_empty() && !self.unchanged {
+            let (message, label) = ("`except` requires `unchanged`", "expected unchanged = true");
+            table.error("except", "lab::manifest", message, label);
+        }
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
@@ -70,7 +78,7 @@ impl Probe for ManifestProbe {
             }
         }
         if self.unchanged {
-            is_unchanged(context, &location, &pod)?;
+            is_unchanged(context, &location, &pod, &self.except)?;
         }
         let command = command(&pod);
         if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&command, flag)) {
@@ -98,12 +106,17 @@ pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
         .collect()
 }
 
-fn is_unchanged(context: &ProbeContext<'_>, location: &str, pod: &Value) -> Result<()> {
+fn is_unchanged(
+    context: &ProbeContext<'_>,
+    location: &str,
+    pod: &Value,
+    except: &[String],
+) -> Result<()> {
     let Some(before) = context.baseline.manifests.get(location) else {
         let reason = "it did not exist when the lab started";
         return Err(Outcome::grader_error(location, reason));
     };
-    match difference(before, pod, "") {
+    match difference(&meaning(before, except), &meaning(pod, except), "") {
         None => Ok(()),
         Some(difference) => Err(Outcome::failed(
             location,
@@ -113,8 +126,71 @@ fn is_unchanged(context: &ProbeContext<'_>, location: &str, pod: &Value) -> Resu
     }
 }
 
-/// The first place where two objects differ, in words. Flags may come in any order, and
-/// volumes, mounts and variables, too.
+/// The Pod in one spelling, without `except`. The first container's flags become top-level keys.
+fn meaning(pod: &Value, except: &[String]) -> Value {
+    let (mut flags, mut rest) = (Map::new(), Vec::new());
+    let mut words = command(pod).into_iter().peekable();
+    while let Some(word) = words.next() {
+        let Some((name, inline)) = go::flag::split(word) else {
+            rest.push(word);
+            continue;
+        };
+        let value = inline.or_else(|| words.next_if(|next| !next.starts_with('-')));
+        let value = flag_value(pod, value.unwrap_or("true"));
+        flags.insert(format!("--{name}"), value.into());
+    }
+    let mut plain = pod.clone();
+    if let Some(Value::Object(container)) = plain.pointer_mut("/spec/containers/0") {
+        container.remove("args");
+        container.insert("command".into(), rest.into());
+    }
+    if let Value::Object(plain) = &mut plain {
+        plain.extend(flags);
+    }
+    tidy(&mut plain, except);
+    plain
+}
+
+/// Sorts a list of URLs, and follows a path to the node.
+fn flag_value(pod: &Value, value: &str) -> String {
+    if value.starts_with('/') {
+        let path = clean(value);
+        return mounted_at(pod, &path)
+            .map_or_else(|| format!("{path}, which isn't mounted"), |at| clean(&at));
+    }
+    let mut items: Vec<&str> = value.split(',').collect();
+    if items.iter().all(|item| item.contains("://")) {
+        items.sort_unstable();
+    }
+    items.join(",")
+}
+
+/// Removes the keys in `except`, and cleans the paths of volumes and mounts.
+fn tidy(value: &mut Value, except: &[String]) {
+    for pointer in ["/mountPath", "/hostPath/path"] {
+        if let Some(Value::String(path)) = value.pointer_mut(pointer) {
+            *path = clean(path);
+        }
+    }
+    match value {
+        Value::Object(map) => {
+            map.retain(|key, _| !except.contains(key));
+            map.values_mut().for_each(|inner| tidy(inner, except));
+        }
+        Value::Array(list) => list.iter_mut().for_each(|inner| tidy(inner, except)),
+        _ => {}
+    }
+}
+
+/// A path without `.` and needless slashes. `..` stays, because links decide where it leads.
+fn clean(path: &str) -> String {
+    let names = path.split('/').filter(|name| !matches!(*name, "" | "."));
+    let root = if path.starts_with('/') { "/" } else { "" };
+    format!("{root}{}", Vec::from_iter(names).join("/"))
+}
+
+/// The first place where two objects differ, in words. Volumes, mounts and variables may come in
+/// any order.
 fn difference(before: &Value, now: &Value, path: &str) -> Option<String> {
     let at = |key: &str| match path {
         "" => key.to_owned(),
@@ -303,6 +379,40 @@ mod tests {
             ),
         ] {
             assert_eq!(difference(&before, &now, "").as_deref(), found, "{now}");
+        }
+    }
+
+    #[test]
+    fn only_the_meaning_of_flags_and_paths_counts() {
+        let pod = |row: &str| {
+            let words: Vec<&str> = row.split(' ').collect();
+            json!({"spec": {
+                "volumes": [{"name": "v", "hostPath": {"path": words[0]}}],
+                "containers": [{
+                    "volumeMounts": [{"name": "v", "mountPath": words[1]}],
+                    "command": ["etcd"],
+                    "args": words[2..],
+                }],
+            }})
+        };
+        let before = pod("/h /m --d=/m/x --u=s://a,s://b --on=true");
+        for (now, except, same) in [
+            ("/h/ //m/. --on --u s://b,s://a --d=/m//x/", "", true),
+            ("/h /m --d=/y --d=/m/x --u=s://a,s://b --on", "", true),
+            ("/h /m --d=/m/x --d=/y --u=s://a,s://b --on", "", false),
+            ("/h /m --d=/h/x --u=s://a,s://b --on", "", false),
+            ("/g /m --d=/m/x --u=s://a,s://b --on", "", false),
+            ("/h /m --d=/m/x --u=s://c --on", "", false),
+            ("/h /m --d=/m/x --u=s://c --on", "--u", true),
+            ("/h /m --d=/m/x --u=s://c", "--u", false),
+            ("/h /n --d=/n/x --u=s://a,s://b --on", "", false),
+            ("/h /n --d=/n/x --u=s://a,s://b --on", "mountPath", true),
+            ("/h /n --d=/m/x --u=s://a,s://b --on", "mountPath", false),
+        ] {
+            let plain = |pod| meaning(pod, &[except.to_owned()]);
+            let changed = pod(now);
+            let found = difference(&plain(&before), &plain(&changed), "");
+            assert_eq!(found.is_none(), same, "{now}: {found:?}");
         }
     }
 
