@@ -1,10 +1,16 @@
-# Its last words, and the CA that it trusts for etcd.
+# task: repair
+# kubectl is no help, so ask the runtime for the API server's last words.
 crictl ps -a --name kube-apiserver
-crictl logs $(crictl ps -a --name kube-apiserver -q | head -1) 2>&1 | tail -3
+crictl logs --tail 3 $(crictl ps -a --name kube-apiserver -q | head -1)
+
+# Compare the CA that it trusts with the one that signed etcd's certificate.
 grep -e --etcd-cafile /etc/kubernetes/manifests/kube-apiserver.yaml
 openssl x509 -noout -issuer -in /etc/kubernetes/pki/etcd/server.crt
 
-# The CA that signed etcd's certificate.
+# etcd has a CA of its own.
 sed -i 's|--etcd-cafile=.*|--etcd-cafile=/etc/kubernetes/pki/etcd/ca.crt|' /etc/kubernetes/manifests/kube-apiserver.yaml
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
-kubectl get configmaps
+
+# task: serve
+# The kubelet notices the changed file and starts a new Pod.
+eventually 'kubectl get --raw /readyz'
+kubectl get configmap $treasure

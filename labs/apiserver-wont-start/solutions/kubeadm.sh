@@ -1,17 +1,23 @@
-# All flags are right, but etcd rejects the client.
+# task: repair
+# All flags are right, but etcd's log says that it rejects the client.
 grep -e --etcd- /etc/kubernetes/manifests/kube-apiserver.yaml
-crictl logs $(crictl ps --name '^etcd$' -q) 2>&1 | grep -i certificate | tail -1
+crictl logs --tail 3 $(crictl ps --name etcd -q)
 
-# It wasn't signed by the CA on this node, although the issuer has the same name.
-openssl verify -CAfile /etc/kubernetes/pki/etcd/ca.crt /etc/kubernetes/pki/apiserver-etcd-client.crt || kubeadm certs renew apiserver-etcd-client
+# This fails: the certificate's issuer has the name of etcd's CA, but is another one.
+# optional: it only shows the fault
+openssl verify -CAfile /etc/kubernetes/pki/etcd/ca.crt /etc/kubernetes/pki/apiserver-etcd-client.crt || true
 
-# Restart the API server with the new certificate.
+# Have the CA on this node sign a new one.
+kubeadm certs renew apiserver-etcd-client
+
+# task: serve
+# Move the manifest away and back, to restart the API server with the new certificate.
 # optional: the kubelet retries by itself, some time later
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
-sleep 1
-for attempt in $(seq 300); do pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
-
-# Move them back.
+sleep 2
+eventually '! pgrep -x kube-apiserver'
 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
-kubectl get configmaps
+
+# Wait until it is ready.
+eventually 'kubectl get --raw /readyz'
+kubectl get configmap $treasure

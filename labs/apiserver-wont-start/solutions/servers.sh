@@ -1,11 +1,16 @@
-# Its last words, and where it looks for etcd.
+# task: repair
+# kubectl is no help, so ask the runtime for the API server's last words.
 crictl ps -a --name kube-apiserver
-crictl logs $(crictl ps -a --name kube-apiserver -q | head -1) 2>&1 | tail -3
+crictl logs --tail 3 $(crictl ps -a --name kube-apiserver -q | head -1)
+
+# Compare where it looks for etcd with where etcd listens.
 grep -e --etcd-servers /etc/kubernetes/manifests/kube-apiserver.yaml
 grep -e --listen-client-urls /etc/kubernetes/manifests/etcd.yaml
 
-# Use the scheme, address and port of one of etcd's client URLs. To the kubelet, a changed
-# file is a new Pod, which it starts without a back-off.
+# etcd serves its clients on port 2379; 2380 is for its peers.
 sed -i 's|--etcd-servers=.*|--etcd-servers=https://127.0.0.1:2379|' /etc/kubernetes/manifests/kube-apiserver.yaml
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
-kubectl get configmaps
+
+# task: serve
+# The kubelet notices the changed file and starts a new Pod.
+eventually 'kubectl get --raw /readyz'
+kubectl get configmap $treasure
