@@ -1,9 +1,14 @@
-# Set the address it listens on, and the one it publishes.
-url=http://192.168.10.171:$port
-nohup etcd --name "$name" --data-dir /var/lib/etcd \
-  --listen-client-urls $url --advertise-client-urls $url >/var/log/etcd.log 2>&1 </dev/null &
+# task: serve, advertise
+# Set the member's name, the address that it listens on, and the one that it publishes.
+# nohup and & keep it running in the background.
+nohup etcd --name $name --data-dir /var/lib/etcd \
+  --listen-client-urls http://192.168.10.171:$port \
+  --advertise-client-urls http://192.168.10.171:$port >/var/log/etcd.log 2>&1 &
 
-# It is ready when it answers.
-for attempt in $(seq 100); do etcdctl --endpoints=$url endpoint health && break; sleep 0.1; done
-etcdctl --endpoints=$url member list -w table
-etcdctl --endpoints=$url put "$key" "$value"
+# It is ready when it answers. The member list shows what it publishes.
+eventually 'etcdctl --endpoints=http://192.168.10.171:$port endpoint health'
+etcdctl --endpoints=http://192.168.10.171:$port member list -w table
+
+# task: write
+# Without --endpoints, etcdctl would try 127.0.0.1:2379.
+etcdctl --endpoints=http://192.168.10.171:$port put $key $value

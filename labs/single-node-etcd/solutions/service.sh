@@ -1,3 +1,4 @@
+# task: serve, advertise
 # Every etcd flag can also be an environment variable.
 cat > /etc/default/etcd <<END
 ETCD_NAME=$name
@@ -23,4 +24,6 @@ END
 systemctl enable --now etcd
 systemctl status etcd --no-pager
 
+# task: write
+# With Type=notify, systemctl returns when etcd is ready.
 etcdctl --endpoints=http://192.168.10.171:$port put "$key" "$value"

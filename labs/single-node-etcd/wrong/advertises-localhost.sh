@@ -1,5 +1,5 @@
 # Advertises localhost, so every client looks for etcd on its own machine.
 nohup etcd --name "$name" --data-dir /var/lib/etcd --listen-client-urls http://0.0.0.0:$port \
   --advertise-client-urls http://127.0.0.1:$port >/var/log/etcd.log 2>&1 </dev/null &
-for attempt in $(seq 100); do etcdctl --endpoints=http://192.168.10.171:$port endpoint health && break; sleep 0.1; done
+eventually 'etcdctl --endpoints=http://192.168.10.171:$port endpoint health'
 etcdctl --endpoints=http://192.168.10.171:$port put "$key" "$value"
