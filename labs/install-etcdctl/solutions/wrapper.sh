@@ -1,0 +1,17 @@
+# task: install
+# Keep the release in a directory of its own.
+wget https://github.com/etcd-io/etcd/releases/download/v3.5.16/etcd-v3.5.16-linux-amd64.tar.gz
+tar xf etcd-v3.5.16-linux-amd64.tar.gz
+mkdir -p /opt/etcd
+mv etcd-v3.5.16-linux-amd64/etcdctl /opt/etcd/
+
+# A script in the PATH calls it, and can set defaults.
+cat > /usr/local/bin/etcdctl <<'END'
+#!/bin/sh
+ETCDCTL_API=3 exec /opt/etcd/etcdctl "$@"
+END
+chmod 755 /usr/local/bin/etcdctl
+
+# task: version
+# It prints two lines: its own version and that of the API.
+etcdctl version > /root/version.txt
