@@ -1,4 +1,5 @@
-# Write the configuration. Anyone who can read the key can read the Secrets.
+# task: configure
+# The API server writes with the first provider, and reads with any. `identity` reads plain values.
 mkdir -p /etc/kubernetes/enc
 cat > /etc/kubernetes/enc/enc.yaml <<END
 apiVersion: apiserver.config.k8s.io/v1
@@ -13,18 +14,24 @@ resources:
               secret: $(head -c 32 /dev/urandom | base64)
       - identity: {}
 END
+
+# Anyone who can read the key can read the Secrets.
 chmod 600 /etc/kubernetes/enc/enc.yaml
 
-# Add the flag, the mount and the volume. The kubelet restarts the Pod.
+# Add the flag to the manifest, and a mount and a volume so that the container sees the file.
+# An editor does as well as sed.
 sed -i -e 's|^    - --advertise-address=|    - --encryption-provider-config=/etc/kubernetes/enc/enc.yaml\n&|' \
   -e 's|^    volumeMounts:$|&\n    - mountPath: /etc/kubernetes/enc\n      name: enc\n      readOnly: true|' \
   -e 's|^  volumes:$|&\n  - hostPath:\n      path: /etc/kubernetes/enc\n      type: DirectoryOrCreate\n    name: enc|' \
   /etc/kubernetes/manifests/kube-apiserver.yaml
-for attempt in $(seq 300); do pgrep -f '^kube-apiserver .*--encryption-provider-config=' >/dev/null && break; sleep 0.1; done
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
 
-# Create a new Secret, then rewrite the old ones.
+# The kubelet restarts the Pod. The old API server would still store the Secret as plain text.
+eventually 'pgrep -f "^kube-apiserver .*--encryption-provider-config"'
+eventually 'kubectl get --raw /readyz'
 kubectl -n $space create secret generic fresh --from-literal=a=b
+
+# task: rewrite
+# A Secret is encrypted when it is written, so write all of them again.
 kubectl get secrets --all-namespaces -o json | kubectl replace -f -
 
 # It is no longer readable in etcd.

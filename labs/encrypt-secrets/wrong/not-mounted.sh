@@ -15,7 +15,6 @@ resources:
       - identity: {}
 END
 chmod 600 /etc/kubernetes/enc/enc.yaml
-old=$(pgrep -x kube-apiserver)
+pid=$(pgrep -x kube-apiserver)
 sed -i 's|^    - --advertise-address=|    - --encryption-provider-config=/etc/kubernetes/enc/enc.yaml\n&|' /etc/kubernetes/manifests/kube-apiserver.yaml
-for attempt in $(seq 300); do new=$(pgrep -x kube-apiserver); [ "$new" != "$old" ] && break; sleep 0.1; done
-kubectl -n $space create secret generic fresh --from-literal=a=b
+eventually '! kill -0 $pid'
