@@ -52,6 +52,12 @@ pub struct Keyspace {
 impl Keyspace {
     /// The current value of a key of interest; `None` if it doesn't exist.
     pub fn value(&self, key: &str) -> Option<&Bytes> {
+        let is_deleted = matches!(self.changes(key).last(), Some((_, Change::Deleted)));
+        self.last_value(key).filter(|_| !is_deleted)
+    }
+
+    /// The last value of a key of interest, even if the key has been deleted since.
+    pub fn last_value(&self, key: &str) -> Option<&Bytes> {
         self.values.get(key.as_bytes())
     }
 
@@ -137,10 +143,36 @@ impl Keyspace {
             .entry(record.key.clone())
             .or_default()
             .push((main, change));
-        match change {
-            Change::Deleted => self.values.remove(&record.key),
-            _ => self.values.insert(record.key, record.value),
-        };
+        if change != Change::Deleted {
+            self.values.insert(record.key, record.value);
+        }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deleted_key_keeps_its_last_value() {
+        let mut keyspace = Keyspace::default();
+        for (main, mark, written, current, last) in [
+            (2_u64, "", "a", Some("a"), "a"),
+            (3, "", "b", Some("b"), "b"),
+            (4, "t", "", None, "b"),
+            (5, "", "c", Some("c"), "c"),
+        ] {
+            let revision = [&main.to_be_bytes()[..], b"_", &[0; 8], mark.as_bytes()].concat();
+            let record = KeyValue {
+                key: "key".into(),
+                value: written.into(),
+                ..KeyValue::default()
+            };
+            let added = keyspace.add(&revision, &record.encode_to_vec(), &["key".into()]);
+            assert_eq!(added, Ok(()));
+            assert_eq!(keyspace.value("key"), current.map(Bytes::from).as_ref());
+            assert_eq!(keyspace.last_value("key"), Some(&Bytes::from(last)));
+        }
     }
 }

@@ -165,10 +165,14 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
                 return Err(Outcome::failed(node.location(path), found, EXPECTED));
             }
         };
-        let wal = Path::new(path).join("member/wal");
+        let wal = format!("{}/member/wal", path.trim_end_matches('/'));
+        if matches!(node.entry(&wal)?, Entry::Missing) {
+            let found = format!("its log, {wal}, is missing");
+            return Err(Outcome::failed(node.location(path), found, EXPECTED));
+        }
         let read = node
             .sandbox
-            .node_path(node.name, &wal)
+            .node_path(node.name, Path::new(&wal))
             .map_err(|error| format!("it has no log: {error}"))
             .and_then(|wal| member::read(file, &wal, interest));
         match read {

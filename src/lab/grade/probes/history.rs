@@ -4,7 +4,7 @@ use lab_format::{Cluster, Table};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{data_dir, snapshot};
+use super::{data_dir, field::Fields, snapshot};
 use crate::{
     keyspace::{Change, Keyspace},
     node::Entry,
@@ -13,7 +13,8 @@ use crate::{
     words::stored_at,
 };
 
-/// Checks the order of events, using etcd's revisions.
+/// Checks the order of events, using etcd's revisions. `field`, `fields` and `image` are about the
+/// object of the first `create`, as it was last stored in the first path that shows the order.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct HistoryProbe {
     /// Paths of data directories or snapshots. One of them must show the order.
@@ -22,6 +23,33 @@ pub struct HistoryProbe {
     within: Vec<String>,
     /// Events that must have happened in this order. Others may come in between.
     order: Vec<Event>,
+    #[serde(flatten)]
+    fields: Fields,
+}
+
+impl HistoryProbe {
+    /// The key that the fields are about.
+    fn created(&self) -> Option<&str> {
+        self.order.iter().find_map(|event| match event {
+            Event::Create(key) => Some(key.as_str()),
+            _ => None,
+        })
+    }
+
+    fn check_fields(&self, location: &str, keyspace: &Keyspace) -> Result {
+        let Some(key) = self.created().filter(|_| !self.fields.is_empty()) else {
+            return Ok(Outcome::passed(""));
+        };
+        let stored = keyspace.last_value(key);
+        let Some(object) = stored.and_then(|stored| serde_json::from_slice(stored).ok()) else {
+            let reason = format!("{} is not stored as JSON", stored_at(key));
+            return Err(Outcome::error(location, reason));
+        };
+        let location = format!("{} in {location}", stored_at(key));
+        self.fields
+            .check(&location, &object, "")
+            .map(Outcome::passed)
+    }
 }
 
 /// An event in the history of the keyspace.
@@ -49,6 +77,11 @@ impl Probe for HistoryProbe {
         for path in &self.within {
             table.require_absolute(Self::KEY, path);
         }
+        self.fields.validate(table, "");
+        if !self.fields.is_empty() && self.created().is_none() {
+            let message = "there is no object whose fields could be checked";
+            table.error("order", "lab::event", message, "expected a `create`");
+        }
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
@@ -61,7 +94,7 @@ impl Probe for HistoryProbe {
         let mut last = None;
         for path in &self.within {
             match check_database_file(context, self, path, &interest) {
-                Ok(outcome) => return Ok(outcome),
+                Ok(keyspace) => return self.check_fields(&context.node.location(path), &keyspace),
                 // A path that could not be checked takes precedence over failures at the others.
                 Err(outcome) => match (&last, &outcome) {
                     (Some(Outcome::Error { .. }), _) => {}
@@ -73,12 +106,13 @@ impl Probe for HistoryProbe {
     }
 }
 
+/// The keyspace at `path`, if it shows the order.
 fn check_database_file(
     context: &ProbeContext<'_>,
     probe: &HistoryProbe,
     path: &str,
     interest: &[String],
-) -> Result {
+) -> Result<Keyspace> {
     let location = context.node.location(path);
     let expected = "the history of this cluster";
     let keyspace = match context.node.entry(path)? {
@@ -125,7 +159,7 @@ fn check_database_file(
             }
         };
     }
-    Ok(Outcome::passed(""))
+    Ok(keyspace)
 }
 
 /// The revision after `after` at which `change` happened to `key`. `previous` says `after` in words.

@@ -208,10 +208,10 @@ pub fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
             };
             // Tables tell the hash in base 16, JSON and fields in base 10.
             if !has(&format!("{hash:x}")) && !has(&hash.to_string()) {
-                return Some(format!("no mention of the hash {hash:x}"));
+                return Some("no mention of this snapshot's hash".into());
             }
             return (!has(&revision.to_string()))
-                .then(|| format!("no mention of the revision {revision}"));
+                .then(|| "no mention of this snapshot's revision".into());
         }
         Expected::Lines(all) => return lines_mismatch(all, answer),
         Expected::Deployment { is_pod } => {
