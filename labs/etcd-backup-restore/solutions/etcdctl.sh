@@ -33,17 +33,16 @@ sudo ETCDCTL_API=3 etcdctl snapshot restore /opt/etcd-backup.db --data-dir=/var/
 sudo sed -i '/hostPath/{n;s|path: /var/lib/etcd$|path: /var/lib/etcd-restore|}' /etc/kubernetes/manifests/etcd.yaml
 
 # The kubelet restarts etcd, and the API server reconnects.
-for attempt in $(seq 60); do kubectl get deploy before >/dev/null 2>&1 && break; sleep 0.5; done
-kubectl get deploy before
+eventually 'kubectl get deploy before'
 
 # Lists may still show the old state: the API server answers them from a cache that waits
 # for revisions the restored etcd hasn't reached yet. After a restart, it reads etcd again.
 kubectl get deploy
 # optional: the checks look at single objects, which are read from etcd
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
-for attempt in $(seq 300); do pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
+eventually '! pgrep -x kube-apiserver'
 
 # Move it back.
 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
+eventually 'kubectl get --raw /readyz'
 kubectl get deploy
