@@ -1,17 +1,28 @@
-# The Pod's name ends with the node's name.
-kubectl -n kube-system get pods
+# etcd's Pod is named after its node, and sees the certificates at the same paths as the node.
+etcdctl="kubectl -n kube-system exec etcd-controlplane -- etcdctl
+  --endpoints=https://127.0.0.1:2379
+  --cacert=/etc/kubernetes/pki/etcd/ca.crt
+  --cert=/etc/kubernetes/pki/etcd/server.crt
+  --key=/etc/kubernetes/pki/etcd/server.key"
 
-# Which members are there?
-kubectl -n kube-system exec etcd-controlplane -- etcdctl member list --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key | tee /root/members
-kubectl -n kube-system exec etcd-controlplane -- etcdctl endpoint status --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key | tee /root/status
-echo "version: $(cut -d, -f3 /root/status)" > /root/answers.txt
-echo "id: $(cut -d, -f1 /root/members)" >> /root/answers.txt
-echo "peers: $(cut -d, -f4 /root/members)" >> /root/answers.txt
-echo "leader: $(grep ', true, false, ' /root/status | cut -d, -f2)" >> /root/answers.txt
-echo "size: $(grep -oE '[0-9.]+ [kMG]B' /root/status | head -1)" >> /root/answers.txt
-cat /root/answers.txt
+# task: look
+# The columns are the ID, status, name, peer URL and client URL.
+$etcdctl member list | tee /tmp/members
 
-# Save the snapshot in a directory that the node shares with the container.
+# The columns begin with the endpoint, ID, version and size; `-w table` adds headings.
+$etcdctl endpoint status | tee /tmp/status
+
+# Copy the values into the file. The only member of a cluster is also its leader.
+cat > /root/answers.txt <<END
+version: $(cut -d, -f3 /tmp/status)
+id: $(cut -d, -f1 /tmp/members)
+peers: $(cut -d, -f4 /tmp/members)
+leader: $(cut -d, -f3 /tmp/members)
+size: $(cut -d, -f4 /tmp/status)
+END
+
+# task: snapshot
+# Only files in a mounted directory reach the node. The data directory is one.
 grep -A3 -E 'volumeMounts|hostPath' /etc/kubernetes/manifests/etcd.yaml
-kubectl -n kube-system exec etcd-controlplane -- etcdctl snapshot save /var/lib/etcd/$file.db --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key
+$etcdctl snapshot save /var/lib/etcd/$file.db
 ls -l /var/lib/etcd
