@@ -1,27 +1,41 @@
-# A Pod in kube-system whose name ends with a node's name is a static Pod.
-kubectl get pods -n kube-system -o wide
+# Any certificate from etcd's CA lets you ask any member. By default, etcdctl asks the local one.
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
+  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt \
+  ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key
 
-# The certificates of this node's member work for all members.
-flag() { ssh -n $2 sed -n "'s|^ *- --$1=||p'" /etc/kubernetes/manifests/etcd.yaml; }
-etcdctl() { command etcdctl --cacert=$(flag trusted-ca-file $(hostname)) --cert=$(flag cert-file $(hostname)) --key=$(flag key-file $(hostname)) "$@"; }
-etcdctl member list -w table
-etcdctl endpoint status --cluster -w table
+# task: who
+# The columns are the ID, status, name, peer URL and client URL.
+etcdctl member list | tee /tmp/members
 
-# Ask for the leader instead of trusting a file.
+# Ask for the leader instead of trusting a saved table. Its row says `true` for IS LEADER.
+etcdctl endpoint status --cluster | tee /tmp/status
+
+# Copy the values into the file.
 cat > /root/cluster.txt <<END
-endpoints: $(etcdctl member list | cut -d, -f5 | paste -sd,)
-members: $(etcdctl member list | cut -d, -f1 | paste -sd,)
-leader: $(etcdctl endpoint status --cluster | grep ', true, false, ' | cut -d, -f1)
+endpoints: $(cut -d, -f5 /tmp/members | paste -sd,)
+members: $(cut -d, -f1 /tmp/members | paste -sd,)
+leader: $(grep true /tmp/status | cut -d, -f1)
 END
-cat /root/cluster.txt
 
-# That node's manifest describes its member.
-ssh $where 'cat > /root/member.txt' <<END
+# task: how, tls
+# A Pod whose name ends with its node's name is a static Pod, and there is one on $where.
+kubectl -n kube-system get pods -l component=etcd -o wide
+
+# Each member has its own flags. Only the manifest in the kubelet's directory on its node counts.
+ssh -n $where cat /etc/kubernetes/manifests/etcd.yaml | grep -E -e '- --|[pP]ath:' | tee /tmp/flags
+
+# task: how
+# The member itself knows its version. The data directory has the same path on the node as in the Pod.
+ssh $where 'cat >> /root/member.txt' <<END
 deployment: static pod
 version: $(etcdctl --endpoints=https://$where:2379 endpoint status | cut -d, -f3)
-data_dir: $(flag data-dir $where)
-cert: $(flag cert-file $where)
-key: $(flag key-file $where)
-ca: $(flag trusted-ca-file $where)
+data_dir: $(grep -e --data-dir /tmp/flags | cut -d= -f2)
 END
-ssh -n $where cat /root/member.txt
+
+# task: tls
+# The flags without `peer` in their names are those for clients.
+ssh $where 'cat >> /root/member.txt' <<END
+cert: $(grep -e --cert-file /tmp/flags | cut -d= -f2)
+key: $(grep -e --key-file /tmp/flags | cut -d= -f2)
+ca: $(grep -e --trusted-ca-file /tmp/flags | cut -d= -f2)
+END

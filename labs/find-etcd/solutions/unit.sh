@@ -1,25 +1,42 @@
-# That node has a member but no etcd Pod, so it is a service.
-kubectl get pods -n kube-system -o wide
-ssh -n $where systemctl cat etcd
+# Any certificate from etcd's CA lets you ask any member. By default, etcdctl asks the local one.
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
+  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt \
+  ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key
 
-# One certificate and key work for all members.
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key
+# task: who
+# The columns are the ID, status, name, peer URL and client URL.
+etcdctl member list | tee /tmp/members
+
+# Ask for the leader instead of trusting a saved table. Its row says `true` for IS LEADER.
+etcdctl endpoint status --cluster | tee /tmp/status
+
+# Copy the values into the file.
 cat > /root/cluster.txt <<END
-endpoints: $(etcdctl member list | cut -d, -f5 | paste -sd,)
-members: $(etcdctl member list | cut -d, -f1 | paste -sd,)
-leader: $(etcdctl endpoint status --cluster | grep ', true, false, ' | cut -d, -f1)
+endpoints: $(cut -d, -f5 /tmp/members | paste -sd,)
+members: $(cut -d, -f1 /tmp/members | paste -sd,)
+leader: $(grep true /tmp/status | cut -d, -f1)
 END
-cat /root/cluster.txt
 
-# The unit has the flags.
-flag() { ssh -n $where systemctl cat etcd | sed -n "s/.* --$1=\\([^ ]*\\).*/\\1/p"; }
-ssh $where 'cat > /root/member.txt' <<END
-deployment: $(ssh -n $where systemctl is-active --quiet etcd && echo service || echo static pod)
-version: $(ETCDCTL_ENDPOINTS=https://$where:2379 etcdctl endpoint status | cut -d, -f3)
-data_dir: $(flag data-dir)
-cert: $(flag cert-file)
-key: $(flag key-file)
-ca: $(flag trusted-ca-file)
+# task: how, tls
+# There is a member on $where but no etcd Pod, so look for a service.
+kubectl -n kube-system get pods -l component=etcd -o wide
+ssh -n $where systemctl status etcd --no-pager
+
+# Each member has its own flags. This one's are in its unit; show them one per line.
+ssh -n $where systemctl cat etcd | tr ' ' '\n' | grep -e ^-- | tee /tmp/flags
+
+# task: how
+# The member itself knows its version. A service uses the paths of its node.
+ssh $where 'cat >> /root/member.txt' <<END
+deployment: service
+version: $(etcdctl --endpoints=https://$where:2379 endpoint status | cut -d, -f3)
+data_dir: $(grep -e --data-dir /tmp/flags | cut -d= -f2)
 END
-ssh -n $where cat /root/member.txt
+
+# task: tls
+# The flags without `peer` in their names are those for clients.
+ssh $where 'cat >> /root/member.txt' <<END
+cert: $(grep -e --cert-file /tmp/flags | cut -d= -f2)
+key: $(grep -e --key-file /tmp/flags | cut -d= -f2)
+ca: $(grep -e --trusted-ca-file /tmp/flags | cut -d= -f2)
+END
