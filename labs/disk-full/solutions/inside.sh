@@ -7,4 +7,6 @@ rev=$(etcdctl get / -w json | grep -o '"revision":[0-9]*' | cut -d: -f2)
 etcdctl compaction --physical $rev
 etcdctl --command-timeout=60s defrag --cluster
 etcdctl alarm disarm
-kubectl create deployment $app-again --image=nginx
+
+# This is the full name of the image `nginx`.
+kubectl create deployment $app-again --image=docker.io/library/nginx:latest
