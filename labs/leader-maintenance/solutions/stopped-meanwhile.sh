@@ -7,13 +7,13 @@ END
 
 # Move the manifest away to stop the member.
 ssh -n "$leader" mv /etc/kubernetes/manifests/etcd.yaml /root/etcd.yaml
-for attempt in $(seq 300); do ssh -n "$leader" pgrep -x etcd >/dev/null || break; sleep 0.1; done
+eventually '! ssh -n $leader pgrep -x etcd'
 ssh -n "$leader" "sed -i 's|--snapshot-count=.*|--snapshot-count=$count|' /root/etcd.yaml"
 ssh -n "$leader" mv /root/etcd.yaml /etc/kubernetes/manifests/etcd.yaml
 
 # Wait until all three are back.
-for attempt in $(seq 40); do
-  [ "$(etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
-    --key=/etc/kubernetes/pki/etcd/server.key endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
+export ETCDCTL_ENDPOINTS=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+eventually 'etcdctl endpoint health'

@@ -8,3 +8,5 @@ for attempt in $(seq 300); do
   [ "$(etcd endpoint health 2>&1 | grep -c 'is healthy')" = 3 ] && break
   sleep 0.2
 done
+id=$(etcd member list | grep ', controlplane, ' | cut -d, -f1)
+eventually 'etcd move-leader $id'

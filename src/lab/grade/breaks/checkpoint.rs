@@ -33,7 +33,7 @@ pub struct Checkpoint {
     pub(crate) containers: BTreeMap<String, Container>,
     pub(crate) pods: Counts,
     pub(crate) derived: Counts,
-    pub(crate) handovers: BTreeSet<u64>,
+    pub(crate) handovers: BTreeSet<(u64, u64)>,
     pub(crate) right_answers: BTreeSet<String>,
 }
 

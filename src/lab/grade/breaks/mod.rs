@@ -66,8 +66,9 @@ pub struct Breaks {
     /// Oldest first.
     all: Vec<Break>,
     restarted: Option<Restarted>,
-    /// The terms that began with a handover. Restarts remove the logs that show them.
-    pub(crate) handovers: BTreeSet<u64>,
+    /// The terms that began with a handover, each with the member that took over. Restarts remove
+    /// the logs that show them.
+    pub(crate) handovers: BTreeSet<(u64, u64)>,
     /// Fingerprints of the answers that were right on leaving, about facts that a break changes.
     pub(crate) right_answers: BTreeSet<String>,
 }

@@ -11,11 +11,11 @@ use crate::{
     verdict::Outcome,
 };
 
-/// Checks that etcd's original leader transferred its leadership, instead of losing it in an
-/// election.
+/// Checks that etcd's original leader transferred its leadership directly to a member, instead of
+/// losing it in an election.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct HandoverProbe {
-    /// The member that must be the leader now.
+    /// The member that must have taken over first, and must be the leader now.
     #[serde(rename = "handover")]
     to: String,
 }
@@ -52,54 +52,60 @@ impl Probe for HandoverProbe {
             .baseline
             .breaks
             .term_after(context.baseline.raft_term);
-        if terms.contains(&first) {
-            let found = format!("the leadership was handed over in term {first}");
-            return Ok(Outcome::passed(found));
-        }
-        let found = format!(
-            "term {first}, the first after the lab started, began with an election \
-             instead of a handover"
-        );
+        let found = match terms.iter().find(|(term, _)| *term == first) {
+            Some((_, successor)) if *successor == leader.id => {
+                return Ok(Outcome::passed("the original leader handed over directly"));
+            }
+            Some((_, successor)) => {
+                let other = identity.members.iter().find(|one| one.id == *successor);
+                let name = other.map_or("another member", |one| &one.name);
+                format!("the original leader handed over to {name}")
+            }
+            None => "the original leader was replaced in an election".to_owned(),
+        };
+        let expected = format!("the first change of leader to be a handover to {}", self.to);
         Err(Outcome::failed("etcd's logs", found, expected))
     }
 }
 
-/// The terms that began with a handover.
-pub fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<u64>> {
+/// The terms that began with a handover, each with the ID of the member that took over.
+pub fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<(u64, u64)>> {
     let mut terms = context.baseline.breaks.handovers.clone();
     for node in context.nodes() {
         for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
-            terms.extend(line["msg"].as_str().and_then(term_after_handover));
+            terms.extend(line["msg"].as_str().and_then(parse_handover));
         }
     }
     Ok(terms)
 }
 
-/// The term that follows a message that told the member to take over: raft's "… [term 2]
+/// The term that follows a message that told a member to take over, and its ID: raft's "ab [term 2]
 /// received MsgTimeoutNow from 8e9e05c52164694d and starts an election to get leadership."
 /// (etcd 3.5.16, `raft/raft.go`).
-fn term_after_handover(message: &str) -> Option<u64> {
+fn parse_handover(message: &str) -> Option<(u64, u64)> {
     let (before, _) = message.split_once("] received MsgTimeoutNow from ")?;
-    let (_, term) = before.rsplit_once("[term ")?;
-    Some(term.parse::<u64>().ok()? + 1)
+    let (member, term) = before.rsplit_once(" [term ")?;
+    let member = u64::from_str_radix(member, 16).ok()?;
+    Some((term.parse::<u64>().ok()?.checked_add(1)?, member))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::term_after_handover;
+    use super::parse_handover;
 
     #[test]
     fn a_handover_is_distinguished_from_other_log_lines() {
         for (message, term) in [
             (
                 "ab [term 2] received MsgTimeoutNow from cd and starts an election to get leadership.",
-                Some(3),
+                Some((3, 0xab)),
             ),
             ("ab is starting a new election at term 2", None),
-            ("[term x] received MsgTimeoutNow from cd", None),
+            ("ab [term x] received MsgTimeoutNow from cd", None),
+            ("nobody [term 2] received MsgTimeoutNow from cd", None),
             ("", None),
         ] {
-            assert_eq!(term_after_handover(message), term, "{message}");
+            assert_eq!(parse_handover(message), term, "{message}");
         }
     }
 }

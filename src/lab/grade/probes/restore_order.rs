@@ -2,8 +2,8 @@
 //!
 //! There are two signs of a wrong order. A control plane renews its leases every few seconds, so a
 //! renewal in an old data directory after the first restore means that an API server was still
-//! running. And an API server that started before its node's restored etcd, or before the last
-//! restore, serves stale data from its cache.
+//! running. And an API server that started before one of the restored members, or before the
+//! last restore, may serve stale data from its cache.
 
 use std::{
     os::unix::fs::MetadataExt,
@@ -176,6 +176,13 @@ fn violation(seen: &[Timeline]) -> Option<(&str, String)> {
             );
             return Some((&node.node, found));
         }
+        if let Some(late) = seen.iter().find(|other| other.etcd > Some(api_server)) {
+            let found = format!(
+                "the API server was started before the restored member on {}",
+                late.node
+            );
+            return Some((&node.node, found));
+        }
     }
     None
 }
@@ -300,6 +307,14 @@ mod tests {
         assert_eq!(
             said(&seen),
             "a: the API server was started before etcd was restored on c"
+        );
+
+        // The first server came back when only two members ran.
+        let mut seen = right();
+        seen[2] = node("c", 22, 10, 45, 50);
+        assert_eq!(
+            said(&seen),
+            "a: the API server was started before the restored member on c"
         );
 
         let mut seen = right();
