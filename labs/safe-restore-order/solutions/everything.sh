@@ -3,7 +3,7 @@ for node in controlplane controlplane2 controlplane3; do
   ssh -n $node 'mv /etc/kubernetes/manifests /root/manifests; mkdir /etc/kubernetes/manifests'
 done
 for node in controlplane controlplane2 controlplane3; do
-  ssh -n $node 'for attempt in $(seq 100); do pgrep -x etcd >/dev/null || pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done'
+  eventually '! ssh -n $node pgrep -x etcd && ! ssh -n $node pgrep -x kube-apiserver'
 done
 
 # On each node, restore the member and point the volume to it.
@@ -18,14 +18,14 @@ for node in controlplane controlplane2 controlplane3; do ssh -n $node bash /root
 
 # Start etcd first, then the rest.
 for node in controlplane controlplane2 controlplane3; do ssh -n $node mv /root/manifests/etcd.yaml /etc/kubernetes/manifests/; done
-for attempt in $(seq 30); do
-  [ "$(etcdctl --endpoints=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379 \
-    --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key \
-    --command-timeout=2s endpoint health 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
+export ETCDCTL_ENDPOINTS=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+eventually 'etcdctl endpoint health'
 for node in controlplane controlplane2 controlplane3; do ssh -n $node 'mv /root/manifests/kube-*.yaml /etc/kubernetes/manifests/'; done
-for server in 150 151 152; do
-  for attempt in $(seq 40); do kubectl --server=https://192.168.10.$server:6443 get --raw /readyz >/dev/null 2>&1 && break; sleep 0.5; done
+for server in 192.168.10.150 192.168.10.151 192.168.10.152; do
+  eventually 'kubectl --server=https://$server:6443 get --raw /readyz'
+  kubectl --server=https://$server:6443 get deployments
 done
-kubectl wait --for=condition=Available deployment/$keep --timeout=20s
+kubectl rollout status deployment/$keep --timeout=120s
