@@ -17,8 +17,8 @@ for node in controlplane controlplane2 controlplane3; do
 done
 for node in controlplane controlplane2 controlplane3; do ssh -n $node mv /root/etcd.yaml /etc/kubernetes/manifests/; done
 
-pki=/etc/kubernetes/pki/etcd
-for attempt in $(seq 100); do
-  [ "$(etcdctl --endpoints=https://127.0.0.1:2379 --cacert=$pki/ca.crt --cert=$pki/server.crt --key=$pki/server.key endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
+export ETCDCTL_ENDPOINTS=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+eventually 'etcdctl endpoint health'
