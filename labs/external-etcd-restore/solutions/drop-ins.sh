@@ -1,12 +1,12 @@
 # Stop the API server, so that nothing writes during the restore or caches the old state.
 # optional: the checks look at single objects, which the API server reads from etcd itself
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
-for attempt in $(seq 300); do pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
+eventually '! pgrep -x kube-apiserver'
 
 # Stop all members.
 for node in etcd1 etcd2 etcd3; do ssh -n $node systemctl stop etcd; done
 
-# Restore each member on its own machine, this time with etcdutl.
+# Restore each member on its own machine.
 for node in etcd2 etcd3; do ssh -n $node mkdir -p "$(dirname "$file")"; scp etcd1:"$file" $node:"$file"; done
 cluster=etcd1=https://192.168.10.171:2380,etcd2=https://192.168.10.172:2380,etcd3=https://192.168.10.173:2380
 for number in 1 2 3; do
@@ -27,10 +27,10 @@ systemctl start --no-block etcd
 END
 done
 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 40); do
-  [ "$(ssh -n etcd1 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
-    --key=/etc/kubernetes/pki/etcd/server.key endpoint health --cluster 2>&1' | grep -c "is healthy")" = 3 ] &&
-    kubectl get configmap "$ledger" >/dev/null 2>&1 && break
-  sleep 0.5
-done
-kubectl get configmap "$ledger"
+
+# Wait for all three members, and for the API server.
+pki=/etc/kubernetes/pki/etcd
+tls="--cacert=$pki/ca.crt --cert=$pki/server.crt --key=$pki/server.key"
+members=https://192.168.10.171:2379,https://192.168.10.172:2379,https://192.168.10.173:2379
+eventually 'ssh -n etcd1 etcdctl --endpoints=$members $tls endpoint health'
+eventually 'kubectl get configmap $ledger'

@@ -1,23 +1,40 @@
-# Copy the snapshot to every machine, and restore each member there.
-for node in etcd2 etcd3; do ssh -n $node mkdir -p "$(dirname "$file")"; scp etcd1:"$file" $node:"$file"; done
+# task: restore
+# All members must start from the same snapshot.
+scp etcd1:$file etcd2:/root/snapshot.db
+scp etcd1:$file etcd3:/root/snapshot.db
+
+# Each member gets its own name and peer URL, but the same member list and token.
 cluster=etcd1=https://192.168.10.171:2380,etcd2=https://192.168.10.172:2380,etcd3=https://192.168.10.173:2380
-for number in 1 2 3; do
-  ssh -n etcd$number "etcdutl snapshot restore $file --name etcd$number --initial-cluster $cluster \
-    --initial-cluster-token $token --initial-advertise-peer-urls https://192.168.10.17$number:2380 --data-dir $dir"
-done
+ssh -n etcd1 etcdutl snapshot restore $file --data-dir $dir \
+  --name etcd1 --initial-advertise-peer-urls https://192.168.10.171:2380 \
+  --initial-cluster $cluster --initial-cluster-token $token
+ssh -n etcd2 etcdutl snapshot restore /root/snapshot.db --data-dir $dir \
+  --name etcd2 --initial-advertise-peer-urls https://192.168.10.172:2380 \
+  --initial-cluster $cluster --initial-cluster-token $token
+ssh -n etcd3 etcdutl snapshot restore /root/snapshot.db --data-dir $dir \
+  --name etcd3 --initial-advertise-peer-urls https://192.168.10.173:2380 \
+  --initial-cluster $cluster --initial-cluster-token $token
 
 # The service runs as the user etcd, which must own what root has written.
-for node in etcd1 etcd2 etcd3; do ssh -n $node chown -R etcd:etcd "$dir"; done
+for node in etcd1 etcd2 etcd3; do ssh -n $node chown -R etcd:etcd $dir; done
 
-# Change the directory in the unit and tell systemd. The first member waits for the second.
+# task: run
+# Change the directory in the unit, and make systemd read it again. Without --no-block, the first
+# member would wait for the second.
 for node in etcd1 etcd2 etcd3; do
   ssh -n $node "sed -i 's|--data-dir=[^ ]*|--data-dir=$dir|' /etc/systemd/system/etcd.service"
   ssh -n $node 'systemctl daemon-reload && systemctl restart --no-block etcd'
 done
-for attempt in $(seq 40); do
-  [ "$(ssh -n etcd1 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
-    --key=/etc/kubernetes/pki/etcd/server.key endpoint health --cluster 2>&1' | grep -c "is healthy")" = 3 ] &&
-    kubectl get configmap "$ledger" >/dev/null 2>&1 && break
-  sleep 0.5
-done
-kubectl get configmap "$ledger"
+
+# task: outcome
+# The ConfigMap is back once two restored members run. Make sure that all three do.
+eventually 'kubectl get configmap $ledger'
+pki=/etc/kubernetes/pki/etcd
+tls="--cacert=$pki/ca.crt --cert=$pki/server.crt --key=$pki/server.key"
+members=https://192.168.10.171:2379,https://192.168.10.172:2379,https://192.168.10.173:2379
+eventually 'ssh -n etcd1 etcdctl --endpoints=$members $tls endpoint health'
+
+# An API server's cache still lists the old state. Stop its container; the kubelet starts a new one.
+# optional: the checks look at single objects, which the API server reads from etcd itself
+crictl stop $(crictl ps -q --name kube-apiserver)
+eventually 'kubectl get configmaps | grep $ledger'
