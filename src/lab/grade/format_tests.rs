@@ -194,6 +194,12 @@ fn errors_have_a_code_and_a_position() {
         ),
         (
             "object = \"deploy/{{ app }}\"",
+            "members = 1\npeer_urls = [\"https://a:2380\"]",
+            "lab::members",
+            "[\"https://a:2380\"]",
+        ),
+        (
+            "object = \"deploy/{{ app }}\"",
             "members = 1\nkept = [\"etcd1\"]",
             "lab::unknown-node",
             "[\"etcd1\"]",

@@ -90,10 +90,7 @@ impl Probe for KeyProbe {
             return Err(Outcome::failed(location, found, expected));
         }
         check_value_prefix(&self.starts_with, &self.key, &pair.value)?;
-        Ok(Outcome::passed(format!(
-            "the key exists, version {}",
-            pair.version
-        )))
+        Ok(Outcome::passed("the key exists"))
     }
 }
 

@@ -35,6 +35,9 @@ pub struct MembersProbe {
     /// The names that the voting members must have, in any order.
     #[serde(default)]
     names: Vec<String>,
+    /// The one peer URL that each of these members must have, as `name=URL`.
+    #[serde(default)]
+    peer_urls: Vec<String>,
     /// The cluster ID must have changed since the lab started, as it does in a restore.
     #[serde(default)]
     restored: bool,
@@ -83,6 +86,10 @@ impl Probe for MembersProbe {
                 cluster.require_node(table, key, name);
             }
         }
+        if let Some(entry) = self.peer_urls.iter().find(|entry| !entry.contains('=')) {
+            let message = format!("`{entry}` names no member");
+            table.error("peer_urls", "lab::members", &message, "expected `name=URL`");
+        }
         let names = self.names.len();
         if names != 0 && names != self.count as usize && table.is_valid(Self::KEY) {
             let message = format!("`members` is {}, but `names` lists {names}", self.count);
@@ -129,6 +136,7 @@ async fn check_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result 
         return failed(found, format!("a member called {name}"));
     }
     check_membership(context, probe, &identity, &location)?;
+    check_peer_urls(probe, &identity, &location)?;
     check_joined_as_learners(context, probe, &identity, &location)?;
     if !probe.leader.is_empty() {
         let leads = voters.iter().find(|one| one.id == identity.leader);
@@ -195,7 +203,7 @@ fn check_membership(
         })
     {
         let found = format!(
-            "the member {} ({:x}) has a different cluster token",
+            "the member {} ({:x}) has a different cluster token, or was added later",
             other.name, other.id
         );
         let expected = format!("members bootstrapped with the token {}", probe.token);
@@ -220,11 +228,23 @@ fn check_membership(
         let before = context.baseline.etcd_member_ids.get(name);
         if id_now(name).map(|now| &now.id) != before {
             let found = match id_now(name) {
-                Some(now) => format!("{name} is the member {:x}", now.id),
+                Some(now) => format!("{name} is the member {:x}, a new one", now.id),
                 None => format!("no member is called {name}"),
             };
             return failed(found, "the member that the lab started with");
         }
+    }
+    Ok(())
+}
+
+fn check_peer_urls(probe: &MembersProbe, identity: &Identity, location: &str) -> Result<()> {
+    for (name, url) in probe.peer_urls.iter().filter_map(|one| one.split_once('=')) {
+        let found = match identity.members.iter().find(|one| one.name == name) {
+            Some(member) if member.peer_ur_ls == [url] => continue,
+            Some(member) => format!("the peer URL of {name} is {}", member.peer_ur_ls.join(", ")),
+            None => format!("no member is called {name}"),
+        };
+        return Err(Outcome::failed(location, found, url));
     }
     Ok(())
 }
@@ -329,7 +349,7 @@ async fn check_same_data(
         None => Ok(()),
         Some((other, _)) => Err(Outcome::failed(
             location,
-            format!("{first} and {other} hold different data at revision {revision}"),
+            format!("{first} and {other} hold different data"),
             "the same data on all members",
         )),
     }

@@ -27,7 +27,11 @@ impl Probe for UnitProbe {
     const KEY: &str = "unit";
 
     fn default_name(&self) -> String {
-        format!("the unit {} is in the required state", self.name)
+        let states = [(self.active, "active"), (self.enabled, "enabled")];
+        let states = states.into_iter().filter_map(|(wanted, state)| {
+            Some(format!("{}{state}", if wanted? { "" } else { "not " }))
+        });
+        format!("{} is {}", self.name, Vec::from_iter(states).join(" and "))
     }
 
     fn validate(&self, table: &Table<'_>, _: Cluster) {
