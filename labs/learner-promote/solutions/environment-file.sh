@@ -1,7 +1,12 @@
+# etcdctl needs a member's address and a client certificate.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+
+# task: learn
 # `member add` prints the new member's settings as environment variables.
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-for attempt in $(seq 15); do etcdctl member add etcd3 --learner --peer-urls=https://192.168.10.173:2380 > /root/added && break; sleep 1; done
+eventually 'etcdctl member add etcd3 --learner --peer-urls=https://192.168.10.173:2380 > /root/added'
 cat /root/added
 grep ^ETCD_ /root/added > /root/etcd3.env
 cat >> /root/etcd3.env <<'END'
@@ -42,8 +47,8 @@ systemctl enable --now etcd
 systemctl status etcd --no-pager
 END
 
-for attempt in $(seq 15); do
-  etcdctl member promote "$(etcdctl member list | grep 192.168.10.173:2380 | cut -d, -f1)" && break
-  sleep 1
-done
-etcdctl member list -w table
+# task: promote
+# etcd refuses to promote a learner until it has caught up with the leader.
+id=$(etcdctl member list | grep 192.168.10.173 | cut -d, -f1)
+eventually 'etcdctl member promote $id'
+etcdctl endpoint status --cluster -w table

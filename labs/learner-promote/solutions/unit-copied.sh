@@ -1,19 +1,28 @@
-# Add a learner to the member list. For a few seconds after its start, a cluster refuses
-# ("unhealthy cluster").
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-for attempt in $(seq 15); do etcdctl member add etcd3 --learner --peer-urls=https://192.168.10.173:2380 && break; sleep 1; done
+# etcdctl needs a member's address and a client certificate.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 
-# Use the unit file of etcd1, with the name and addresses of etcd3.
-ssh -n etcd1 cat /etc/systemd/system/etcd.service \
-  | sed -e "s/--name=etcd1/--name=etcd3/" -e "/listen\|advertise/s/192.168.10.171/192.168.10.173/g" \
-    -e "s|--initial-cluster=[^ ]*|&,etcd3=https://192.168.10.173:2380|" -e "s/state=new/state=existing/" \
-  | ssh etcd3 "cat > /etc/systemd/system/etcd.service"
-ssh -n etcd3 "systemctl daemon-reload && systemctl enable --now etcd"
+# task: learn
+# Announce the new member first. A cluster that has only just started refuses ("unhealthy cluster").
+eventually 'etcdctl member add etcd3 --learner --peer-urls=https://192.168.10.173:2380'
 
-# This is refused until the learner is in sync, so keep trying.
-for attempt in $(seq 15); do
-  etcdctl member promote "$(etcdctl member list | grep 192.168.10.173:2380 | cut -d, -f1)" && break
-  sleep 1
-done
+# The unit of etcd1 already has the right user, data directory and TLS flags. Give a copy the name
+# and the addresses of etcd3.
+cp /etc/systemd/system/etcd.service .
+sed -i -e 's/--name=etcd1/--name=etcd3/' -e '/-urls=/s/10.171/10.173/' etcd.service
+
+# It joins an existing cluster, and must list all members, including itself.
+sed -i 's/state=new/state=existing/' etcd.service
+sed -i 's|--initial-cluster=|&etcd3=https://192.168.10.173:2380,|' etcd.service
+
+# Install the unit on etcd3, and start it.
+scp etcd.service etcd3:/etc/systemd/system/
+ssh -n etcd3 'systemctl daemon-reload && systemctl enable --now etcd'
+
+# task: promote
+# etcd refuses to promote a learner until it has caught up with the leader.
+id=$(etcdctl member list | grep 192.168.10.173 | cut -d, -f1)
+eventually 'etcdctl member promote $id'
 etcdctl endpoint status --cluster -w table
