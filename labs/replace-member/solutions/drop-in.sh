@@ -1,10 +1,20 @@
-# Remove the old member, and add the new one.
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-id=$(etcdctl member list | grep ", $victim, " | cut -d, -f1)
+# etcdctl needs a member's address and a client certificate.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+
+# task: replace, service
+# The dead member is still in the list. Note its ID and its peer URL.
+etcdctl member list -w table
+id=$(etcdctl member list | grep $victim | cut -d, -f1)
+url=$(etcdctl member list | grep $victim | cut -d' ' -f4 | tr -d ,)
+
+# Remove it first: a dead member still counts towards the majority.
 etcdctl member remove $id
-address=192.168.10.17${victim#etcd}
-for attempt in $(seq 15); do etcdctl member add "$victim" --peer-urls=https://$address:2380 && break; sleep 1; done
+
+# Add the new member, which gets a new ID. Right after a change, etcd may refuse for a moment.
+eventually "etcdctl member add $victim --peer-urls=$url"
 
 # Leave the unit file alone; a drop-in clears its command and sets a new one.
 ssh "$victim" bash <<'END'
@@ -19,8 +29,5 @@ systemctl daemon-reload
 systemctl start etcd
 END
 
-for attempt in $(seq 40); do
-  [ "$(etcdctl endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
-etcdctl endpoint status --cluster -w table
+# It has fetched all data from the leader when all three are healthy.
+eventually 'etcdctl endpoint health --cluster'
