@@ -1,20 +1,27 @@
-# An address is in use. By which process?
-# optional: only the loop at the end needs it
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-ssh -n "$victim" journalctl -u etcd -n 15 --no-pager
-ssh -n "$victim" ss -ltnp
+# etcdctl needs a member's address and a client certificate.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 
-# The log has no complaint about the files.
-printf 'member: %s\ncause: port\n' "$victim" > /root/why.txt
+# One member doesn't answer. Keep its name in a variable.
+etcdctl endpoint health --cluster
+member=$(for n in etcd1 etcd2 etcd3; do ssh -n $n systemctl is-active --quiet etcd || echo $n; done)
 
-# Disable the unit of that process, or it would be back after a reboot.
-ssh "$victim" bash <<'END'
-unit=$(basename $(grep -lE '^listen=.*:2380' /etc/*.conf) .conf)
-systemctl disable --now $unit
-systemctl restart etcd
-END
-for attempt in $(seq 60); do
-  [ "$(etcdctl endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
+# task: why
+# Each attempt to start ends with "address already in use". Its files are intact.
+ssh -n $member journalctl -u etcd -n 15 --no-pager
+echo "member: $member" > /root/why.txt
+echo "cause: port" >> /root/why.txt
+
+# task: back, lasts
+# A leftover relay, peer-link, listens on the peer port. Its unit is named like its configuration.
+ssh -n $member ss -ltnp
+unit=$(ssh -n $member 'basename $(grep -l :2380 /etc/*.conf) .conf')
+
+# Disable it as well as stopping it, or it would be back after a reboot.
+ssh -n $member systemctl disable --now $unit
+
+# etcd retries every few seconds, and comes back as the same member.
+eventually 'ssh -n $member systemctl is-active etcd'
+eventually 'etcdctl endpoint health --cluster'

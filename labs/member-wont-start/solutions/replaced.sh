@@ -1,22 +1,35 @@
-# Which member doesn't answer, and what are its last words?
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+# etcdctl needs a member's address and a client certificate.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+
+# One member doesn't answer. Keep its name in a variable.
 etcdctl endpoint health --cluster
-ssh -n "$victim" systemctl status etcd --no-pager
-ssh -n "$victim" journalctl -u etcd -n 15 --no-pager
-printf 'member: %s\ncause: database\n' "$victim" > /root/why.txt
+member=$(for n in etcd1 etcd2 etcd3; do ssh -n $n systemctl is-active --quiet etcd || echo $n; done)
 
-# Remove the old member, and add a new one.
-id=$(etcdctl member list | grep ", $victim, " | cut -d, -f1)
+# task: why
+# Each attempt to start ends with an invalid page in the database.
+ssh -n $member journalctl -u etcd -n 15 --no-pager
+echo "member: $member" > /root/why.txt
+echo "cause: database" >> /root/why.txt
+
+# task: back, lasts
+# A damaged database can't be repaired, but the other two members have all the data.
+# So replace the member. Note its ID and its peer URL.
+id=$(etcdctl member list | grep $member | cut -d, -f1)
+url=$(etcdctl member list | grep $member | cut -d' ' -f4 | tr -d ,)
+
+# Remove it first: a dead member still counts towards the majority.
 etcdctl member remove $id
-address=192.168.10.17${victim#etcd}
-for attempt in $(seq 15); do etcdctl member add "$victim" --peer-urls=https://$address:2380 && break; sleep 1; done
 
-# It joins with an empty directory.
-ssh -n "$victim" 'systemctl stop etcd; rm -rf /var/lib/etcd/member'
-ssh -n "$victim" "sed -i 's/--initial-cluster-state=new/--initial-cluster-state=existing/' /etc/systemd/system/etcd.service"
-ssh -n "$victim" 'systemctl daemon-reload && systemctl start etcd'
-for attempt in $(seq 60); do
-  [ "$(etcdctl endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] && break
-  sleep 0.5
-done
+# Add the new member, which gets a new ID. Right after a change, etcd may refuse for a moment.
+eventually "etcdctl member add $member --peer-urls=$url"
+
+# It joins the existing cluster with an empty directory. The service is still enabled.
+ssh -n $member 'systemctl stop etcd; mv /var/lib/etcd/member /root/damaged-member'
+ssh -n $member sed -i s/state=new/state=existing/ /etc/systemd/system/etcd.service
+ssh -n $member 'systemctl daemon-reload && systemctl start etcd'
+
+# It has fetched all data from the leader when all three are healthy.
+eventually 'etcdctl endpoint health --cluster'
