@@ -1,3 +1,9 @@
+# etcdctl needs a client certificate.
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+
+# task: found
 # The list of members is the same everywhere.
 five=$(for n in 1 2 3 4 5; do echo etcd$n=https://192.168.10.17$n:2380; done | paste -sd,)
 
@@ -30,11 +36,9 @@ for n in 1 2 3 4 5; do
   ssh -n etcd$n 'sudo -u etcd setsid etcd --config-file /etc/etcd.yaml >/tmp/etcd.log 2>&1 </dev/null &'
 done
 
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-for attempt in $(seq 40); do
-  [ "$(etcdctl endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 5 ] && break
-  sleep 0.5
-done
-etcdctl endpoint status --cluster -w table
-etcdctl put $key "$value"
+# The cluster starts as soon as three members are up. Check that all five answer.
+eventually 'etcdctl endpoint health --endpoints=https://192.168.10.171:2379,https://192.168.10.172:2379,https://192.168.10.173:2379,https://192.168.10.174:2379,https://192.168.10.175:2379'
+
+# task: write
+# Any member accepts a write, and passes it to the leader.
+etcdctl --endpoints=https://192.168.10.171:2379 put $key $value
