@@ -128,6 +128,9 @@ fn is_unchanged(
 
 /// The Pod in one spelling, without `except`. The first container's flags become top-level keys.
 fn meaning(pod: &Value, except: &[String]) -> Value {
+    let mut pod = pod.clone();
+    tidy(&mut pod, &[]);
+    let pod = &pod;
     let (mut flags, mut rest) = (Map::new(), Vec::new());
     let mut words = command(pod).into_iter().peekable();
     while let Some(word) = words.next() {
