@@ -1,20 +1,24 @@
-cat > /usr/local/bin/etcd-backup <<'END'
+# task: script
+# Save elsewhere, so that only verified snapshots ever get into the directory.
+cat > /usr/local/bin/etcd-backup <<END
 #!/bin/bash
 set -e
 umask 077
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
 export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
-export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-mkdir -p DIR
-part=/root/new.part
-trap 'rm -f $part' EXIT
-etcdctl snapshot save $part
-etcdutl --write-out=table snapshot status $part
-mv $part DIR/$(date +%s%N).db
-ls -1 DIR/*.db | sort | head -n -KEEP | xargs -r rm
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+mkdir -p $dir
+trap 'rm -f /root/new.part' EXIT
+etcdctl snapshot save /root/new.part
+etcdutl --write-out=table snapshot status /root/new.part
+mv /root/new.part $dir/\$(date +%s%N).db
+ls $dir/*.db | head -n -$keep | xargs -r rm
 END
-sed -i -e "s|DIR|$dir|g" -e "s|-KEEP|-$keep|" /usr/local/bin/etcd-backup
 chmod 755 /usr/local/bin/etcd-backup
+
+# task: timer
+# OnUnitActiveSec counts from the last run, so OnBootSec must trigger the first.
 cat > /etc/systemd/system/etcd-backup.service <<END
 [Unit]
 Description=Backup of etcd

@@ -1,27 +1,28 @@
-cat > /usr/local/bin/etcd-backup <<'END'
+# task: script
+# Save under a new name, verify, and only then delete the oldest copies.
+cat > /usr/local/bin/etcd-backup <<END
 #!/bin/bash
-set -euo pipefail
+set -e
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
 export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
-export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-dir=DIR keep=KEEP
-mkdir -p "$dir"
-file=$dir/etcd-$(date +%Y%m%d-%H%M%S.%N).db
-if ! etcdctl snapshot save "$file" || ! etcdutl snapshot status "$file" -w table; then
-  echo "the snapshot $file is not good" >&2
-  rm -f "$file"
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+mkdir -p $dir
+file=$dir/etcd-\$(date +%Y%m%d-%H%M%S).db
+if ! etcdctl snapshot save \$file || ! etcdutl snapshot status \$file -w table; then
+  rm -f \$file
   exit 1
 fi
-ls -1t "$dir"/*.db | tail -n +$((keep + 1)) | xargs -r rm --
+ls -t $dir/*.db | sed "1,$keep d" | xargs -r rm
 END
-sed -i -e "s|dir=DIR|dir=$dir|" -e "s|keep=KEEP|keep=$keep|" /usr/local/bin/etcd-backup
 chmod +x /usr/local/bin/etcd-backup
 
-# Does it work?
+# Try it.
 # optional: the grader runs it too
 /usr/local/bin/etcd-backup
 
-# Write the timer, and the service that it starts.
+# task: timer
+# A timer starts the service of the same name. *:0/30 means every full and half hour.
 cat > /etc/systemd/system/etcd-backup.service <<END
 [Unit]
 Description=Backup of etcd
@@ -42,6 +43,6 @@ Persistent=true
 WantedBy=timers.target
 END
 
-# `enable` also makes systemd reread its files.
+# `enable` makes it start after a reboot, and --now starts it now.
 systemctl enable --now etcd-backup.timer
 systemctl status etcd-backup.timer --no-pager
