@@ -1,16 +1,18 @@
-# Why do they exit, and which certificates have expired?
-crictl ps -a
+# task: renew
+# kubeadm lists its certificates with the time that they have left.
 kubeadm certs check-expiration
+
+# It keeps their subjects and names, and signs them with the same CAs. Renewing all does no harm.
 kubeadm certs renew all
 
-# Restart both, without waiting for the kubelet's back-off.
+# task: serve
+# Move both manifests away and back, to restart the Pods with the new certificates.
 # optional: the kubelet retries by itself, some time later
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /root/
-sleep 1
-for attempt in $(seq 300); do pgrep -x etcd >/dev/null || pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
-
-# Move them back.
+sleep 2
+eventually '! pgrep -x etcd && ! pgrep -x kube-apiserver'
 mv /root/kube-apiserver.yaml /root/etcd.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
-kubeadm certs check-expiration | head -12
+
+# Wait until the API server is ready.
+eventually 'kubectl get --raw /readyz'
 kubectl get configmaps
