@@ -1,10 +1,13 @@
-# The container exits at once, because it can't see that file. It is the wrong file anyway.
-crictl ps -a --name etcd
-crictl logs $(crictl ps -a --name '^etcd$' -q | head -1) 2>&1 | tail -2
-grep -e --etcd-certfile /etc/kubernetes/manifests/kube-apiserver.yaml
-grep -e --trusted-ca-file /etc/kubernetes/manifests/etcd.yaml
+# task: repair
+# The container exits at once, because it can't see /etc/kubernetes/pki/ca.crt.
+crictl ps -a
+crictl logs --tail 3 $(crictl ps -a --name etcd -q | head -1)
 
-# etcd's own CA has signed its clients' certificates, including the API server's.
-sed -i 's|--trusted-ca-file=/etc/kubernetes/pki/ca.crt|--trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt|' /etc/kubernetes/manifests/etcd.yaml
-for attempt in $(seq 40); do kubectl --request-timeout=2s get --raw /readyz >/dev/null 2>&1 && break; sleep 0.5; done
-kubectl get configmaps
+# It is the wrong file anyway: etcd's own CA has signed its clients' certificates.
+openssl x509 -noout -issuer -in /etc/kubernetes/pki/apiserver-etcd-client.crt
+sed -i 's|=/etc/kubernetes/pki/ca.crt|=/etc/kubernetes/pki/etcd/ca.crt|' /etc/kubernetes/manifests/etcd.yaml
+
+# task: serve
+# The kubelet starts etcd from the changed file, and the API server reconnects by itself.
+eventually 'kubectl --request-timeout=5s get --raw /readyz'
+kubectl get configmap $treasure

@@ -1,10 +1,13 @@
+# task: repair
 # The container exits at once, and says which file is missing.
-crictl ps -a --name etcd
-crictl logs $(crictl ps -a --name '^etcd$' -q | head -1) 2>&1 | tail -2
-grep -e --cert-file -e --key-file /etc/kubernetes/manifests/etcd.yaml
+crictl ps -a
+crictl logs --tail 3 $(crictl ps -a --name etcd -q | head -1)
 ls /etc/kubernetes/pki/etcd
 
-# The certificate that exists.
-sed -i 's|--cert-file=/etc/kubernetes/pki/etcd/etcd-server.crt|--cert-file=/etc/kubernetes/pki/etcd/server.crt|' /etc/kubernetes/manifests/etcd.yaml
-for attempt in $(seq 40); do kubectl --request-timeout=2s get --raw /readyz >/dev/null 2>&1 && break; sleep 0.5; done
-kubectl get configmaps
+# Name the certificate that belongs to server.key.
+sed -i 's|etcd/etcd-server.crt|etcd/server.crt|' /etc/kubernetes/manifests/etcd.yaml
+
+# task: serve
+# The kubelet starts etcd from the changed file, and the API server reconnects by itself.
+eventually 'kubectl --request-timeout=5s get --raw /readyz'
+kubectl get configmap $treasure

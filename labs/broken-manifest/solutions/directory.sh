@@ -1,19 +1,23 @@
-# Everything runs, but the cluster is empty: etcd runs on the wrong directory.
-kubectl get configmaps
+# task: repair
+# Everything runs, but the cluster is empty: etcd has started afresh in another directory.
+crictl ps
 ls -d /var/lib/etcd*
 grep -A1 hostPath /etc/kubernetes/manifests/etcd.yaml
 
-# The directory with the data.
-sed -i 's|path: /var/lib/etcd-data|path: /var/lib/etcd|' /etc/kubernetes/manifests/etcd.yaml
-for attempt in $(seq 60); do kubectl get configmap $treasure >/dev/null 2>&1 && break; sleep 0.5; done
-kubectl get configmaps
+# Mount the directory that has the data.
+sed -i 's|path: /var/lib/etcd-data|path: /var/lib/etcd/|' /etc/kubernetes/manifests/etcd.yaml
 
-# The API server still serves lists from its old cache; restart it to read etcd again.
-# optional: the checks look at what etcd holds, and whether the API server answers
+# task: serve
+# The kubelet starts etcd from the changed file.
+eventually 'kubectl get configmap $treasure'
+
+# The API server still serves lists from its old cache. Move its manifest away and back to
+# restart it.
+# optional: the checks read single objects, which don't come from the cache
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
-for attempt in $(seq 300); do pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
-
-# Move them back.
+eventually '! pgrep -x kube-apiserver'
 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
+
+# Wait until it is ready.
+eventually 'kubectl get --raw /readyz'
 kubectl get configmaps

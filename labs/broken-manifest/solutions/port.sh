@@ -1,10 +1,14 @@
+# task: repair
 # etcd runs, but the API server can't reach it.
 crictl ps -a
-crictl logs $(crictl ps -a --name kube-apiserver -q | head -1) 2>&1 | tail -2
+crictl logs --tail 3 $(crictl ps -a --name kube-apiserver -q | head -1)
 grep -e --etcd-servers /etc/kubernetes/manifests/kube-apiserver.yaml
 grep -e --listen-client-urls /etc/kubernetes/manifests/etcd.yaml
 
-# The port that the API server and all others use.
+# Listen on the port that the API server and all other clients use.
 sed -i 's|127.0.0.1:2397|127.0.0.1:2379|' /etc/kubernetes/manifests/etcd.yaml
-for attempt in $(seq 40); do kubectl --request-timeout=2s get --raw /readyz >/dev/null 2>&1 && break; sleep 0.5; done
-kubectl get configmaps
+
+# task: serve
+# The kubelet starts etcd from the changed file, and the API server reconnects by itself.
+eventually 'kubectl --request-timeout=5s get --raw /readyz'
+kubectl get configmap $treasure

@@ -43,8 +43,3 @@ spec:
       type: DirectoryOrCreate
     name: etcd-data
 END
-# Wait until it has exited; before that, the old process may still be found.
-for attempt in $(seq 300); do
-  crictl logs $(crictl ps -a --name '^etcd$' --state Exited -q | head -1) 2>&1 | grep -q -e 10.0.0.4 -e etcd-ca.crt && break
-  sleep 0.1
-done
