@@ -1,22 +1,48 @@
-# Set this once.
-export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
-  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+# Tell etcdctl once where etcd listens, and which certificates to use.
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 \
+  ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
+  ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt \
+  ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 
-# The keys of all ConfigMaps.
+# task: list
+# An object's key is /registry/RESOURCE/NAMESPACE/NAME, so one prefix covers all namespaces.
 etcdctl get /registry/configmaps/ --prefix --keys-only > /root/keys.txt
 
-# A Pod and a Service. Here, the values are JSON.
-etcdctl get /registry/pods/$space/$web --print-value-only | grep -o '"nodeName":"[^"]*"' | cut -d'"' -f4 | sed 's/^/node: /' > /root/answers.txt
-etcdctl get /registry/services/ --prefix --keys-only
-etcdctl get /registry/services/specs/$space/$web --print-value-only | grep -o '"clusterIP":"[^"]*"' | cut -d'"' -f4 | sed 's/^/clusterIP: /' >> /root/answers.txt
-etcdctl get /registry/services/specs/$space/$web -w fields | sed -n 's/"CreateRevision" :/created:/p' >> /root/answers.txt
+# task: read
+# Here, values are JSON. The Pod's has the name of its node.
+etcdctl get /registry/pods/$space/$web | grep -o '"nodeName":"[^"]*"' | tee /tmp/node
 
-# A key of your own, written twice.
+# Services are one level deeper, next to their endpoints.
+etcdctl get /registry/services/ --prefix --keys-only
+etcdctl get /registry/services/specs/$space/$web | grep -o '"clusterIP":"[^"]*"' | tee /tmp/ip
+
+# Revisions belong to the key, not to its value. `-w fields` shows them.
+etcdctl get /registry/services/specs/$space/$web -w fields | grep CreateRevision | tee /tmp/created
+
+# Copy the values into the file.
+cat >> /root/answers.txt <<END
+node: $(cut -d: -f2 /tmp/node)
+clusterIP: $(cut -d: -f2 /tmp/ip)
+created: $(cut -d: -f2 /tmp/created)
+END
+
+# task: own
+# `put` both creates and changes a key.
 etcdctl put /notes/$note first
 etcdctl put /notes/$note $number
-etcdctl get /notes/$note
-etcdctl get /notes/$note -w fields | sed -n -e 's/"ModRevision" :/revision:/p' -e 's/"Version" :/version:/p' >> /root/answers.txt
-cat /root/answers.txt
 
-# The commands.
-printf '%s\n' 'set: put' 'ls: get' 'cluster-health: endpoint health' 'backup: snapshot save' > /root/words.txt
+# ModRevision is the revision of the last change, and Version counts the writes.
+etcdctl get /notes/$note -w fields | tee /tmp/note
+cat >> /root/answers.txt <<END
+revision: $(grep ModRevision /tmp/note | cut -d: -f2)
+version: $(grep Version /tmp/note | cut -d: -f2)
+END
+
+# task: words
+# `etcdctl help` lists the commands. Version 3 has no directories: you list keys with `get`.
+cat > /root/words.txt <<END
+set: put
+ls: get
+cluster-health: endpoint health
+backup: snapshot save
+END
