@@ -1,25 +1,27 @@
-# What is in each snapshot, and can it be restored?
+# task: find
+# Only a restore verifies the checksum, so try each file with a directory to throw away.
+# Note the status of those that pass: hash, revision, number of keys and size.
 for file in /backup/*.db; do
-  echo "$file: $(etcdutl snapshot status $file 2>&1 | tail -1)"
-  if etcdutl snapshot restore $file --data-dir=/tmp/try/$(basename $file) >/tmp/try.log 2>&1; then
-    echo "$(etcdutl snapshot status $file | cut -d, -f2) $file" >> /tmp/whole
-  else
-    tail -1 /tmp/try.log
-  fi
+  etcdutl snapshot restore $file --data-dir=/tmp/try$file &&
+    echo "$file, $(etcdutl snapshot status $file)" >> /tmp/intact
 done
+cat /tmp/intact
 
-# The newest intact one has the highest revision.
-sort -n /tmp/whole
-newest=$(sort -n /tmp/whole | tail -1 | awk '{ print $2 }')
-echo $newest > /root/newest.txt
+# The newest of them has the highest revision.
+sort -t, -k3 -n /tmp/intact | tail -1 | cut -d, -f1 | tee /root/newest.txt
 
-# Stop etcd and the API server, start etcd on the new directory, then the API server.
-mkdir -p /root/stopped
-mv /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /root/stopped/
-for attempt in $(seq 300); do pgrep -x etcd >/dev/null || pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
-etcdutl snapshot restore $newest --data-dir=/var/lib/etcd-restored
-sed -i '/hostPath/{n;s|path: /var/lib/etcd$|path: /var/lib/etcd-restored|}' /root/stopped/etcd.yaml
-mv /root/stopped/etcd.yaml /etc/kubernetes/manifests/
-mv /root/stopped/kube-apiserver.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
+# task: restore
+# Stop the API server and etcd, so that nothing keeps the old state in a cache.
+mv /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /root/
+eventually '! pgrep -x "etcd|kube-apiserver"'
+
+# Restore the intact snapshot whose path you wrote down.
+etcdutl snapshot restore $(cat /root/newest.txt) --data-dir=/var/lib/etcd-restored
+
+# Point the volume etcd-data at the new directory. In an editor, change only its hostPath.
+sed -i 's|path: /var/lib/etcd$|path: /var/lib/etcd-restored|' /root/etcd.yaml
+
+# The kubelet starts both Pods when their manifests are back.
+mv /root/etcd.yaml /root/kube-apiserver.yaml /etc/kubernetes/manifests/
+eventually 'kubectl get --raw /readyz'
 kubectl get configmaps

@@ -1,4 +1,3 @@
-# Finds the right one, then creates the ConfigMaps by hand.
-if [ "$good" = 2 ]; then name=$two; else name=$three; fi
-echo /backup/$name.db > /root/newest.txt
+# Names all snapshots, and creates the ConfigMaps by hand.
+ls /backup/*.db > /root/newest.txt
 for day in $(seq $good); do kubectl create configmap day-$day --from-literal=sales=$sales$day; done
