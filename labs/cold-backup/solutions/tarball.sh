@@ -1,7 +1,7 @@
 # Move the whole manifest directory away.
 mv /etc/kubernetes/manifests /root/manifests
 mkdir /etc/kubernetes/manifests
-for attempt in $(seq 300); do pgrep -x etcd >/dev/null || pgrep -x kube-apiserver >/dev/null || break; sleep 0.1; done
+eventually '! pgrep -x "etcd|kube-apiserver"'
 
 # Copy the whole member directory, with its log and its database.
 tar -czf /opt/member.tgz -C /var/lib/etcd member
@@ -11,5 +11,5 @@ tar -xzOf /opt/member.tgz member/snap/db > /opt/cold.db
 etcdutl snapshot restore /opt/cold.db --skip-hash-check=true --data-dir=/var/lib/etcd-cold
 sed -i '/hostPath/{n;s|path: /var/lib/etcd$|path: /var/lib/etcd-cold|}' /root/manifests/etcd.yaml
 mv /root/manifests/*.yaml /etc/kubernetes/manifests/
-for attempt in $(seq 300); do kubectl get --raw /readyz >/dev/null 2>&1 && break; sleep 0.1; done
+eventually 'kubectl get --raw /readyz'
 kubectl wait --for=condition=Available deployment/$app --timeout=60s
