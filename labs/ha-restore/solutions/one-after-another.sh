@@ -22,13 +22,10 @@ for node in controlplane controlplane2 controlplane3; do
   ssh -n $node "sed -i '/hostPath/{n;s|path: /var/lib/etcd\$|path: $dir|}' /etc/kubernetes/manifests/etcd.yaml"
 done
 
-# Wait until the whole new cluster answers.
-for attempt in $(seq 40); do
-  [ "$(etcdctl --endpoints=https://192.168.10.150:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
-    --key=/etc/kubernetes/pki/etcd/server.key endpoint health --cluster 2>&1 | grep -c 'is healthy')" = 3 ] &&
-    kubectl get configmap "$ledger" >/dev/null 2>&1 && break
-  sleep 0.5
-done
-etcdctl --endpoints=https://192.168.10.150:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt \
-  --key=/etc/kubernetes/pki/etcd/server.key endpoint status --cluster -w table
-kubectl get configmap "$ledger"
+# Only the new cluster has the ConfigMap. Then wait for its last member.
+eventually 'kubectl get configmap $ledger'
+export ETCDCTL_ENDPOINTS=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379
+export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt
+export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
+eventually 'etcdctl endpoint health'
