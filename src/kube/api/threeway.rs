@@ -116,18 +116,19 @@ fn diff_lists(
         }
         return;
     }
-    let same = |list: &[Value], item: &Value| {
-        list.iter()
-            .find(|other| other.get(merge_key) == item.get(merge_key))
-            .cloned()
+    let same = |list: &[Value], item: &Value| -> Vec<Value> {
+        let has_key = |other: &&Value| other.get(merge_key) == item.get(merge_key);
+        list.iter().filter(has_key).cloned().collect()
     };
     let mut changes: Vec<Value> = Vec::new();
-    for new in modified {
-        let Some(live) = same(current, new) else {
+    for (at, new) in modified.iter().enumerate() {
+        // Keys can repeat, as port 53 does for UDP and TCP. Such items are paired in order.
+        let nth = same(&modified[..at], new).len();
+        let Some(live) = same(current, new).into_iter().nth(nth) else {
             changes.push(new.clone());
             continue;
         };
-        let old = same(original, new);
+        let old = same(original, new).into_iter().nth(nth);
         let below = diff_maps(
             &as_map(old.as_ref()),
             &as_map(Some(new)),
@@ -141,7 +142,7 @@ fn diff_lists(
             changes.push(Value::Object(below));
         }
     }
-    for old in original.iter().filter(|old| same(modified, old).is_none()) {
+    for old in original.iter().filter(|old| same(modified, old).is_empty()) {
         changes.push(json!({"$patch": "delete", merge_key: old[merge_key]}));
     }
     let place = |item: &Value| {
@@ -196,6 +197,14 @@ mod tests {
         let new = json!({"spec": {"containers": [{"name": "a", "image": "x"}]}});
         let live = json!({"spec": {"dnsPolicy": "ClusterFirst", "containers": [{"name": "a", "image": "x", "imagePullPolicy": "Always"}]}});
         assert_eq!(patch(&new, &new, &live, Some(&pod_shape())), json!({}));
+    }
+
+    #[test]
+    fn unchanged_items_with_the_same_key_are_left_out() {
+        let ports =
+            json!([{"containerPort": 53, "name": "udp"}, {"containerPort": 53, "name": "tcp"}]);
+        let pod = json!({"spec": {"containers": [{"name": "a", "ports": ports}]}});
+        assert_eq!(patch(&pod, &pod, &pod, Some(&pod_shape())), json!({}));
     }
 
     #[test]
