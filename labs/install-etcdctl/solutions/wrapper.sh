@@ -5,10 +5,10 @@ tar xf etcd-v3.5.16-linux-amd64.tar.gz
 mkdir -p /opt/etcd
 mv etcd-v3.5.16-linux-amd64/etcdctl /opt/etcd/
 
-# A script in the PATH calls it, and can set defaults.
+# A script in the PATH calls it.
 cat > /usr/local/bin/etcdctl <<'END'
 #!/bin/sh
-ETCDCTL_API=3 exec /opt/etcd/etcdctl "$@"
+exec /opt/etcd/etcdctl "$@"
 END
 chmod 755 /usr/local/bin/etcdctl
 

@@ -200,7 +200,7 @@ fn grading_shows_progress_and_the_next_step() {
          until etcdctl --endpoints=$url put greeting hello; do sleep 0.2; done; check\n",
     );
     terminal.await_text("Solved: 6 of 6 points");
-    terminal.await_text("Next: `kubedrill start apiserver-wont-start`.");
+    terminal.await_text("`next` starts the lab `apiserver-wont-start`");
     terminal.send("exit\n");
     terminal.await_text("No change since your last `check`.");
     assert_eq!(terminal.wait().status, 0);

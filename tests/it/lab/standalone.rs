@@ -55,7 +55,12 @@ fn the_program_alone_starts_and_verifies_labs() {
     let script = fs::read_to_string(labs().join(LAB).join("solutions/etcdctl.sh"));
     let start = ["start", LAB, "--discard"];
     run(&mut alone(&home, &start), &script.expect("a solution")).expect(0);
-    let verify = ["verify", "labs/etcd-health", "--only", "untouched"];
+    let verify = [
+        "verify",
+        "labs/etcd-health",
+        "--only",
+        "untouched with sick=controlplane2",
+    ];
     let proven = run(&mut alone(&home, &verify), "").expect(0);
     assert!(proven.stdout.contains("1 passed, 0 failed"), "{proven:?}");
 }
