@@ -224,7 +224,11 @@ pub fn run(running_lab: &RunningLab, before: &State, report: Report) -> Result<M
     }
     let all = solved.objects.unwrap_or_default();
     let text = LabText::new(&running_lab.lab);
-    let mut mutations = object_mutations(before.objects.as_deref(), &all, &text);
+    // After a fault that lost etcd's data, every built-in role would count as the solution's work.
+    let still_exists = |old: &Value| all.iter().any(|object| uid(object) == uid(old));
+    let earlier = before.objects.as_deref();
+    let earlier = earlier.filter(|objects| objects.iter().any(still_exists));
+    let mut mutations = object_mutations(earlier, &all, &text);
     for (place, sum) in solved.files {
         if before.files.get(&place) != Some(&sum) {
             let (node, path) = place;
