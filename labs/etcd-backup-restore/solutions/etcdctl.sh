@@ -38,7 +38,6 @@ eventually 'kubectl get deploy before'
 # Lists may still show the old state: the API server answers them from a cache that waits
 # for revisions the restored etcd hasn't reached yet. After a restart, it reads etcd again.
 kubectl get deploy
-# optional: the checks look at single objects, which are read from etcd
 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
 eventually '! pgrep -x kube-apiserver'
 
