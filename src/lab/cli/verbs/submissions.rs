@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use engine::{
     limits::Limits,
-    submissions::{self, BatchEvent, BatchRequest, Graded},
+    submissions::{self, BatchEvent, BatchRequest, Graded, Shard},
 };
 use grade::verdict::{escape_controls, points};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 use crate::{
-    args::{Grade, GradeFormat, Shard},
+    args::{Grade, GradeFormat},
     error::{Error, status},
     find,
     page::Page,
@@ -18,7 +18,7 @@ use crate::{
 };
 
 pub fn run(args: &Grade) -> Result<u8, Error> {
-    let Shard { index, count } = args.shard.unwrap_or(Shard { index: 1, count: 1 });
+    let Shard { index, count } = args.shard.unwrap_or(Shard::WHOLE);
     let shard = args.submissions.iter().skip(index - 1).step_by(count);
     let request = BatchRequest {
         lab_dir: find::lab_to_grade(&args.lab)?,
@@ -290,6 +290,7 @@ mod tests {
             kubedrill_version: "9.9".into(),
         };
         Graded {
+            student: "b, c".into(),
             submission: "a/b, c.sh".into(),
             submission_sha256: "5e".into(),
             lab: "lab".into(),

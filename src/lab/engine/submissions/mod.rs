@@ -1,5 +1,6 @@
 //! Grades submissions, each in its own cluster, with resource limits.
 
+mod manifest;
 mod saved;
 
 use std::{
@@ -26,11 +27,15 @@ use crate::{
     template::{MIN_RUNS, Template},
 };
 
+pub use manifest::{Assignment, AssignmentKind, Class, LabEntry, Manifest, Shard, StudentEntry};
+
 const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
 
 /// The result for one submission.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Graded {
+    /// The name of the student's folder, or of their file without its extension.
+    pub student: String,
     /// The file's path, as given on the command line.
     pub submission: String,
     /// The SHA-256 of its contents, in hexadecimal; empty if it was rejected unread.
@@ -56,6 +61,15 @@ pub struct Graded {
 }
 
 impl Graded {
+    /// Reads a saved result, without following a link or waiting for a FIFO.
+    ///
+    /// # Errors
+    /// The file can't be read, or is not a result.
+    pub fn read(file: &Path) -> io::Result<Self> {
+        let bytes = state_file::read(file, state_file::MAX_STATE_BYTES)?;
+        Ok(serde_json::from_slice(&bytes)?)
+    }
+
     /// The exit status for this result alone.
     pub fn status(&self) -> u8 {
         self.report
@@ -260,7 +274,9 @@ impl Batch<'_> {
     }
 
     fn ungraded(&self, submission: &Submission) -> Graded {
+        let stem = submission.path.file_stem().unwrap_or_default();
         Graded {
+            student: escape_controls(stem.to_string_lossy()),
             submission: submission.name.clone(),
             submission_sha256: match &submission.contents {
                 Contents::Script(script) => standard::sha256(script),

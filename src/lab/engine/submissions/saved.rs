@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use lab_format::{Name, standard, state_file};
+use lab_format::{Name, standard};
 
 use super::Graded;
 use crate::error::{Error, status};
@@ -37,8 +37,7 @@ pub fn path(results: &Path, lab: &Name, submission: &Path) -> PathBuf {
 /// # Errors
 /// The file is something else, which must not be overwritten.
 pub fn load(file: &Path) -> Result<Option<Graded>, Error> {
-    let bytes = state_file::read(file, state_file::MAX_STATE_BYTES);
-    match bytes.and_then(|bytes| Ok(serde_json::from_slice::<Graded>(&bytes)?)) {
+    match Graded::read(file) {
         Ok(saved) => Ok(Some(saved).filter(|saved| saved.status() != status::COULD_NOT_CHECK)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::Failed(format!(

@@ -1,0 +1,136 @@
+//! The manifest of a shard: which results a directory should hold once the shard has finished.
+
+use std::{fmt, io, path::Path, str::FromStr};
+
+use lab_format::state_file;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Enough for 100,000 students in one shard.
+const MAX_MANIFEST_BYTES: u64 = 512 << 20;
+
+/// What one shard grades. It is saved before grading starts, so that missing results can be named.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Manifest {
+    pub assignment: Assignment,
+    pub kubedrill_version: String,
+    pub shard: Shard,
+    pub class: Class,
+    /// The students of this shard, sorted by name.
+    pub students: Vec<StudentEntry>,
+}
+
+impl Manifest {
+    /// Reads a manifest, without following a link or waiting for a FIFO.
+    ///
+    /// # Errors
+    /// The file can't be read, or is not a manifest.
+    pub fn read(file: &Path) -> io::Result<Self> {
+        let bytes = state_file::read(file, MAX_MANIFEST_BYTES)?;
+        Ok(serde_json::from_slice(&bytes)?)
+    }
+}
+
+/// The lab or exam pack that the class was given.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Assignment {
+    pub kind: AssignmentKind,
+    pub id: String,
+    pub title: String,
+    /// The SHA-256 of `lab.toml` or of the pack's file, in hexadecimal.
+    pub sha256: String,
+    /// The percentage needed to pass a pack.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pass_percent: Option<u32>,
+}
+
+/// Whether an assignment is one lab or an exam pack.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum AssignmentKind {
+    Lab,
+    Pack,
+}
+
+/// The whole class, over all shards.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Class {
+    /// The number of students.
+    pub size: usize,
+    /// The SHA-256 of their sorted names, each followed by a newline, in hexadecimal.
+    pub sha256: String,
+}
+
+/// What one student is graded on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StudentEntry {
+    pub student: String,
+    /// The path of the file or folder that was handed in. It may differ from machine to machine.
+    pub submission: String,
+    pub labs: Vec<LabEntry>,
+}
+
+/// One result that a student should have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LabEntry {
+    pub lab: String,
+    /// The SHA-256 of `lab.toml`, in hexadecimal.
+    pub sha256: String,
+    pub seed: u64,
+    /// As in the result: empty if no file was read.
+    pub submission_sha256: String,
+    /// The lab's percentage of the assignment; 100 for a single lab.
+    pub weight: u32,
+    /// The ids of the tasks that count. The result's report has only these.
+    pub tasks: Vec<String>,
+    /// The name of the result's file, in the manifest's directory.
+    pub result: String,
+}
+
+/// Shard number `index` of `count`, starting at 1.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+pub struct Shard {
+    pub index: usize,
+    pub count: usize,
+}
+
+impl Shard {
+    /// The only shard of a class that isn't split.
+    pub const WHOLE: Self = Self { index: 1, count: 1 };
+
+    /// The name of this shard's manifest.
+    pub fn file_name(self) -> String {
+        format!("shard-{}-of-{}.json", self.index, self.count)
+    }
+
+    /// The shard whose manifest has this name. No result has such a name.
+    pub fn from_file_name(name: &str) -> Option<Self> {
+        let numbers = name.strip_prefix("shard-")?.strip_suffix(".json")?;
+        Self::from_numbers(numbers.split_once("-of-")?)
+    }
+
+    fn from_numbers((index, count): (&str, &str)) -> Option<Self> {
+        let (index, count) = (index.parse().ok()?, count.parse().ok()?);
+        (1..=count)
+            .contains(&index)
+            .then_some(Self { index, count })
+    }
+}
+
+impl FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        text.split_once('/')
+            .and_then(Self::from_numbers)
+            .ok_or_else(|| "expected I/N with I from 1 to N, such as 2/4".to_owned())
+    }
+}
+
+impl fmt::Display for Shard {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(to, "{}/{}", self.index, self.count)
+    }
+}
