@@ -1,8 +1,11 @@
 //! Exam packs: weighted labs with one time limit. A pack is a file `packs/NAME.toml` next to the
 //! labs' directories.
 
+mod items;
+
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
     path::{Path, PathBuf},
 };
 
@@ -10,14 +13,16 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+pub(crate) use self::items::lab_dir;
+use self::items::{Labs, WrittenItem};
 use crate::{
     Name, defaults,
-    diagnostic::{LoadError, did_you_mean, list, nearest},
-    model::Lab,
+    diagnostic::{LoadError, list, nearest},
     parse::Format,
     read::Document,
     schema, standard,
     table::Table,
+    vars::stable_hash,
 };
 
 /// The domains of the official CKA curriculum.
@@ -88,7 +93,7 @@ pub fn competency_warning(competency: &str) -> Option<String> {
 struct PackFile {
     pack: Pack,
     #[schemars(length(min = 1))]
-    item: Vec<Item>,
+    item: Vec<WrittenItem>,
 }
 
 /// An exam.
@@ -99,7 +104,8 @@ pub struct Pack {
     pub file: PathBuf,
     /// The file's name without its extension.
     pub id: Name,
-    /// The SHA-256 of the file, in hexadecimal.
+    /// The SHA-256 of the hashes of the file and of every lab that it names, in hexadecimal. It is
+    /// the same for all draws.
     #[serde(skip)]
     pub sha256: String,
     /// A one-line title for lists.
@@ -116,30 +122,86 @@ pub struct Pack {
     #[serde(default = "defaults::number::<66>")]
     #[schemars(range(min = 1, max = 100))]
     pub pass: u32,
-    /// Never empty. The weights add up to 100.
+    /// Every lab that the exam can have, each once. Never empty. After [`Self::drawn`], these are
+    /// the labs of one exam, and their weights add up to 100.
     #[serde(skip)]
     pub items: Vec<Item>,
+    /// Empty after [`Self::drawn`].
+    #[serde(skip)]
+    pub pools: Vec<Pool>,
 }
 
 /// A lab in the exam.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone)]
 pub struct Item {
-    /// The id of a lab next to the directory `packs`. Each lab can appear only once.
     pub lab: Name,
     /// The lab's directory.
-    #[serde(skip)]
     pub dir: PathBuf,
     /// The lab's title.
-    #[serde(skip)]
     pub title: String,
-    /// The ids of the tasks to include. Defaults to all.
-    #[serde(default)]
+    /// The ids of the tasks that count. Never empty.
     pub tasks: Vec<String>,
-    /// The lab's percentage of the exam. The weights must add up to 100.
-    #[schemars(range(min = 1, max = 100))]
+    /// The lab's percentage of the exam.
     pub weight: u32,
-    /// Which of the lab's competencies it counts towards, as `domain/topic`.
+    /// What it counts towards in the report.
     pub competency: String,
+}
+
+/// Labs of equal weight, of which an exam has only some.
+#[derive(Debug, Clone)]
+pub struct Pool {
+    /// Its part of [`Pack::items`].
+    members: Range<usize>,
+    /// How many of them an exam has.
+    draw: usize,
+}
+
+impl Pack {
+    /// The exam that `seed` selects: only the labs drawn from the pools, in the pack's order. The
+    /// draw depends on the seed, the pack's id and the labs' names, and is the same in every release.
+    #[must_use]
+    pub fn drawn(&self, seed: u64) -> Self {
+        let items = self.draw(seed).into_iter();
+        Self {
+            items: items.map(|at| self.items[at].clone()).collect(),
+            pools: Vec::new(),
+            ..self.clone()
+        }
+    }
+
+    /// The positions in [`Self::items`] of the labs that `seed` selects.
+    fn draw(&self, seed: u64) -> BTreeSet<usize> {
+        // No lab has this name, so the draw says nothing about any variable.
+        let scope = format!("packs/{}", self.id);
+        let mut drawn: BTreeSet<usize> = (0..self.items.len()).collect();
+        for pool in &self.pools {
+            let mut members: Vec<usize> = pool.members.clone().collect();
+            members.sort_by_cached_key(|at| stable_hash(seed, &scope, &self.items[*at].lab, 0));
+            for at in members.iter().skip(pool.draw) {
+                drawn.remove(at);
+            }
+        }
+        drawn
+    }
+
+    /// A few seeds, starting with `first`, whose exams together have every lab of the pack.
+    pub fn covering_seeds(&self, first: u64) -> Vec<u64> {
+        /// How many seeds compete for each place in the result.
+        const CANDIDATES: usize = 64;
+        let mut seeds = vec![first];
+        let mut seen = self.draw(first);
+        let mut later = (1..=u64::MAX).map(|step| first.wrapping_add(step));
+        while seen.len() < self.items.len() {
+            let candidates = later.by_ref().take(CANDIDATES);
+            let gains = candidates.map(|seed| (&self.draw(seed) - &seen, seed));
+            let best = gains.max_by_key(|(new, _)| new.len());
+            if let Some((new, seed)) = best.filter(|(new, _)| !new.is_empty()) {
+                seen.extend(new);
+                seeds.push(seed);
+            }
+        }
+        seeds
+    }
 }
 
 /// The JSON schema of a pack file.
@@ -167,7 +229,6 @@ pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
     let (PackFile { mut pack, item }, source) = document.read(&schema(), &BTreeMap::new())?;
     let root = source.root();
     pack.file = file.to_owned();
-    pack.sha256 = standard::sha256(text.as_bytes());
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     if pack.id != *stem {
         let message = "the pack's id does not match the name of its file";
@@ -175,99 +236,36 @@ pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
             .error("id", "lab::id", message, &format!("expected `{stem}`"));
     }
     let tables: Vec<Table<'_>> = root.children("item").collect();
-    for (mut item, table) in item.into_iter().zip(&tables) {
-        item.validate(table, &pack.items);
-        let is_first = pack.items.iter().all(|other| other.lab != item.lab);
-        if is_first && let Some(lab) = find_lab(format, table, labs_dir(file), &item.lab) {
-            item.resolve(table, lab);
+    validate_weights(&item, &tables);
+    let mut labs = Labs::new(format, labs_dir(file));
+    for (item, table) in item.into_iter().zip(&tables) {
+        let (start, draw) = (pack.items.len(), usize::from(item.draw));
+        pack.items.extend(item.resolve(table, &mut labs));
+        let members = start..pack.items.len();
+        if members.len() > draw {
+            pack.pools.push(Pool { members, draw });
         }
-        pack.items.push(item);
     }
-    let sum: u32 = pack.items.iter().map(|item| item.weight).sum();
-    if sum != 100
-        && tables.iter().all(|table| table.is_valid("weight"))
-        && let Some(first) = tables.first()
-    {
-        let message = format!("the weights add up to {sum}");
-        first.error("", "lab::weights", &message, "expected 100");
-    }
+    let hashes = standard::sha256(text.as_bytes()) + &labs.hashes;
+    pack.sha256 = standard::sha256(hashes.as_bytes());
     source.finish().map(|()| pack)
 }
 
-impl Item {
-    fn validate(&self, table: &Table<'_>, earlier: &[Self]) {
-        let domain = self.competency.split('/').next().unwrap_or_default();
-        if !DOMAINS.contains(&domain) {
-            let message = format!("the CKA has no domain `{domain}`");
-            let label = format!("expected `domain/topic` with one of {}", list(&DOMAINS));
-            table.error("competency", "lab::competency", &message, &label);
-        }
-        if earlier.iter().any(|other| other.lab == self.lab) {
-            let message = format!("the lab `{}` appears twice", self.lab);
-            table.error(
-                "lab",
-                "lab::duplicate-id",
-                &message,
-                "expected each lab once",
-            );
-        }
+fn validate_weights(items: &[WrittenItem], tables: &[Table<'_>]) {
+    let weights = items.iter().map(|item| item.weight * u32::from(item.draw));
+    let sum: u32 = weights.sum();
+    let is_valid = |table: &Table<'_>| table.is_valid("weight") && table.is_valid("draw");
+    if sum != 100
+        && tables.iter().all(is_valid)
+        && let Some(first) = tables.first()
+    {
+        let label = match items.iter().any(|item| item.draw > 1) {
+            true => "expected 100; a pool's weight counts once for each lab drawn",
+            false => "expected 100",
+        };
+        let message = format!("the weights add up to {sum}");
+        first.error("", "lab::weights", &message, label);
     }
-
-    /// Checks the item against its lab, and fills in what comes from the lab.
-    fn resolve(&mut self, table: &Table<'_>, lab: Lab) {
-        let known: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
-        for task in self.tasks.iter().filter(|id| !known.contains(&id.as_str())) {
-            let message = format!("the lab `{}` has no task `{task}`", lab.id);
-            let label = format!("expected one of {}", list(&known));
-            table.error("tasks", "lab::unknown-task", &message, &label);
-        }
-        if self.tasks.is_empty() {
-            self.tasks = known.iter().map(|id| (*id).to_owned()).collect();
-        }
-        if !lab.competencies.contains(&self.competency) {
-            let known: Vec<&str> = lab.competencies.iter().map(String::as_str).collect();
-            let message = format!("the lab `{}` does not cover `{}`", lab.id, self.competency);
-            let label = format!("expected one of {}", list(&known));
-            table.error("competency", "lab::competency", &message, &label);
-        }
-        self.dir = lab.dir;
-        self.title = lab.title;
-    }
-}
-
-/// Loads the lab `name` from the directory `labs_dir`. Returns `None` after reporting an error.
-fn find_lab(format: &Format, table: &Table<'_>, labs_dir: &Path, name: &Name) -> Option<Lab> {
-    let dir = labs_dir.join(name);
-    if standard::leads_out(labs_dir, &dir) {
-        let message = format!("the lab `{name}` is a link that leads out of its directory");
-        let label = format!("expected a directory in {}", labs_dir.display());
-        table.error("lab", "lab::unknown-lab", &message, &label);
-        return None;
-    }
-    match format.load(&dir, 0, &BTreeMap::new()) {
-        Ok(lab) => return Some(lab),
-        Err(LoadError::Missing { .. }) if !standard::is_file(&dir.join("lab.toml")) => {
-            let names = lab_names(labs_dir);
-            let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            let expected = format!("expected the name of a directory in {}", labs_dir.display());
-            let message = format!("there is no lab `{name}`");
-            let label = did_you_mean(name, &names, &expected);
-            table.error("lab", "lab::unknown-lab", &message, &label);
-        }
-        Err(error) => {
-            let message = format!("could not load the lab `{name}`");
-            table.error("lab", "lab::broken-lab", &message, &error.to_string());
-        }
-    }
-    None
-}
-
-fn lab_names(labs_dir: &Path) -> Vec<String> {
-    standard::entries(labs_dir)
-        .iter()
-        .filter(|dir| standard::is_file(&dir.join("lab.toml")))
-        .filter_map(|dir| Some(dir.file_name()?.to_str()?.to_owned()))
-        .collect()
 }
 
 /// Explicitly set variables, by lab and name.

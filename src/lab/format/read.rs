@@ -144,6 +144,11 @@ impl Reader {
             }
             (Type::List, DeValue::Array(items)) => self.list(items, span, shape, path),
             (Type::Table, DeValue::Table(table)) => Some(self.table(table, span, shape, path)),
+            // A string is short for a table with only its first key.
+            (Type::Table, DeValue::String(_)) if shape.accepts_string() => {
+                let key = *shape.keys().first()?;
+                Some(json!({ key: self.value(item, shape.field(key), path)? }))
+            }
             (Type::Variants, DeValue::Table(table)) => self.variant(table, span, shape, path),
             (Type::Map, DeValue::Table(table)) => {
                 for (key, value) in table {

@@ -67,14 +67,21 @@ impl Summaries {
         let text = self.read(file.parent()?, file)?;
         let document = Document::parse("", &text).ok()?;
         let items = document.peek("item");
-        let names = items.as_array().into_iter().flatten();
-        let mut names = names.filter_map(|item| item["lab"].as_str()?.parse::<Name>().ok());
-        let needs_users = |name: Name| {
-            let (labs_dir, dir) = (pack::labs_dir(file), pack::labs_dir(file).join(name));
-            standard::is_inside(labs_dir, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
+        let mut labs = items.as_array().into_iter().flatten().flat_map(|item| {
+            let pool = item["pool"].as_array().map(Vec::as_slice);
+            pool.unwrap_or(std::slice::from_ref(item))
+        });
+        let labs_dir = pack::labs_dir(file);
+        let needs_users = |lab: &Value| {
+            let name = lab.as_str().or(lab["lab"].as_str());
+            let Some(name) = name.and_then(|name| name.parse::<Name>().ok()) else {
+                return false;
+            };
+            let dir = pack::lab_dir(labs_dir, &name, lab["builtin"].as_bool());
+            !standard::leads_out(labs_dir, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
         };
         Some(Summary {
-            users: names.any(needs_users),
+            users: labs.any(needs_users),
             ..Summary::from_head(&document.peek("pack"), defaults::EXAM_MINUTES)?
         })
     }

@@ -135,7 +135,7 @@ fn draw(seed: u64, lab: &str, name: &str, domain: &Domain) -> String {
 }
 
 /// A number that looks random and is the same on every machine and in every release.
-fn stable_hash(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
+pub fn stable_hash(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
     let mut hash = Sha256::new();
     hash.update(seed.to_be_bytes());
     for part in [lab, name] {

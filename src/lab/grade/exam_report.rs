@@ -43,7 +43,7 @@ pub struct ItemReport {
     pub report: Option<Report>,
 }
 
-/// The score for a CKA competency, over all labs that count towards it.
+/// The score for a competency, over all labs that count towards it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CompetencyReport {
     pub competency: String,
@@ -61,7 +61,8 @@ impl CompetencyReport {
 }
 
 impl ExamReport {
-    /// Grades an exam. `reports` has one entry per item, `None` for a lab that was never started.
+    /// Grades an exam. `pack` is [`Pack::drawn`], and `reports` has one entry per item, `None` for a
+    /// lab that was never started.
     pub fn new(pack: &Pack, seed: u64, used_seconds: u64, reports: Vec<Option<Report>>) -> Self {
         let items: Vec<ItemReport> = pack
             .items
@@ -178,6 +179,7 @@ mod tests {
             intro: String::new(),
             minutes: 60,
             pass: 66,
+            pools: Vec::new(),
             items: vec![
                 item("a", 30, "workloads/one"),
                 item("b", 34, "storage/two"),

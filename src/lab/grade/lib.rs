@@ -19,6 +19,8 @@ mod member;
 mod node;
 mod observer;
 mod overlay;
+#[cfg(test)]
+mod pack_tests;
 mod probe;
 mod probes;
 pub mod request;

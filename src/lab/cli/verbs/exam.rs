@@ -78,11 +78,11 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         return Err(Error::Usage(message));
     }
     let exam = match unfinished_exam(args, &pack, &room, interactive)? {
-        Some(state) => ExamRun::resume(pack, state)?,
+        Some(state) => ExamRun::resume(&pack, state)?,
         None => {
             let given = variable_overrides(args, &pack)?;
             ExamRun::begin(
-                pack,
+                &pack,
                 seed_or_random(args.seed)?,
                 given,
                 args.binaries.overrides(),

@@ -26,6 +26,7 @@ use crate::{
 
 /// An exam in progress. It holds the lock of the exam's session.
 pub struct ExamRun {
+    /// With the labs that the seed has drawn.
     pub pack: Pack,
     pub session: Session,
     state: ExamState,
@@ -33,16 +34,23 @@ pub struct ExamRun {
 }
 
 impl ExamRun {
-    /// Starts the clock, deleting any unfinished attempt.
+    /// Draws the labs and starts the clock, deleting any unfinished attempt.
     ///
     /// # Errors
     /// A lab can't run on this machine, which the student must learn before the clock starts.
     pub fn begin(
-        pack: Pack,
+        pack: &Pack,
         seed: u64,
         given: Overrides,
         overrides: BinaryOverrides,
     ) -> Result<Self, Error> {
+        let pack = pack.drawn(seed);
+        let is_drawn = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
+        if let Some(lab) = given.keys().find(|lab| !is_drawn(lab)) {
+            return Err(Error::Usage(format!(
+                "--set names the lab `{lab}`, which the seed {seed} doesn't draw"
+            )));
+        }
         let home = Home::for_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
         let lock = session.lock()?;
@@ -62,8 +70,9 @@ impl ExamRun {
     /// Continues the unfinished attempt `sitting`, whose clock has kept running.
     ///
     /// # Errors
-    /// It was started from another pack, or another version of it.
-    pub fn resume(pack: Pack, state: ExamState) -> Result<Self, Error> {
+    /// It was started from another pack, or another version of it or of its labs.
+    pub fn resume(pack: &Pack, state: ExamState) -> Result<Self, Error> {
+        let pack = pack.drawn(state.seed);
         let (then, now) = (&state.provenance, Provenance::new(&pack.file, &pack.sha256));
         let is_known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
         let is_same = then.source == now.source && then.sha256 == now.sha256;

@@ -12,27 +12,41 @@ use crate::{
     session::BinaryOverrides,
 };
 
-/// A pack and its labs, in its order.
+/// One draw of a pack, with its labs in its order.
 pub(super) struct Exam {
     pack: lab_format::Pack,
     labs: Vec<Lab>,
+    seed: u64,
+    /// What tells its cases from those of the pack's other draws.
+    suffix: String,
 }
 
-/// Loads a pack and all its labs.
+/// Loads a pack, and draws exams from it until each of its labs is in one.
 ///
 /// # Errors
-/// One of them is unreadable or invalid.
-pub(super) fn load(file: &Path, seed: u64) -> Result<Exam, Error> {
-    let pack = grade::load_pack(file)?;
-    let mut labs = Vec::new();
-    for item in &pack.items {
-        labs.push(grade::load(&item.dir, seed)?);
+/// The pack or one of its labs is unreadable or invalid.
+pub(super) fn load(file: &Path, seed: u64) -> Result<Vec<Exam>, Error> {
+    let whole = grade::load_pack(file)?;
+    let seeds = whole.covering_seeds(seed);
+    let mut exams = Vec::new();
+    for (number, &seed) in (1..).zip(&seeds) {
+        let pack = whole.drawn(seed);
+        let labs = pack.items.iter().map(|item| grade::load(&item.dir, seed));
+        exams.push(Exam {
+            labs: labs.collect::<Result<_, _>>()?,
+            pack,
+            seed,
+            suffix: match seeds.len() {
+                1 => String::new(),
+                count => format!(", draw {number} of {count}"),
+            },
+        });
     }
-    Ok(Exam { pack, labs })
+    Ok(exams)
 }
 
 /// Takes the exam twice: untouched and solved.
-pub(super) fn prove(exam: &Exam, seed: u64, overrides: &BinaryOverrides) -> [CaseResult; 2] {
+pub(super) fn prove(exam: &Exam, overrides: &BinaryOverrides) -> [CaseResult; 2] {
     let untouched = "next\n".repeat(exam.labs.len());
     let mut solved = String::new();
     let mut values = Vec::new();
@@ -48,22 +62,22 @@ pub(super) fn prove(exam: &Exam, seed: u64, overrides: &BinaryOverrides) -> [Cas
         solved += "\nnext\n";
     }
     [
-        prove_case(exam, "untouched", seed, &untouched, &[], overrides, 0),
-        prove_case(exam, "solved", seed, &solved, &values, overrides, 100),
+        prove_case(exam, "untouched", &untouched, &[], overrides, 0),
+        prove_case(exam, "solved", &solved, &values, overrides, 100),
     ]
 }
 
 fn prove_case(
     exam: &Exam,
     scenario: &str,
-    seed: u64,
     script: &str,
     values: &[String],
     overrides: &BinaryOverrides,
     percent: u32,
 ) -> CaseResult {
     let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
-    let mut proof = CaseResult::new(&exam.pack.id, provenance, scenario, 1, seed);
+    let (scenario, seed) = (format!("{scenario}{}", exam.suffix), exam.seed);
+    let mut proof = CaseResult::new(&exam.pack.id, provenance, &scenario, 1, seed);
     let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
     for value in values {
         args.extend(["--set".into(), value.into()]);

@@ -110,11 +110,10 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
     sandbox::preflight()?;
     let home = Home::for_runs();
     home.check_usable()?;
-    let exams = request
-        .packs
-        .iter()
-        .map(|pack| exam::load(pack, request.seed));
-    let exams = exams.collect::<Result<Vec<_>, _>>()?;
+    let mut exams = Vec::new();
+    for pack in &request.packs {
+        exams.extend(exam::load(pack, request.seed)?);
+    }
     let (work, optional) = plan(request)?;
     let missing = tools::missing_for(work.iter().map(|job| job.scenario.script.as_str()));
     if !missing.programs.is_empty() {
@@ -133,7 +132,7 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
     on_event(ProofEvent::Planned { cases, jobs });
     let mut results = run_all(work, jobs, &request.overrides, on_event);
     for exam in &exams {
-        for proof in exam::prove(exam, request.seed, &request.overrides) {
+        for proof in exam::prove(exam, &request.overrides) {
             on_event(ProofEvent::Finished(&proof));
             results.push(proof);
         }

@@ -54,7 +54,7 @@ impl<'a> Shape<'a> {
         self.kind() == Type::List && self.item().is_table()
     }
 
-    /// Whether a list or an integer can also be written as a string.
+    /// Whether a list, a table or an integer can also be written as a string.
     pub fn accepts_string(self) -> bool {
         self.array("type").iter().any(|name| name == "string")
     }

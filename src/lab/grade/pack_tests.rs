@@ -1,0 +1,158 @@
+//! Tests of packs: built-in labs, pools and hashes.
+
+use std::{collections::BTreeSet, fs, path::Path};
+
+use lab_format::{LoadError, Pack, Summaries, standard};
+
+use crate::load_pack;
+
+fn lab(id: &str, head: &str) -> String {
+    format!(
+        "[lab]\nid = {id:?}\ntitle = \"A lab\"\n{head}\n\
+         [[task]]\nid = \"one\"\ntext = \"Do it.\"\n[[task.check]]\nfile = \"/one\"\n\
+         [[task]]\nid = \"two\"\ntext = \"Do it.\"\n[[task.check]]\nfile = \"/two\"\n"
+    )
+}
+
+fn write(file: &Path, text: &str) {
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(file, text).unwrap();
+}
+
+/// A directory with the labs `a` to `e` and `both`. `both` and `shipped` are built in.
+fn labs() -> tempfile::TempDir {
+    let shipped = lab("shipped", "competencies = [\"x/first\", \"x/second\"]");
+    let both = lab("both", "[cluster]\nusers = true");
+    standard::register(format!("both/lab.toml\0{both}\0shipped/lab.toml\0{shipped}\0").leak());
+    let dir = tempfile::tempdir().unwrap();
+    for id in ["a", "b", "c", "d", "e", "both"] {
+        write(&dir.path().join(id).join("lab.toml"), &lab(id, ""));
+    }
+    dir
+}
+
+fn load(labs: &Path, items: &str) -> Result<Pack, LoadError> {
+    let file = labs.join("packs/test.toml");
+    let text = format!("item = [{items}]\n[pack]\nid = \"test\"\ntitle = \"A test\"\n");
+    write(&file, &text);
+    load_pack(&file)
+}
+
+const POOLS: &str = r#"{ pool = ["a", "b", { lab = "c", tasks = "two" }], draw = 2, weight = 25 },
+    { lab = "shipped", weight = 17 }, { pool = ["d", "e", "both"], weight = 33 }"#;
+
+fn names(pack: &Pack) -> Vec<&str> {
+    pack.items.iter().map(|item| item.lab.as_str()).collect()
+}
+
+#[test]
+fn a_lab_next_to_the_pack_wins_unless_the_item_says_otherwise() {
+    let labs = labs();
+    for (keys, is_builtin, competency, users) in [
+        (r#"lab = "shipped""#, true, "x/first", false),
+        (
+            r#"pool = ["shipped"], competency = "x/second""#,
+            true,
+            "x/second",
+            false,
+        ),
+        (r#"lab = "both""#, false, "both", false),
+        (r#"lab = "both", builtin = true"#, true, "both", true),
+        (
+            r#"pool = [{ lab = "both", builtin = true }]"#,
+            true,
+            "both",
+            true,
+        ),
+    ] {
+        let pack = load(labs.path(), &format!("{{ {keys}, weight = 100 }}")).unwrap();
+        let item = &pack.items[0];
+        assert_eq!(standard::is_builtin(&item.dir), is_builtin, "{keys}");
+        assert_eq!(item.competency, competency, "{keys}");
+        let summary = Summaries::default().pack(&pack.file).unwrap();
+        assert_eq!(summary.users, users, "{keys}");
+    }
+}
+
+#[test]
+fn every_draw_is_a_whole_exam() {
+    let pack = load(labs().path(), POOLS).unwrap();
+    assert_eq!(pack.items[2].tasks, ["two"]);
+    let mut exams = BTreeSet::new();
+    for seed in (0..200).chain([u64::MAX]) {
+        let drawn = pack.drawn(seed);
+        assert_eq!(drawn.items.iter().map(|item| item.weight).sum::<u32>(), 100);
+        assert_eq!(names(&drawn.drawn(7)), names(&drawn));
+        assert_eq!(drawn.sha256, pack.sha256);
+        exams.insert(names(&drawn).join(" "));
+
+        let seeds = pack.covering_seeds(seed);
+        assert_eq!((seeds[0], seeds.len()), (seed, 3));
+        let items = seeds.into_iter().flat_map(|seed| pack.drawn(seed).items);
+        let seen: BTreeSet<_> = items.map(|item| item.lab).collect();
+        assert_eq!(seen.len(), pack.items.len());
+    }
+    assert_eq!(exams.len(), 9, "{exams:?}");
+}
+
+/// Saved exams and practice codes rely on this.
+#[test]
+fn draws_never_change() {
+    let pack = load(labs().path(), POOLS).unwrap();
+    let drawn = [0, 1, 2, 3].map(|seed| names(&pack.drawn(seed)).join(" "));
+    assert_eq!(
+        drawn,
+        [
+            "b c shipped e",
+            "a b shipped d",
+            "a c shipped both",
+            "b c shipped e"
+        ]
+    );
+}
+
+#[test]
+fn the_hash_covers_the_labs_but_not_their_place() {
+    let labs = labs();
+    let hash = |labs: &Path| load(labs, POOLS).unwrap().sha256;
+    let before = hash(labs.path());
+    assert_eq!(before, hash(self::labs().path()));
+    write(&labs.path().join("e/lab.toml"), &lab("e", "minutes = 3"));
+    assert_ne!(before, hash(labs.path()));
+}
+
+#[test]
+fn mistakes_in_items_are_named() {
+    let labs = labs();
+    for (keys, says) in [
+        (r#"lab = "shiped""#, "did you mean `shipped`?"),
+        (r#"pool = ["a", "bot"]"#, "did you mean `both`?"),
+        (
+            r#"lab = "shipped", builtin = false"#,
+            "the name of a directory",
+        ),
+        (r#"lab = "a", builtin = true"#, "the name of a built-in lab"),
+        (r#"tasks = "one""#, "names no lab"),
+        (r#"lab = "a", pool = ["b"]"#, "both `lab` and `pool`"),
+        (r#"lab = "a", draw = 1"#, "nothing to draw from"),
+        ("pool = []", "is empty"),
+        ("pool = [1]", "wrong type"),
+        (r#"pool = ["../a"]"#, "not a valid name"),
+        (r#"pool = ["a", { lab = "a" }]"#, "appears twice"),
+        (r#"pool = ["a"], tasks = "one""#, "not to a pool"),
+        (r#"pool = [{ lab = "a", tasks = "on" }]"#, "no task `on`"),
+        (r#"pool = ["a"], competency = "x/first""#, "does not cover"),
+        (r#"pool = ["a"], draw = 2"#, "from a pool of 1"),
+        (r#"pool = ["a"], draw = 0"#, "out of range"),
+        (r#"pool = ["a", "b"], draw = 2"#, "add up to 200"),
+    ] {
+        let loaded = load(labs.path(), &format!("{{ {keys}, weight = 100 }}"));
+        let Err(LoadError::Invalid(errors)) = loaded else {
+            panic!("{keys}: {loaded:?}");
+        };
+        let says_it = |error: &lab_format::diagnostic::Diagnostic| {
+            format!("{error}: {}", error.label).contains(says)
+        };
+        assert!(errors.iter().any(says_it), "{keys}: {errors:?}");
+    }
+}
