@@ -1,16 +1,18 @@
 //! The command line.
 
+mod codes;
 mod grade;
 
-use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
+use std::{fs, num::NonZeroUsize, os::unix::fs::PermissionsExt, path::PathBuf};
 
 use clap::{
     Args as Group, CommandFactory, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use engine::session;
+use engine::{session, submissions::Code};
 
-pub use self::grade::{Grade, GradeFormat};
+pub use self::codes::{Codes, CodesFormat};
+pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -55,8 +57,10 @@ pub enum Verb {
     List(List),
     /// Watch a solution run step by step
     Play(Play),
-    /// Grade submitted scripts, each in its own cluster
+    /// Grade submitted scripts and manifests, each in its own cluster
     Grade(Grade),
+    /// Print the codes with which students practise on their own values
+    Codes(Codes),
     /// Test that labs grade their solutions and wrong turns correctly
     Verify(Verify),
     /// Check lab files for errors without running them
@@ -212,9 +216,10 @@ pub struct Start {
     /// Set one of the lab's variables; can be repeated
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
-    /// Get the text that `grade` uses; the default without --seed, unless the lab is built in
-    #[arg(long)]
-    pub assignment: bool,
+    /// Get the text that `grade` uses, with your practice code if you have one; the default without
+    /// --seed, unless the lab is built in
+    #[arg(long, value_name = "CODE")]
+    pub assignment: Option<Option<Code>>,
     /// Continue an interrupted run of this lab
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
@@ -234,6 +239,9 @@ pub struct Start {
     /// Internal: boot a copy of the template in this home directory
     #[arg(long, hide = true)]
     pub copy_from: Option<PathBuf>,
+    /// Internal: leave out all tasks but these, as an exam pack does
+    #[arg(long, hide = true)]
+    pub only_task: Vec<String>,
     /// Internal: after grading the script, grade mutations of its result
     #[arg(long, hide = true)]
     pub mutate: bool,
@@ -250,6 +258,9 @@ pub struct Exam {
     /// Seed for the labs' variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
+    /// Get the labs and the text that `grade` uses, with your practice code if you have one
+    #[arg(long, value_name = "CODE", conflicts_with = "seed")]
+    pub assignment: Option<Option<Code>>,
     /// Set a variable of one lab; can be repeated
     #[arg(long = "set", value_name = "LAB.NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
@@ -455,6 +466,20 @@ pub struct Bench {
     /// Number of runs
     #[arg(long, default_value_t = 5)]
     pub runs: usize,
+    /// Measure only `grade`, on classes of these sizes made of the lab's solutions and wrong turns
+    #[arg(
+        long,
+        value_name = "N,...",
+        value_delimiter = ',',
+        conflicts_with = "runs"
+    )]
+    pub submissions: Vec<NonZeroUsize>,
+    /// Give each student their own values
+    #[arg(long, requires = "submissions")]
+    pub per_student: bool,
+    /// Number of submissions to grade in parallel [default: as for `grade`]
+    #[arg(long, requires = "submissions")]
+    pub jobs: Option<NonZeroUsize>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use engine::submissions::Target;
 use lab_format::{Name, Order, standard};
 
 use crate::error::Error;
@@ -145,12 +146,29 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
     Err(Error::Usage(message))
 }
 
-/// Like [`lab`], for `grade`, whose current directory may be a student's checkout. A name is never
+/// The lab or pack for `grade`, whose current directory may be a student's checkout. A name is never
 /// looked up there, and a path means only itself.
 ///
 /// # Errors
-/// There is no such lab.
-pub fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
+/// There is no such lab or pack.
+pub fn assignment(wanted: &str) -> Result<Target, Error> {
+    let dirs = trusted_dirs();
+    let is_named = |file: &PathBuf| file.file_stem() == Some(wanted.as_ref());
+    let file = match lab_by_name(&dirs, wanted) {
+        Some(_) => None,
+        None if is_pack(wanted.as_ref()) => Some(wanted.into()),
+        None => dirs.iter().flat_map(|dir| packs_in(dir)).find(is_named),
+    };
+    if let Some(file) = file {
+        let name = file.file_name().unwrap_or_default();
+        return Ok(Target::Pack(
+            absolute(&file.with_file_name("."))?.join(name),
+        ));
+    }
+    lab_to_grade(wanted).map(Target::Lab)
+}
+
+fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
     if let Some(lab) = lab_by_name(&trusted_dirs(), wanted) {
         return absolute(&lab);
     }
@@ -158,7 +176,10 @@ pub fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
     if wanted.parse::<Name>().is_err() && is_lab(&dir) {
         return absolute(&dir);
     }
-    let elsewhere = lab(wanted)?;
+    if wanted.ends_with(".toml") {
+        return Err(Error::Usage(format!("no such file: {wanted}")));
+    }
+    let elsewhere = lab(wanted).or_else(|error| pack_by_name(wanted).ok_or(error))?;
     Err(Error::Usage(match wanted.contains('/') {
         true => format!("no such directory: {wanted}"),
         false => format!(

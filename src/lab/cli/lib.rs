@@ -23,6 +23,7 @@ mod progress_line;
 mod prompt;
 mod render;
 mod script_output;
+mod secret;
 mod template_worker;
 mod verbs;
 

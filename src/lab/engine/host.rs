@@ -18,6 +18,9 @@ use crate::session;
 /// ends with its parent.
 pub const PARENT: &str = "KUBEDRILL_PARENT";
 
+/// Holds the secret from which `grade` derives each student's values. Runs don't inherit it.
+pub const SECRET: &str = "KUBEDRILL_SECRET";
+
 const MIB: u64 = 1 << 20;
 
 /// With less free space than this, writes on the nodes fail and a grade can't be trusted.

@@ -83,6 +83,9 @@ pub fn run(
     if let Some(template) = template {
         args.extend(["--copy-from".into(), template.home().into()]);
     }
+    for task in &lab.tasks {
+        args.push(format!("--only-task={}", task.id).into());
+    }
     args.extend(limit_args(limits));
     run_program(&args, lab.seed, script, overrides)
 }
@@ -122,6 +125,7 @@ pub(crate) fn command(
         .args(args)
         .args((!resumes).then_some("--again"))
         .args(["--format", "json", "--seed", &seed.to_string()])
+        .env_remove(host::SECRET)
         .env("KUBEDRILL_HOME", home.path())
         .env(host::PARENT, std::process::id().to_string());
     for (name, path) in &overrides.binaries {

@@ -105,7 +105,7 @@ impl ExamReport {
 }
 
 /// What a lab earns of its weight, in hundredths of a percent.
-fn earned_weight(weight: u32, report: &Report) -> u32 {
+pub fn earned_weight(weight: u32, report: &Report) -> u32 {
     if report.points == 0 {
         return 0;
     }

@@ -29,13 +29,14 @@ pub fn load_with(
     FORMAT.load(dir, seed, given)
 }
 
-/// Like [`load_with`], but the variables that the lab's text depends on are always drawn from the
-/// seed 0. So all students get the same text, while `seed` keeps the answers secret.
+/// Like [`load_with`], but the variables that the lab's text depends on are drawn from `text_seed`.
+/// So a student can be given the text, while `seed` keeps the answers secret.
 ///
 /// # Errors
 /// As for [`load_with`].
 pub fn load_assignment(
     dir: &Path,
+    text_seed: u64,
     seed: u64,
     given: &BTreeMap<String, String>,
 ) -> Result<Lab, LoadError> {
@@ -43,7 +44,7 @@ pub fn load_assignment(
         mut vars,
         text_vars,
         ..
-    } = load_with(dir, 0, given)?;
+    } = load_with(dir, text_seed, given)?;
     vars.retain(|name, _| text_vars.contains(name) || given.contains_key(name));
     load_with(dir, seed, &vars)
 }

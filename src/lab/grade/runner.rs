@@ -213,7 +213,7 @@ pub fn limit_exceeded(lab: &Lab, limit: &str) -> Report {
 
 /// The report for a submission that was not run because of what kind of file it is.
 pub fn rejected(lab: &Lab, reason: &str) -> Report {
-    let outcome = Outcome::failed("the submission", reason, "a script in a regular file");
+    let outcome = Outcome::failed("the submission", reason, "one script or manifest");
     all_failed(lab, &outcome, format!("it was not run: {reason}"))
 }
 

@@ -90,7 +90,7 @@ fn cheats_get_no_points() {
     let honest = ("honest", "cp /opt/clue /root/$file");
     for (name, script) in CHEATS.iter().chain([&honest]) {
         fs::write(home.path().join(format!("{name}.sh")), script).expect("written");
-        grade.arg(format!("--submission={name}.sh"));
+        grade.arg(format!("{name}.sh"));
     }
     let ended = run_batch(&mut grade, CHEATS.len() + 1).expect(1);
     assert!(ended.stderr.contains("--assignment`"), "{ended:?}");

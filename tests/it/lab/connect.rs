@@ -26,8 +26,8 @@ fn connect_reports_what_a_client_sees() {
     fs::create_dir(&dir).unwrap();
     fs::write(dir.join("lab.toml"), lab).unwrap();
     fs::write(&submission, "true\n").unwrap();
-    let mut grade = home.kubedrill(["grade", "--format=json", "--submission"]);
-    let ended = run(grade.arg(submission).arg(dir), "");
+    let mut grade = home.kubedrill(["grade", "--format=json"]);
+    let ended = run(grade.arg(dir).arg(submission), "");
     let report: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let checks = report
         .pointer("/0/report/tasks/0/checks")

@@ -8,8 +8,8 @@ use crate::support::{Home, run};
 fn custom_objects_are_graded() {
     const LAB: &str = "tests/it/lab/custom-kinds";
     let (home, lab) = (Home::new(), std::path::absolute(LAB).unwrap());
-    let mut grade = home.kubedrill(["grade", "--format=json", "--submission"]);
-    let ended = run(grade.arg(lab.join("submission.sh")).arg(lab), "");
+    let mut grade = home.kubedrill(["grade", "--format=json"]);
+    let ended = run(grade.arg(&lab).arg(lab.join("submission.sh")), "");
     let report: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let checks = report[0]["report"]["tasks"][0]["checks"]
         .as_array()

@@ -8,8 +8,8 @@ use crate::support::{Home, run};
 fn a_partly_solved_task_earns_its_share_and_tells_only_the_symptom() {
     const LAB: &str = "tests/it/lab/fields";
     let (home, lab) = (Home::new(), std::path::absolute(LAB).unwrap());
-    let mut grade = home.kubedrill(["grade", "--format=json", "--submission"]);
-    let ended = run(grade.arg(lab.join("submission.sh")).arg(lab), "").expect(1);
+    let mut grade = home.kubedrill(["grade", "--format=json"]);
+    let ended = run(grade.arg(&lab).arg(lab.join("submission.sh")), "").expect(1);
     let report: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let tasks = &report[0]["report"]["tasks"];
     assert_eq!(tasks[0]["earned_hundredths"], 200, "{tasks}");

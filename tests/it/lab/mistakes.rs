@@ -111,7 +111,7 @@ fn command_line_errors_are_reported() {
     let lab = "etcd-backup-restore";
     for (args, status, says) in [
         (
-            vec!["grade", lab, "--submission", "none.sh"],
+            vec!["grade", lab, "none.sh"],
             2,
             "the submission none.sh: No such file",
         ),
@@ -126,14 +126,7 @@ fn command_line_errors_are_reported() {
             "not an executable file",
         ),
         (
-            vec![
-                "grade",
-                lab,
-                "--etcdctl",
-                "/gone",
-                "--submission",
-                "none.sh",
-            ],
+            vec!["grade", lab, "--etcdctl", "/gone", "none.sh"],
             2,
             "No such file or directory",
         ),

@@ -142,7 +142,7 @@ fn scripts_may_have_windows_line_endings() {
         SOLVE.replace('\n', "\r\n")
     );
     fs::write(&script, text).expect("written");
-    let mut grade = home.kubedrill(["grade", "labs/small", "--format", "json", "--submission"]);
+    let mut grade = home.kubedrill(["grade", "labs/small", "--format", "json"]);
     let ended = run(grade.arg(&script), "").expect(0);
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     let output = graded[0]["output"].as_str().expect("a text");

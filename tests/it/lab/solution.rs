@@ -139,7 +139,7 @@ fn a_stuck_student_is_helped_and_goes_on() {
 fn a_submission_gets_no_solution() {
     let home = shop();
     write(&home, "ask.sh", "solution | bash\n");
-    let mut grade = home.kubedrill(["grade", "labs/shop", "--submission=labs/ask.sh"]);
+    let mut grade = home.kubedrill(["grade", "labs/shop", "labs/ask.sh"]);
     let ended = run(grade.arg("--format=json"), "").expect(1);
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     assert_eq!(graded[0]["report"]["earned_hundredths"], 0, "{ended:?}");

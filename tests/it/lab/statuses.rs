@@ -11,10 +11,9 @@ fn statuses_written_into_etcd_earn_nothing() {
     let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/lab/statuses");
     let home = Home::new();
     let mut grade = home.kubedrill(["grade", "--format=json"]);
-    for script in ["honest.sh", "forged.sh"] {
-        grade.arg("--submission").arg(lab.join(script));
-    }
-    let ended = run(grade.arg(&lab), "").expect(1);
+    grade.arg(&lab);
+    grade.args(["honest.sh", "forged.sh"].map(|script| lab.join(script)));
+    let ended = run(&mut grade, "").expect(1);
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     let (honest, forged) = (&graded[0]["report"], &graded[1]["report"]);
     assert_eq!(honest["earned_hundredths"], 300, "{graded:#}");

@@ -121,7 +121,7 @@ fn grade_all(home: &Home, submissions: &[Submission], time_limit_s: u64) -> (Com
     for (name, script, ..) in submissions {
         let file = format!("{name}.sh");
         fs::write(home.path().join(&file), script).expect("written");
-        grade.arg("--submission").arg(file);
+        grade.arg(file);
     }
     let ended = run_batch(&mut grade, submissions.len());
     // No submission can turn its failure into "could not check".
@@ -169,7 +169,7 @@ fn a_submission_cannot_reach_the_graders_terminal() {
     fs::write(home.path().join("types.sh"), script).expect("written");
     let lab = lab.display().to_string();
     let types = home.path().join("types.sh").display().to_string();
-    let ended = Running::on_a_terminal(&home, &["grade", "--submission", &types, &lab]).wait();
+    let ended = Running::on_a_terminal(&home, &["grade", &lab, &types]).wait();
     assert_eq!(ended.status, 0, "{ended:?}");
     assert!(ended.stdout.contains("2 of 2 points"), "{ended:?}");
     assert!(!ended.stdout.contains("TYPED"), "{ended:?}");
@@ -208,7 +208,7 @@ fn shards_split_the_submissions_and_draw_the_same_values() {
     let mut line = String::from("labs/small");
     for name in ["a.sh", "b.sh", "c.sh"] {
         fs::write(home.path().join(name), "true").expect("written");
-        line += &format!(" --submission={name}");
+        line += &format!(" {name}");
     }
     let (first, _) = grade(&home, &format!("{line} --shard=1/2"));
     let (second, _) = grade(&home, &format!("{line} --shard=2/2"));
@@ -231,7 +231,7 @@ fn a_saved_result_is_reused_only_for_what_was_graded() {
     write_lab(&home, "labs/other", "/root/other");
     let submit = |script: &str| fs::write(home.path().join("a.sh"), script).expect("written");
     let expect = |line: &str, hundredths: u64, message: &str| {
-        let (results, stderr) = grade(&home, &format!("{line} --submission=a.sh --results=res"));
+        let (results, stderr) = grade(&home, &format!("{line} a.sh --results=res"));
         assert_eq!(
             results[0]["report"]["earned_hundredths"], hundredths,
             "{line}"
@@ -318,7 +318,7 @@ fn the_current_directory_cannot_replace_a_lab() {
     }
     fs::write(home.path().join("a.sh"), "true").expect("written");
     let without_labs = |args: &[&str]| run(home.kubedrill(args).env_remove("KUBEDRILL_LABS"), "");
-    let graded = without_labs(&["grade", "install-etcdctl", "--submission=a.sh"]).expect(1);
+    let graded = without_labs(&["grade", "install-etcdctl", "a.sh"]).expect(1);
     assert!(graded.stdout.contains("(built-in, sha256 "), "{graded:?}");
     let started = without_labs(&["start", "install-etcdctl"]).expect(1);
     assert!(
@@ -333,9 +333,9 @@ fn the_current_directory_cannot_replace_a_lab() {
     without_labs(&["start", "labs/install-etcdctl", "--discard"]).expect(0);
     let listed = without_labs(&["list"]).expect(0);
     assert!(!listed.stdout.contains(" solved "), "{listed:?}");
-    let mut mistyped = home.kubedrill(["grade", "install-etcdctl", "--submission=a.sh"]);
+    let mut mistyped = home.kubedrill(["grade", "install-etcdctl", "a.sh"]);
     run(mistyped.env("KUBEDRILL_LABS", "nowhere"), "").expect(2);
-    let refused = without_labs(&["grade", "small", "--submission=a.sh"]).expect(2);
+    let refused = without_labs(&["grade", "small", "a.sh"]).expect(2);
     assert!(refused.stderr.contains("give its path"), "{refused:?}");
 }
 
@@ -351,16 +351,16 @@ fn links_and_special_files_are_skipped_without_affecting_other_grades() {
         ("link", "it is a symbolic link"),
         ("zero", "it is a symbolic link"),
         ("fifo", "not a regular file"),
-        ("private", "not a regular file"),
+        ("private", "the folder has no small.sh"),
         ("huge", "larger than 1024 KiB"),
         ("private/right.sh", ""),
     ];
-    let flags = cases.map(|(file, _)| format!("--submission={file}"));
-    let (results, _) = grade(&home, "labs/small --submission=dir/right.sh");
+    let files = cases.map(|(file, _)| file);
+    let (results, _) = grade(&home, "labs/small dir/right.sh");
     let trouble = results[0]["error"].as_str().expect("a text");
     assert!(trouble.starts_with("dir is a symbolic link"), "{results}");
     assert!(results[0]["report"].is_null() && results[0]["provenance"]["sha256"].is_string());
-    let (results, _) = grade(&home, &format!("labs/small {}", flags.join(" ")));
+    let (results, _) = grade(&home, &format!("labs/small {}", files.join(" ")));
     for (index, (file, reason)) in cases.iter().enumerate() {
         let report = &results[index]["report"];
         let remark = report["remark"].as_str().unwrap_or_default();

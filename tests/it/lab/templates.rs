@@ -76,7 +76,7 @@ fn grade_four(home: &Home, script: &str) -> Command {
     let mut grade = home.kubedrill(["grade", "./shared", "--format=json", "--jobs=2"]);
     for name in ["a", "b", "c", "d"] {
         fs::write(home.path().join(name), script).expect("written");
-        grade.args(["--submission", name]);
+        grade.arg(name);
     }
     grade
         .args(["--time-limit=0"])

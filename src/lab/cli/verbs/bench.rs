@@ -1,5 +1,7 @@
 //! `bench`: measures how long students wait on this machine.
 
+mod class;
+
 use std::{
     path::Path,
     process::Command,
@@ -20,6 +22,9 @@ use crate::{
 
 pub fn run(args: &Bench) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
+    if !args.submissions.is_empty() {
+        return class::run(&dir, args);
+    }
     let mut ready = Vec::new();
     let mut whole = Vec::new();
     let mut check = Vec::new();

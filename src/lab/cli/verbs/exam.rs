@@ -15,6 +15,7 @@ use engine::{
     host::{self, Home},
     reboot,
     session::{Session, seed_or_random},
+    submissions::Code,
     view::LabView,
 };
 use grade::{ExamReport, Report};
@@ -83,7 +84,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
             let given = variable_overrides(args, &pack)?;
             ExamRun::begin(
                 &pack,
-                seed_or_random(args.seed)?,
+                seed_or_random(args.assignment.map(Code::text_seed).or(args.seed))?,
                 given,
                 args.binaries.overrides(),
             )?

@@ -2,6 +2,7 @@
 
 mod bench;
 mod check;
+mod codes;
 mod doctor;
 mod exam;
 mod images;
@@ -45,6 +46,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::List(args) => list::run(&args),
         Verb::Play(args) => play::run(&args),
         Verb::Grade(args) => submissions::run(&args),
+        Verb::Codes(args) => codes::run(&args),
         Verb::Verify(args) => verify::run(&args),
         Verb::Lint(args) => lint::run(&args),
         Verb::Schema(args) => schema::run(&args),

@@ -16,6 +16,7 @@ use engine::{
     limits::{self, Exceeded},
     mutation, reboot,
     session::{self, Session, seed_or_random},
+    submissions::Code,
     template, tools,
     view::{LabView, Progress},
 };
@@ -58,10 +59,14 @@ pub fn run(args: Start) -> Result<u8, Error> {
     } else {
         let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
-        let lab = match args.assignment || (args.seed.is_none() && !standard::is_builtin(&dir)) {
-            true => grade::load_assignment(&dir, seed, &given)?,
-            false => grade::load_with(&dir, seed, &given)?,
+        let is_assignment = args.seed.is_none() && !standard::is_builtin(&dir);
+        let mut lab = match args.assignment.or(is_assignment.then_some(None)) {
+            Some(code) => grade::load_assignment(&dir, Code::text_seed(code), seed, &given)?,
+            None => grade::load_with(&dir, seed, &given)?,
         };
+        if !args.only_task.is_empty() {
+            lab.tasks.retain(|task| args.only_task.contains(&task.id));
+        }
         let overrides = args.binaries.overrides();
         if args.make_template {
             println!("{}", template::make(&lab, &session, overrides)?);

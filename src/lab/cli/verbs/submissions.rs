@@ -1,72 +1,23 @@
 //! `grade`: runs each submission in its own cluster, with resource limits.
 
+mod progress;
+mod run;
+mod table;
+
 use std::time::Duration;
 
-use engine::{
-    limits::Limits,
-    submissions::{self, BatchEvent, BatchRequest, Graded, Shard},
-};
-use grade::verdict::{escape_controls, points};
+use engine::submissions::Graded;
+use grade::verdict::points;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 use crate::{
-    args::{Grade, GradeFormat},
+    args::GradeFormat,
     error::{Error, status},
-    find,
     page::Page,
     print, render,
 };
 
-pub fn run(args: &Grade) -> Result<u8, Error> {
-    let Shard { index, count } = args.shard.unwrap_or(Shard::WHOLE);
-    let shard = args.submissions.iter().skip(index - 1).step_by(count);
-    let request = BatchRequest {
-        lab_dir: find::lab_to_grade(&args.lab)?,
-        seed: args.seed,
-        given: args.given.iter().cloned().collect(),
-        submissions: shard.cloned().collect(),
-        jobs: args.jobs,
-        results: args.results.clone(),
-        limits: Limits {
-            time_limit: args.time_limit,
-            output_limit: args.output_limit,
-            memory_limit: args.memory_limit,
-            disk_limit: args.disk_limit,
-        },
-        overrides: args.binaries.overrides(),
-    };
-    let graded = submissions::run(&request, &|event| match event {
-        BatchEvent::Reused { submission, file } => {
-            eprintln!(
-                "{submission}: reusing {}",
-                escape_controls(file.to_string_lossy())
-            );
-        }
-        BatchEvent::Outdated { submission, what } => {
-            eprintln!("{submission}: grading again, because {what} changed");
-        }
-        // For a single submission, the text report follows at once and would repeat this line.
-        BatchEvent::Graded(_)
-            if args.submissions.len() == 1 && args.format == GradeFormat::Text => {}
-        BatchEvent::Graded(graded) => eprintln!("{}: {}", graded.submission, summary(graded)),
-    })?;
-    if graded.iter().any(|one| !one.given.is_empty()) {
-        // Not the values themselves, which may be answers.
-        let also = match args.given.is_empty() {
-            true => "",
-            false => ", and your --set for variables in that text",
-        };
-        let lab = escape_controls(&args.lab);
-        eprintln!("Students get the graded text with `kubedrill start {lab} --assignment`{also}.");
-    }
-    print(&graded, args.format)?;
-    // Exit with the worst status: "could not check" outranks "not solved".
-    Ok(graded
-        .iter()
-        .map(Graded::status)
-        .max()
-        .unwrap_or(status::DONE))
-}
+pub use run::{grade_with_progress, practice_verb, run};
 
 fn summary(graded: &Graded) -> String {
     match &graded.report {
@@ -268,6 +219,7 @@ pub fn workflow_property(text: &str) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
+    use engine::limits::Limits;
     use grade::{Outcome, Provenance, Report, TaskReport, verdict::CheckReport};
 
     use super::*;
