@@ -67,7 +67,7 @@ pub enum Verb {
     Lint(Lint),
     /// Print the JSON schema of a lab file, an exam pack or a report
     Schema(Schema),
-    /// Create a small working lab to start from
+    /// Create a small working lab to start from, or copy one
     New(New),
     /// Manage real container images, which labs prefer to the built-in ones
     #[command(subcommand)]
@@ -456,6 +456,9 @@ pub struct Schema {
 pub struct New {
     /// The directory to create. Its name is the lab's id: lower-case letters, digits and hyphens
     pub dir: PathBuf,
+    /// Copy this lab, with its solutions: the name of a built-in one, or a path
+    #[arg(long, value_name = "LAB")]
+    pub from: Option<String>,
 }
 
 #[derive(Debug, Group)]

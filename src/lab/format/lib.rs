@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 mod cluster;
+pub mod copy;
 pub mod defaults;
 pub mod diagnostic;
 pub mod docs;

@@ -211,6 +211,8 @@ pub struct Script {
 #[derive(Debug, Clone)]
 pub struct Wrong {
     pub script: Script,
+    /// The line of its table in `lab.toml`, starting at 1.
+    pub line: usize,
     /// The ids of the tasks it must lose.
     pub loses: Vec<String>,
     /// Text that the report must contain. If empty, any failure will do.

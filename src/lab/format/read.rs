@@ -67,6 +67,11 @@ impl<'a> Document<'a> {
         self.root.get(key).map_or(Value::Null, to_json)
     }
 
+    /// Where the value of `key` in the top-level table `table` is written.
+    pub fn span(&self, table: &str, key: &str) -> Option<Range<usize>> {
+        Some(self.root.get(table)?.get_ref().get(key)?.span())
+    }
+
     /// Reads the file as a `T`, whose schema is `schema`. The value may contain placeholders:
     /// validate it, then call [`Source::finish`].
     pub fn read<T: DeserializeOwned>(

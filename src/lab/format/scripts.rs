@@ -132,6 +132,7 @@ impl WrongTurn {
         }
         Wrong {
             script,
+            line: table.line(),
             loses: self.loses,
             says: self.says,
         }

@@ -62,6 +62,18 @@ impl Table<'_> {
             .take_while(|child| self.source.spans.contains_key(&child.path))
     }
 
+    /// The line on which the table begins, starting at 1.
+    pub(crate) fn line(&self) -> usize {
+        let start = self
+            .source
+            .spans
+            .get(&self.path)
+            .map_or(0, |span| span.start);
+        let diagnostics = self.source.diagnostics.borrow();
+        let before = diagnostics.text().get(..start).unwrap_or_default();
+        before.matches('\n').count() + 1
+    }
+
     /// Whether the author wrote `key`, as opposed to leaving it at its default.
     pub fn has(&self, key: &str) -> bool {
         self.source.spans.contains_key(&self.path_of(key))

@@ -133,6 +133,26 @@ fn lint_names_each_flaw() {
 }
 
 #[test]
+fn a_copy_of_a_built_in_lab_lints_and_each_wrong_turn_has_its_own_line() {
+    let home = Home::new();
+    let dir = home.path().join("mine/undo");
+    let mut new = home.kubedrill(["new", "--from", "roll-back"]);
+    run(new.arg(&dir).env_remove("KUBEDRILL_LABS"), "").expect(0);
+    assert_eq!(fs::read_dir(dir.join("..")).expect("it exists").count(), 1);
+    home.command(["lint"]).arg(&dir).assert().success();
+
+    fs::write(dir.join("twice.sh"), "true\n").expect("written");
+    let text = fs::read_to_string(dir.join("lab.toml")).expect("a lab");
+    let wrong = "[[wrong]]\nscript = \"twice.sh\"\nloses = \"undo\"\n";
+    fs::write(dir.join("lab.toml"), format!("{text}{wrong}{wrong}")).expect("written");
+    let ended = run(home.kubedrill(["lint"]).arg(&dir), "").expect(1);
+    for line in [1, 4].map(|offset| text.lines().count() + offset) {
+        let warning = format!("lab.toml:{line}: warning: twice.sh has no `says`");
+        assert!(ended.stdout.contains(&warning), "{ended:?}");
+    }
+}
+
+#[test]
 fn lint_points_at_a_script_that_bash_refuses() {
     let home = Home::new();
     let dir = new_lab(&home);

@@ -205,20 +205,22 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     lint_tasks(lab, found);
     lint_docs(lab, found);
     lint_waiting(lab, found);
-    for wrong in &lab.wrong {
-        if wrong.says.is_empty() {
-            found.warn(
-                "wrong-turn-says-nothing",
-                &wrong.script.file,
-                format!(
-                    "{} has no `says`: it could be rejected for the wrong reason",
-                    wrong.script.file
-                ),
-            );
-        }
+    for wrong in lab.wrong.iter().filter(|wrong| wrong.says.is_empty()) {
+        found.findings.push(Finding {
+            rule: "wrong-turn-says-nothing".into(),
+            level: Level::Warning,
+            file: found.file.clone(),
+            line: wrong.line,
+            message: format!(
+                "{} has no `says`: it could be rejected for the wrong reason",
+                wrong.script.file
+            ),
+        });
     }
     let wrong = lab.wrong.iter().map(|wrong| &wrong.script);
-    for script in lab.solutions.iter().chain(wrong) {
+    let mut seen = std::collections::BTreeSet::new();
+    let scripts = lab.solutions.iter().chain(wrong);
+    for script in scripts.filter(|script| seen.insert(&script.file)) {
         check_script(lab, script, found)?;
     }
     Ok(())
