@@ -4,6 +4,7 @@ mod authoring;
 mod backup_restore;
 mod book;
 mod cheats;
+mod class;
 mod connect;
 mod custom_kinds;
 mod exam;
