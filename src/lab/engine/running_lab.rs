@@ -5,7 +5,10 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use grade::{Baseline, Report, Substitutes, runner::Topology};
+use grade::{
+    Baseline, Report, Substitutes,
+    runner::{GradeOptions, Topology},
+};
 use lab_format::Lab;
 use sandbox::{Exec, Sandbox, SandboxSpec};
 use time::OffsetDateTime;
@@ -201,10 +204,6 @@ impl RunningLab {
         on_event: OnEvent<'_>,
     ) -> Result<Report, Error> {
         Home::for_sessions()?.check_not_full()?;
-        let topology = Topology {
-            substitutes: substitutes.clone(),
-            ..self.topology.clone()
-        };
         let record = self.session.load()?;
         let costs = self
             .lab
@@ -218,13 +217,17 @@ impl RunningLab {
                 )
             })
             .collect();
+        let options = GradeOptions {
+            hint_cost_percent: costs,
+            substitutes: substitutes.clone(),
+        };
         let mut report = grade::grade(
             &self.sandbox,
             &self.session.grader_dir(),
-            &topology,
+            &self.topology,
             &self.baseline,
             &self.lab,
-            &costs,
+            &options,
             &|name| on_event(Event::Checking(name.to_owned())),
         )?;
         if record.lab_sha256 != self.lab.sha256 {
@@ -286,11 +289,15 @@ impl RunningLab {
     /// # Errors
     /// The session's record can't be read.
     pub fn progress(&self) -> Result<Progress, Error> {
-        let known = progress(&self.session.load()?);
-        Ok(Progress {
+        Ok(self.progress_in(&self.session.load()?))
+    }
+
+    /// Like [`Self::progress`], for a record that is already loaded.
+    pub(crate) fn progress_in(&self, record: &Record) -> Progress {
+        Progress {
             worked: self.worked(),
-            ..known
-        })
+            ..progress(record)
+        }
     }
 
     /// A shell that reads a script from its standard input, with the variables that the lab's text

@@ -131,13 +131,12 @@ pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
         addresses,
         control_plane: lab.cluster.control_plane_names().into_iter().next(),
         members: lab.cluster.member_names(),
-        substitutes: grade::Substitutes::default(),
     }
 }
 
 pub fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
     let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
-    fs::write(path, text).map_err(Error::io("write", path))
+    state_file::replace(path, &text).map_err(Error::io("write", path))
 }
 
 pub fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {

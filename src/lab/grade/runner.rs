@@ -54,8 +54,24 @@ pub struct Topology {
     pub control_plane: Option<String>,
     /// The nodes that run an etcd member when the lab starts. May be empty.
     pub members: Vec<String>,
+}
+
+/// What a grade depends on, besides the lab and its state.
+#[derive(Debug, Default)]
+pub struct GradeOptions {
+    /// The cost of the hints taken, by task.
+    pub hint_cost_percent: BTreeMap<String, u32>,
     /// What the grader is shown in the place of stored objects. Empty except in `verify --mutate`.
     pub substitutes: Substitutes,
+}
+
+/// The parts of a [`GradeRequest`] that say what to do.
+#[derive(Default)]
+struct Work {
+    baseline: Option<Baseline>,
+    step: Option<Step>,
+    checks: Vec<Check>,
+    substitutes: Substitutes,
 }
 
 /// Records the initial state, before the lab opens.
@@ -67,15 +83,7 @@ pub fn record_baseline(
     grader_dir: &Path,
     topology: &Topology,
 ) -> Result<Baseline, GradeError> {
-    match send(
-        sandbox,
-        grader_dir,
-        topology,
-        None,
-        None,
-        Vec::new(),
-        &|_| (),
-    )? {
+    match send(sandbox, grader_dir, topology, Work::default(), &|_| ())? {
         GraderMessage::Baseline(baseline) => Ok(baseline),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed(
@@ -97,16 +105,13 @@ pub fn leave(
 ) -> Result<Checkpoint, GradeError> {
     let checks = lab.tasks.iter().flat_map(|task| &task.checks);
     let answers = checks.filter(|check| check.probe.get("answer").is_some());
-    let (baseline, step) = (Some(baseline.clone()), Some(Step::Leave));
-    match send(
-        sandbox,
-        grader_dir,
-        topology,
-        baseline,
-        step,
-        answers.cloned().collect(),
-        &|_| (),
-    )? {
+    let work = Work {
+        baseline: Some(baseline.clone()),
+        step: Some(Step::Leave),
+        checks: answers.cloned().collect(),
+        ..Work::default()
+    };
+    match send(sandbox, grader_dir, topology, work, &|_| ())? {
         GraderMessage::Left(checkpoint) => Ok(checkpoint),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed("the grader recorded no state".into())),
@@ -127,27 +132,19 @@ pub fn resume(
     booted_at: SystemTime,
 ) -> Result<Breaks, GradeError> {
     let left = left.map(Box::new);
-    let (baseline, step) = (
-        Some(baseline.clone()),
-        Some(Step::Resume { left, booted_at }),
-    );
-    match send(
-        sandbox,
-        grader_dir,
-        topology,
-        baseline,
-        step,
-        Vec::new(),
-        &|_| (),
-    )? {
+    let work = Work {
+        baseline: Some(baseline.clone()),
+        step: Some(Step::Resume { left, booted_at }),
+        ..Work::default()
+    };
+    match send(sandbox, grader_dir, topology, work, &|_| ())? {
         GraderMessage::Resumed(breaks) => Ok(breaks),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed("the grader recorded no break".into())),
     }
 }
 
-/// Grades the lab's current state. `hint_cost_percent` is the cost of the hints taken, by task.
-/// `looking` is called with the name of each check as it starts.
+/// Grades the lab's current state. `looking` is called with the name of each check as it starts.
 ///
 /// # Errors
 /// The grader process failed. Individual checks that could not be made are in the report.
@@ -157,7 +154,7 @@ pub fn grade(
     topology: &Topology,
     baseline: &Baseline,
     lab: &Lab,
-    hint_cost_percent: &BTreeMap<String, u32>,
+    options: &GradeOptions,
     looking: &dyn Fn(&str),
 ) -> Result<Report, GradeError> {
     let checks: Vec<Check> = lab
@@ -165,10 +162,13 @@ pub fn grade(
         .iter()
         .flat_map(|task| task.checks.clone())
         .collect();
-    let baseline = Some(baseline.clone());
-    let mut outcomes = match send(
-        sandbox, grader_dir, topology, baseline, None, checks, looking,
-    )? {
+    let work = Work {
+        baseline: Some(baseline.clone()),
+        step: None,
+        checks,
+        substitutes: options.substitutes.clone(),
+    };
+    let mut outcomes = match send(sandbox, grader_dir, topology, work, looking)? {
         GraderMessage::Outcomes(outcomes) => outcomes.into_iter(),
         GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
         _ => return Err(GradeError::Failed("the grader returned no results".into())),
@@ -183,8 +183,8 @@ pub fn grade(
                 .iter()
                 .map(|check| check_report(check, outcomes.next().unwrap_or_else(missing)))
                 .collect();
-            let hints = hint_cost_percent.get(&task.id).copied().unwrap_or(0);
-            TaskReport::new(&task.id, task.points, hints, checks)
+            let hints = options.hint_cost_percent.get(&task.id).copied();
+            TaskReport::new(&task.id, task.points, hints.unwrap_or(0), checks)
         })
         .collect();
     Ok(report(lab, tasks))
@@ -252,11 +252,10 @@ fn send(
     sandbox: &Sandbox,
     grader_dir: &Path,
     topology: &Topology,
-    baseline: Option<Baseline>,
-    step: Option<Step>,
-    checks: Vec<Check>,
+    work: Work,
     looking: &dyn Fn(&str),
 ) -> Result<GraderMessage, GradeError> {
+    let checks = work.checks;
     let names: Vec<String> = checks.iter().map(|check| check.name.clone()).collect();
     let mut certificates = Certificates::new();
     for name in CERTIFICATE_FILES {
@@ -275,9 +274,9 @@ fn send(
         addresses: topology.addresses.clone(),
         control_plane: topology.control_plane.clone(),
         members: topology.members.clone(),
-        baseline,
-        substitutes: topology.substitutes.clone(),
-        step,
+        baseline: work.baseline,
+        substitutes: work.substitutes,
+        step: work.step,
         ran: checks
             .iter()
             .map(|check| {

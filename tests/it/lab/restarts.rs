@@ -195,6 +195,38 @@ fn a_break_keeps_what_ran_but_a_reboot_does_not() {
 }
 
 #[test]
+fn neither_next_nor_a_failed_reset_loses_what_ran() {
+    let home = Home::new();
+    let first = home.bare_lab("control_planes = 0\nspare = 1");
+    let (labs, file) = (home.path().join("labs"), first.join("lab.toml"));
+    let text = fs::read_to_string(&file).expect("the lab");
+    fs::create_dir(labs.join("second")).expect("a directory");
+    fs::write(labs.join("second/lab.toml"), text.replace("bare", "second")).expect("a lab");
+    let order = "[[group]]\nabout = \"a\"\nlabs = [\"bare\", \"second\"]\n";
+    fs::write(labs.join("order.toml"), order).expect("an order");
+    let mut terminal = Running::on_a_small_terminal(&home, &["start", "bare"]);
+    terminal.await_text("root@");
+
+    fs::write(&file, "[lab").expect("a mistake");
+    let refused = run(&mut home.kubedrill(["reset", "bare"]), "").expect(2);
+    assert!(refused.stderr.contains("can't start over"), "{refused:?}");
+    fs::write(&file, text).expect("the lab");
+
+    terminal.send(
+        "printf '[Service]\\nExecStart=/bin/sleep infinity\\n' >/etc/systemd/system/started.service\n\
+         systemctl start started; touch /root/none; next\n",
+    );
+    terminal.await_text("`kubedrill start bare` returns");
+    await_count(&terminal, "Ready after", 2);
+    terminal.await_text("root@");
+    terminal.send("exit\n");
+    terminal.wait().expect(1);
+    let mut resume = home.kubedrill(["start", "bare", "--resume"]);
+    let ended = run(&mut resume, "systemctl is-active started").expect(0);
+    assert!(ended.stdout.starts_with("active\n"), "{ended:?}");
+}
+
+#[test]
 #[ignore = "repeats this module; `.ci/full user` runs it"]
 fn tests_pass_as_an_ordinary_user() {
     rerun_as_an_ordinary_user(module_path!(), &[]);

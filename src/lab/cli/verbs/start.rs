@@ -22,7 +22,6 @@ use engine::{
 };
 use grade::Report;
 use lab_format::{Name, standard};
-use sandbox::Sandbox;
 
 use crate::{
     args::{Format, Start},
@@ -244,7 +243,7 @@ fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error
             let mut child = shell
                 .spawn()
                 .map_err(Error::io("open a shell on", running_lab.lab.home_node()))?;
-            wait(&mut child, control, &running_lab.sandbox)?;
+            wait(&mut child, control, running_lab)?;
             if control.any() {
                 return Ok(());
             }
@@ -256,7 +255,7 @@ fn run_shell(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error
 }
 
 /// Waits for the shell to exit, or ends it when the lab is reset, stopped or left with `next`.
-fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<(), Error> {
+fn wait(child: &mut Child, control: &LabControl, running_lab: &RunningLab) -> Result<(), Error> {
     let to_error = Error::io("wait for", "the shell");
     loop {
         if child.try_wait().map_err(to_error)?.is_some() {
@@ -265,7 +264,11 @@ fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<()
         if control.any() {
             // An interactive shell ignores SIGTERM. Stopping its node ends it and restores the
             // terminal.
-            sandbox.stop()?;
+            match control.next.get() {
+                Some(_) => running_lab.leave()?,
+                // The files are about to be deleted.
+                None => running_lab.sandbox.stop()?,
+            }
             child.wait().map_err(to_error)?;
             return Ok(());
         }

@@ -192,6 +192,14 @@ fn respond(
             refuse("this lab is running a script and can't start over; `kubedrill stop` stops it")
         }
         Request::Reset => {
+            // Refuse now, while the student still has a running lab.
+            let lab = &running_lab.lab;
+            if let Err(error) = grade::load_with(&lab.dir, lab.seed, &lab.given) {
+                let dir = lab.dir.display();
+                return refuse(&format!(
+                    "this lab can't start over: {error}; see `kubedrill lint {dir}`"
+                ));
+            }
             control.reset.store(true, Ordering::SeqCst);
             Ok(Response::Resetting)
         }
@@ -284,9 +292,10 @@ fn tasks(
     running_lab: &RunningLab,
     clock: Option<&ExamHandle>,
 ) -> Result<Response, Error> {
-    let (lab, progress) = (&running_lab.lab, running_lab.progress()?);
+    let record = running_lab.session.load()?;
+    let (lab, progress) = (&running_lab.lab, running_lab.progress_in(&record));
     let is_solved = |task: &Task| progress.solved_after.contains_key(&task.id);
-    let is_helped = !running_lab.session.load()?.helped.is_empty();
+    let is_helped = !record.helped.is_empty();
     let selection = match wanted.map(|wanted| (wanted, find(lab, wanted))) {
         None => Selection::Overview,
         Some((_, Ok(task))) => Selection::Task(
