@@ -130,17 +130,16 @@ impl Probe for ObjectProbe {
             check_matches_snapshot(context, self, &location, &key, &object)?;
         }
         let seen = self.fields.check(&location, &object, &self.container)?;
-        corroborate(
-            context,
-            from_ref(&*object),
-            &self.ready,
-            &self.fields.paths(),
-        )
-        .await?;
+        let paths = self.fields.paths();
+        let mut corroborated = corroborate(context, from_ref(&*object), &self.ready, &paths).await;
+        let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
+        if let (Err(Outcome::Failed { found, .. }), Some(false)) = (&mut corroborated, listed) {
+            found.push_str(STALE_CACHE_CAUSE);
+        }
+        corroborated?;
         if self.since_start {
             check_since_start(context, self, &location, &key).await?;
         }
-        let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
         let remark = stale_cache_note(kind, true, listed);
         Ok(Outcome::passed(
             match seen.is_empty() && !remark.is_empty() {
@@ -228,6 +227,10 @@ async fn is_listed(context: &ProbeContext<'_>, collection: &str, name: &str) -> 
     let items = list["items"].as_array()?;
     Some(items.iter().any(|one| one["metadata"]["name"] == name))
 }
+
+/// Why the nodes contradict the status of an object that etcd has, but its list lacks.
+const STALE_CACHE_CAUSE: &str = "; it is back in etcd, but the API server's watch cache is from \
+    before the restore, so controllers and kubelets won't see it until the API server restarts";
 
 /// Explains why `kubectl get` disagrees with the grader, if it does.
 fn stale_cache_note(kind: &str, exists: bool, listed: Option<bool>) -> String {
