@@ -1,10 +1,10 @@
 //! Waits for a lab's cluster to come up, and runs its setup steps with timeouts.
 
 use std::{
+    fs::File,
     io::{Seek, Write},
     iter::once,
     net::Ipv4Addr,
-    sync::mpsc::{self, RecvTimeoutError},
     thread,
     time::{Duration, Instant},
 };
@@ -14,7 +14,9 @@ use lab_format::model::{Cluster, Network, Setup};
 use sandbox::{Exec, Sandbox};
 
 use crate::{
-    Error, Event, OnEvent, limits,
+    Error, Event, OnEvent,
+    event::notify_if_slow,
+    limits,
     provision::{self, Step, addons},
 };
 
@@ -145,23 +147,11 @@ pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) {
           sleep 0.05
         done";
     // A healthy cluster responds within a second, so explain any longer wait.
-    let (done, waiting) = mpsc::channel::<()>();
-    let waited = thread::scope(|scope| {
-        scope.spawn(move || {
-            if waiting.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
-                on_event(Event::AwaitingApi);
-            }
-        });
-        let _done = done;
+    let quiet = Duration::from_secs(2);
+    let waited = notify_if_slow(quiet, Event::AwaitingApi, on_event, || {
         // The student may have replaced these programs with some that never end.
-        run_step(
-            sandbox,
-            node,
-            "waiting for the API",
-            &Exec::bash(WAIT),
-            "",
-            20,
-        )
+        let exec = Exec::bash(WAIT);
+        run_step(sandbox, node, "waiting for the API", &exec, "", 20)
     });
     if waited.is_err() {
         on_event(Event::ApiUnavailable);
@@ -223,8 +213,33 @@ const MAX_PAUSE: Duration = Duration::from_millis(50);
 /// How much of a failed step's output is shown.
 const QUOTED_BYTES: u64 = 16 << 10;
 
+/// More than the JSON of all objects in a lab.
+const MAX_OUTPUT_BYTES: u64 = 64 << 20;
+
 /// Runs a setup command, and kills it after `seconds`.
 pub fn run_step(
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: &str,
+    seconds: u32,
+) -> Result<(), Error> {
+    run_into(None, sandbox, node, step, exec, input, seconds)
+}
+
+/// Runs a command with the default timeout, and returns its standard output.
+pub fn output_of(sandbox: &Sandbox, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
+    let io_error = Error::io("run a command on", node);
+    let mut file = tempfile::tempfile().map_err(io_error)?;
+    let (stdout, step) = (Some(&file), format!("`{}`", exec.argv.join(" ")));
+    run_into(stdout, sandbox, node, &step, exec, input, TIMEOUT_SECONDS)?;
+    limits::tail(&mut file, MAX_OUTPUT_BYTES).map_err(io_error)
+}
+
+/// Without a file for `stdout`, an error quotes the standard output too.
+fn run_into(
+    stdout: Option<&File>,
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -243,7 +258,7 @@ pub fn run_step(
     let mut child = sandbox
         .command(node, exec)?
         .stdin(stdin)
-        .stdout(printed.try_clone().map_err(io_error)?)
+        .stdout(stdout.unwrap_or(&printed).try_clone().map_err(io_error)?)
         .stderr(printed.try_clone().map_err(io_error)?)
         .spawn()
         .map_err(io_error)?;

@@ -1,6 +1,11 @@
 //! What the engine reports while a caller waits.
 
-use std::fmt;
+use std::{
+    fmt,
+    sync::mpsc::{self, RecvTimeoutError},
+    thread,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +26,25 @@ pub enum Event {
     Settling,
     /// The node of this name is shutting down or coming back.
     Node(String, NodeChange),
+}
+
+/// Does `work`, and reports `event` if that takes longer than `quiet`.
+pub(crate) fn notify_if_slow<T>(
+    quiet: Duration,
+    event: Event,
+    on_event: OnEvent<'_>,
+    work: impl FnOnce() -> T,
+) -> T {
+    let (done, waiting) = mpsc::channel::<()>();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            if waiting.recv_timeout(quiet) == Err(RecvTimeoutError::Timeout) {
+                on_event(event);
+            }
+        });
+        let _done = done;
+        work()
+    })
 }
 
 /// The steps of starting a lab, in order.

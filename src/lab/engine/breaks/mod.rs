@@ -5,20 +5,21 @@
 
 use std::{
     fs,
-    sync::{Mutex, PoisonError, mpsc},
+    sync::{Mutex, PoisonError},
     thread,
     time::{Duration, SystemTime},
 };
 
 use grade::{Baseline, breaks::Checkpoint, runner::Topology};
-use lab_format::{Lab, state_file};
+use lab_format::Lab;
 use sandbox::{Exec, Sandbox};
 
 use crate::{
     Error, Event, OnEvent,
     bootstrap::{await_api, run_step},
+    event::notify_if_slow,
     session::Session,
-    startup::{load, topology},
+    startup::{load, save, topology},
 };
 
 /// The time limit of a script on a node, which the student may have broken.
@@ -48,7 +49,7 @@ impl Nodes<'_> {
         self.on_each_node(include_str!("leave.sh"), |_| Vec::new());
         let dir = self.session.grader_dir();
         let left = grade::runner::leave(self.sandbox, &dir, self.topology, baseline, lab)?;
-        replace(&path, &left)
+        save(&path, &left)
     }
 
     /// After booting: brings back what worked on leaving, and adds the break to `baseline`.
@@ -64,14 +65,7 @@ impl Nodes<'_> {
         if let (None, Some(node)) = (&left, &self.topology.control_plane) {
             await_api(self.sandbox, node, on_event);
         }
-        let (done, waiting) = mpsc::channel::<()>();
-        baseline.breaks = thread::scope(|scope| {
-            scope.spawn(move || {
-                if waiting.recv_timeout(QUIET_WAIT) == Err(mpsc::RecvTimeoutError::Timeout) {
-                    on_event(Event::Settling);
-                }
-            });
-            let _done = done;
+        baseline.breaks = notify_if_slow(QUIET_WAIT, Event::Settling, on_event, || {
             self.on_each_node(include_str!("resume.sh"), |node| {
                 let lacks_leader = left.as_ref().is_some_and(|left| left.lacks_leader(node));
                 vec![("LACKS_LEADER".into(), lacks_leader.to_string())]
@@ -79,7 +73,7 @@ impl Nodes<'_> {
             let dir = self.session.grader_dir();
             grade::runner::resume(self.sandbox, &dir, self.topology, baseline, left, booted_at)
         })?;
-        replace(&self.session.baseline_path(), baseline)?;
+        save(&self.session.baseline_path(), baseline)?;
         // From here on, a reboot is the student's own.
         self.on_each_node("rm -rf $saved", |_| Vec::new());
         match fs::remove_file(&path) {
@@ -110,11 +104,6 @@ impl Nodes<'_> {
             }
         });
     }
-}
-
-fn replace(path: &std::path::Path, value: &impl serde::Serialize) -> Result<(), Error> {
-    let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
-    state_file::replace(path, &text).map_err(Error::io("write", path))
 }
 
 /// Prepares the lab in `session` for a break, when a signal is about to end the process that runs

@@ -7,12 +7,7 @@
 mod access;
 mod workloads;
 
-use std::{
-    collections::BTreeMap,
-    io::{Seek, Write},
-    thread,
-    time::Duration,
-};
+use std::{collections::BTreeMap, thread, time::Duration};
 
 use grade::{Report, Substitutes, TaskReport};
 use kube_api::{
@@ -24,7 +19,7 @@ use sandbox::Exec;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{Error, RunningLab};
+use crate::{Error, RunningLab, bootstrap::output_of};
 
 /// The kinds that have mutations, and those that their workloads own.
 const KINDS: &str = "pods replicasets deployments statefulsets daemonsets jobs cronjobs \
@@ -101,7 +96,7 @@ impl State {
         for task in &lab.tasks {
             const CHECKSUM: &str = r#"[ ! -f "$1" ] || cksum <"$1""#;
             for path in result_files(&task.text) {
-                let sum = run_on(running_lab, &task.node, &shell(CHECKSUM, path), "")?;
+                let sum = output_of(&running_lab.sandbox, &task.node, &shell(CHECKSUM, path), "")?;
                 if !sum.is_empty() {
                     files.insert((task.node.clone(), path.to_owned()), sum);
                 }
@@ -254,7 +249,8 @@ pub fn run(running_lab: &RunningLab, before: &State, report: Report) -> Result<M
 }
 
 fn survives(running_lab: &RunningLab, mutation: &Mutation) -> Result<bool, Error> {
-    let on_file = |node, script, path| run_on(running_lab, node, &shell(script, path), "");
+    let on_file =
+        |node, script, path| output_of(&running_lab.sandbox, node, &shell(script, path), "");
     let mutated = match &mutation.edit {
         Edit::Show(substitutes) => {
             return Ok(running_lab.check_with(substitutes, &|_| ())?.solved());
@@ -314,27 +310,11 @@ fn kubectl(running_lab: &RunningLab, args: &[&str], input: &str) -> Result<Strin
         "--request-timeout=30s",
     ];
     let exec = Exec::new(command.iter().chain(args).copied());
-    run_on(running_lab, "controlplane", &exec, input)
+    output_of(&running_lab.sandbox, "controlplane", &exec, input)
 }
 
 fn shell(script: &str, argument: &str) -> Exec {
     Exec::new(["bash", "-c", script, "bash", argument])
-}
-
-/// Returns the command's standard output.
-fn run_on(running_lab: &RunningLab, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
-    let io_error = Error::io("run a command on", node);
-    let mut stdin = tempfile::tempfile().map_err(io_error)?;
-    let written = stdin.write_all(input.as_bytes());
-    written.and_then(|()| stdin.rewind()).map_err(io_error)?;
-    let mut command = running_lab.sandbox.command(node, exec)?;
-    let output = command.stdin(stdin).output().map_err(io_error)?;
-    if !output.status.success() {
-        let (command, stderr) = (exec.argv.join(" "), String::from_utf8_lossy(&output.stderr));
-        let message = format!("`{command}` failed on {node}: {:.500}", stderr.trim());
-        return Err(Error::Failed(message));
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 #[cfg(test)]

@@ -2,9 +2,10 @@
 
 use std::{ffi::OsString, time::Duration};
 
-use grade::{Report, TaskReport};
+use grade::Report;
 use lab_format::Lab;
 
+use super::expectation::Expectation;
 use crate::{
     Error,
     isolated_run::{self, Run, TemporaryHome},
@@ -59,7 +60,13 @@ pub fn prove(
             .map_err(|error| Error::Failed(format!("{}: {error}", stage.name)))?;
         transcript += &format!("--- {}\n{}", stage.name, run.transcript);
         took += run.took;
-        Ok::<_, Error>((mismatch(stage, &run.report), run.report))
+        let expectation = match stage.is_solved {
+            true => Expectation::Loses(Vec::new()),
+            false => Expectation::Untouched,
+        };
+        let reason = expectation.mismatch(&run.report);
+        let reason = reason.map_or_else(String::new, |reason| format!("{}: {reason}", stage.name));
+        Ok::<_, Error>((reason, run.report))
     };
     let mut args = isolated_run::start_args(&lab.dir, &lab.given);
     args.retain(|arg| arg != "--discard");
@@ -77,21 +84,4 @@ pub fn prove(
         took,
     };
     Ok((run, reason))
-}
-
-/// The first task whose grade is wrong at this stage; empty if there is none.
-fn mismatch(stage: &Stage, report: &Report) -> String {
-    let wrong = |task: &TaskReport| {
-        let (id, findings) = (&task.id, task.findings().join("; "));
-        match stage.is_solved {
-            _ if task.is_inconclusive() => Some(format!("`{id}` could not be checked: {findings}")),
-            true if !task.solved() => Some(format!("`{id}` should pass, but failed: {findings}")),
-            false if !task.failed() => Some(format!("`{id}` should fail, but passed")),
-            false if task.earned_hundredths > 0 => Some(format!("`{id}` earns points")),
-            _ => None,
-        }
-    };
-    let remark = Some(report.remark.clone()).filter(|remark| !remark.is_empty());
-    let reason = remark.or_else(|| report.tasks.iter().find_map(wrong));
-    reason.map_or_else(String::new, |reason| format!("{}: {reason}", stage.name))
 }

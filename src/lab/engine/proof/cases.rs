@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lab_format::{Lab, model::Script};
 
-use super::read_only;
+use super::{expectation::Expectation, read_only};
 use crate::script;
 
 /// A test case: a script and the grade it must get.
@@ -24,21 +24,6 @@ impl Scenario {
     pub fn is_solution(&self) -> bool {
         matches!(&self.expectation, Expectation::Loses(tasks) if tasks.is_empty())
     }
-}
-
-/// The expected result of a scenario.
-#[derive(Debug, Clone)]
-pub enum Expectation {
-    /// These tasks are lost, all others are solved.
-    Loses(Vec<String>),
-    /// At least one task is unsolved.
-    LosesSomething,
-    /// All tasks are solved, and no undeclared mutation of the result solves them too.
-    CatchesMutants,
-    /// It gets full marks, and breaks before and after it change no grade.
-    SolvesAcrossBreaks,
-    /// The lab lacks a script for this case, which fails with this message.
-    Missing(String),
 }
 
 /// A command that `--incomplete` doesn't leave out, and why.
@@ -119,19 +104,15 @@ fn first_line(command: &str) -> String {
     shown
 }
 
-/// The name of the scenario with an empty script.
-pub const UNTOUCHED: &str = "untouched";
-
 /// Separates the solution from the omitted command in a scenario's name.
 pub const LEFT_OUT: &str = " without: ";
 
 /// The untouched case, then the solutions, then the wrong turns.
 pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
-    let all: Vec<String> = lab.tasks.iter().map(|task| task.id.clone()).collect();
     let mut scenarios = vec![Scenario {
-        name: UNTOUCHED.into(),
+        name: "untouched".into(),
         script: String::new(),
-        expectation: Expectation::Loses(all),
+        expectation: Expectation::Untouched,
         says: String::new(),
         given: BTreeMap::new(),
     }];

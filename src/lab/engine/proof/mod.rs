@@ -3,6 +3,7 @@
 mod breaks;
 mod cases;
 mod exam;
+mod expectation;
 mod mutants;
 mod read_only;
 mod result;
@@ -15,9 +16,10 @@ use std::{
     sync::{Arc, Mutex, OnceLock},
 };
 
-use cases::{Expectation, Scenario, UNTOUCHED};
+use cases::Scenario;
 pub use cases::{LEFT_OUT, Optional};
-use grade::{Provenance, Report, TaskReport, verdict::points};
+use expectation::{Expectation, findings};
+use grade::{Provenance, Report};
 use lab_format::Lab;
 pub use result::CaseResult;
 
@@ -230,6 +232,7 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
     let (lab, scenario, repeat) = (&job.lab, &job.scenario, job.repeat);
     let provenance = Provenance::new(&lab.dir, &lab.sha256);
     let mut proof = CaseResult::new(&lab.id, provenance, &scenario.name, repeat, lab.seed);
+    proof.is_untouched = matches!(scenario.expectation, Expectation::Untouched);
     let limits = Limits {
         time_limit: match scenario.expectation {
             Expectation::LosesSomething => INCOMPLETE_TIME_LIMIT,
@@ -259,7 +262,7 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
             .map_or(Ok(None), Template::session)
             .and_then(|template| isolated_run::run(lab, template, script, &limits, overrides))
             .map(|run| {
-                let reason = mismatch(scenario, &run.report);
+                let reason = failure(scenario, &run.report).unwrap_or_default();
                 (run, reason)
             }),
     };
@@ -275,50 +278,13 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
     proof
 }
 
-/// How the report differs from the expected result; empty if it matches.
-fn mismatch(scenario: &Scenario, report: &Report) -> String {
-    let loses = match &scenario.expectation {
-        Expectation::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
-        Expectation::Loses(tasks) => tasks,
-        Expectation::LosesSomething if report.solved() => {
-            return "no check fails when this command is left out".into();
-        }
-        _ => return String::new(),
-    };
-    for task in &report.tasks {
-        let must_lose = loses.contains(&task.id);
-        if task.is_inconclusive() {
-            return format!("`{}` could not be checked: {}", task.id, findings(report));
-        }
-        if must_lose && !task.failed() {
-            return format!("`{}` should fail, but passed", task.id);
-        }
-        if !must_lose && !task.solved() {
-            return format!(
-                "`{}` should pass, but failed: {}",
-                task.id,
-                findings(report)
-            );
-        }
-    }
-    if scenario.name.starts_with(UNTOUCHED) && report.earned_hundredths > 0 {
-        let earned = points(report.earned_hundredths);
-        return format!("it earns {earned} points without any work; see the checks with `percent`");
-    }
-    if !scenario.says.is_empty() && !findings(report).contains(&scenario.says) {
-        return format!(
-            "the report does not contain {:?}; it says: {}",
-            scenario.says,
-            findings(report)
-        );
-    }
-    String::new()
-}
-
-/// The findings of all checks that didn't pass.
-fn findings(report: &Report) -> String {
-    let findings: Vec<String> = report.tasks.iter().flat_map(TaskReport::findings).collect();
-    findings.join("; ")
+/// Why the case fails with this report; `None` if it passes.
+fn failure(scenario: &Scenario, report: &Report) -> Option<String> {
+    let (says, findings) = (&scenario.says, findings(report));
+    scenario.expectation.mismatch(report).or_else(|| {
+        (!findings.contains(says))
+            .then(|| format!("the report does not contain {says:?}; it says: {findings}"))
+    })
 }
 
 /// One letter per task: `f` if any check failed, else `u` if any is unknown, else `p`.
@@ -335,7 +301,7 @@ fn by_task(verdicts: &str) -> String {
 /// Fails repeats of a scenario that differ in any check. Untouched labs are compared by task
 /// instead, because the random fault decides which checks fail.
 fn compare_repeats(proofs: &mut [CaseResult], on_event: OnProofEvent<'_>) {
-    let verdicts = |proof: &CaseResult| match proof.scenario.starts_with(UNTOUCHED) {
+    let verdicts = |proof: &CaseResult| match proof.is_untouched {
         true => by_task(&proof.verdicts),
         false => proof.verdicts.clone(),
     };

@@ -6,7 +6,8 @@ use lab_format::Lab;
 
 use super::{
     CaseResult,
-    cases::{self, Expectation, Scenario},
+    cases::{self, Scenario},
+    expectation::{Expectation, findings},
 };
 use crate::{
     Error,
@@ -48,7 +49,7 @@ pub fn judge(lab: &Lab, run: Run<Mutants>, proof: &mut CaseResult) {
     let describe = |one: &Mutant| format!("\n  {} {} ({})", one.target, one.change, one.fact);
     let survivors: String = mutants.iter().filter(is_undeclared).map(describe).collect();
     if !report.solved() {
-        proof.reason = format!("the solution failed: {}", super::findings(&report));
+        proof.reason = format!("the solution failed: {}", findings(&report));
         proof.transcript = run.transcript;
     } else if !survivors.is_empty() {
         proof.reason = format!(

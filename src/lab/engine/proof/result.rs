@@ -30,6 +30,9 @@ pub struct CaseResult {
     pub mutants: Vec<Mutant>,
     #[serde(skip)]
     pub transcript: String,
+    /// Whether the case runs no script.
+    #[serde(skip)]
+    pub(super) is_untouched: bool,
 }
 
 impl CaseResult {
@@ -54,6 +57,7 @@ impl CaseResult {
             verdicts: String::new(),
             mutants: Vec::new(),
             transcript: String::new(),
+            is_untouched: false,
         }
     }
 

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lab_format::{Lab, model::Script};
 
-use super::cases::{self, Expectation, Scenario};
+use super::{
+    cases::{self, Scenario},
+    expectation::Expectation,
+};
 
 type Values = BTreeMap<String, Vec<String>>;
 type Given = BTreeMap<String, String>;

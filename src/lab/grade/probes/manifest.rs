@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::flags;
+use super::{field::clean_path, flags};
 use crate::{
     node::Node,
     probe::{Probe, ProbeContext, Result},
@@ -157,9 +157,11 @@ fn meaning(pod: &Value, except: &[String]) -> Value {
 /// Sorts a list of URLs, and follows a path to the node.
 fn flag_value(pod: &Value, value: &str) -> String {
     if value.starts_with('/') {
-        let path = clean(value);
-        return mounted_at(pod, &path)
-            .map_or_else(|| format!("{path}, which isn't mounted"), |at| clean(&at));
+        let path = clean_path(value);
+        return mounted_at(pod, &path).map_or_else(
+            || format!("{path}, which isn't mounted"),
+            |at| clean_path(&at),
+        );
     }
     let mut items: Vec<&str> = value.split(',').collect();
     if items.iter().all(|item| item.contains("://")) {
@@ -172,7 +174,7 @@ fn flag_value(pod: &Value, value: &str) -> String {
 fn tidy(value: &mut Value, except: &[String]) {
     for pointer in ["/mountPath", "/hostPath/path"] {
         if let Some(Value::String(path)) = value.pointer_mut(pointer) {
-            *path = clean(path);
+            *path = clean_path(path);
         }
     }
     match value {
@@ -183,13 +185,6 @@ fn tidy(value: &mut Value, except: &[String]) {
         Value::Array(list) => list.iter_mut().for_each(|inner| tidy(inner, except)),
         _ => {}
     }
-}
-
-/// A path without `.` and needless slashes. `..` stays, because links decide where it leads.
-fn clean(path: &str) -> String {
-    let names = path.split('/').filter(|name| !matches!(*name, "" | "."));
-    let root = if path.starts_with('/') { "/" } else { "" };
-    format!("{root}{}", Vec::from_iter(names).join("/"))
 }
 
 /// The first place where two objects differ, in words. Volumes, mounts and variables may come in

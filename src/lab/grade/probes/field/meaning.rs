@@ -52,7 +52,7 @@ impl Meaning {
         }
         match self {
             Self::Text => false,
-            Self::Path => components(found) == components(wanted),
+            Self::Path => clean_path(found) == clean_path(wanted),
             Self::Quantity => same_quantity(found, wanted),
             Self::Schedule => times(found).is_some_and(|found| Some(found) == times(wanted)),
             Self::Image => same_image(found, wanted),
@@ -67,10 +67,11 @@ impl Meaning {
     }
 }
 
-/// Whether a path is absolute, and its names. `..` stays, because links decide where it leads.
-fn components(path: &str) -> (bool, Vec<&str>) {
+/// A path without `.` and needless slashes. `..` stays, because links decide where it leads.
+pub fn clean_path(path: &str) -> String {
     let names = path.split('/').filter(|name| !matches!(*name, "" | "."));
-    (path.starts_with('/'), names.collect())
+    let root = if path.starts_with('/') { "/" } else { "" };
+    format!("{root}{}", Vec::from_iter(names).join("/"))
 }
 
 /// Compares quantities, or entries of a map of them, such as `cpu=500m`.

@@ -15,6 +15,7 @@ use serde_json::Value;
 use crate::{probe::Result, verdict::Outcome};
 use condition::Condition;
 use meaning::Meaning;
+pub use meaning::clean_path;
 pub use path::describe;
 
 // A doc comment would become part of the probes' descriptions.
