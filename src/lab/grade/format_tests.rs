@@ -636,3 +636,126 @@ fn connect_rejects_keys_that_cannot_work() {
         assert_eq!(codes, ["lab::connect"], "{keys}");
     }
 }
+
+/// Each row: text after a good file's check, and words of its only error.
+#[test]
+fn each_rule_about_checks_setup_and_faults_has_its_error() {
+    let check = |keys: &str| format!("[[task.check]]; {keys}");
+    let field = |keys: &str| check(&format!("object = 'cm/a'; field = '.a'; {keys}"));
+    let rule = |keys: &str| check(&format!("permissions = 'a'; exactly = [{{ {keys} }}]"));
+    let ingress = |keys: &str| check(&format!("connections = 'ingress'; {keys}"));
+    let many = format!("{:?}", ["get"; 60]);
+    for (added, expected) in [
+        (
+            check("command = 'a'; name = 'b'; status = 125"),
+            "exit status 125 means",
+        ),
+        (
+            check("file = '/a'; name = 'b'; symptom = ' '"),
+            "`symptom` is empty",
+        ),
+        (
+            check("file = '/a'; name = 'b'; symptom = 'c'; expected = 'd'"),
+            "`symptom` can't be combined",
+        ),
+        (
+            check("manifest = '/a'; except = ['b']"),
+            "`except` requires `unchanged`",
+        ),
+        (
+            check("object = 'cm/a'; label = 'b'"),
+            "`label` requires `field`",
+        ),
+        (
+            field("value = 'b'; set = true"),
+            "`set` can't be combined with `value`",
+        ),
+        (field("min = 'b'"), "`b` is not a quantity"),
+        (field("min = '1'; max = '900m'"), "`max` is less than `min`"),
+        (field("one_of = []"), "`one_of` in [[task.check]] is empty"),
+        (
+            check(
+                "history = '/a'; order = [{ delete = '/b' }]; image = 'c'; [cluster]; keep_history = true",
+            ),
+            "there is no object whose fields",
+        ),
+        (
+            check("permissions = 'system:serviceaccount:a'; exactly = []"),
+            "`system:serviceaccount:a` is not the name of a user",
+        ),
+        (
+            check("permissions = 'a'; groups = ['system:masters']; exactly = []"),
+            "RBAC does not apply",
+        ),
+        (rule("verbs = 'get'"), "a rule needs either"),
+        (
+            rule("verbs = 'get', urls = '/a', names = 'b'"),
+            "URLs have neither",
+        ),
+        (
+            rule("verbs = 'gett', resources = 'pods'"),
+            "`gett` is not an API verb",
+        ),
+        (
+            rule(&format!(
+                "verbs = {many}, resources = 'pods', names = {many}"
+            )),
+            "this rule is too large",
+        ),
+        (
+            ingress("of = '10.0.0.0/8'; exactly = []"),
+            "`10.0.0.0/8` names no Pods",
+        ),
+        (
+            ingress("of = 'a'; exactly = [{ from = 'b c' }]"),
+            "`b c` names neither",
+        ),
+        (
+            ingress("of = 'a'; exactly = [{ ports = 'http' }]"),
+            "`http` is not a port",
+        ),
+        (
+            "[[setup]]; node = 'node01'".into(),
+            "a setup step must do one thing",
+        ),
+        ("[[setup]]; run = 'a'; to = '/b'".into(), "`to` is unused"),
+        (
+            "[[fault]]; object = 'cm/a'; delete = true; patch_type = 'merge'".into(),
+            "`patch_type` is unused",
+        ),
+        (
+            "[[free]]; target = 'a'; facts = ['image']; reason = 'b'".into(),
+            "`a` is neither an object nor a file",
+        ),
+        (
+            "[[free]]; target = '/a'; facts = ['contents']; reason = ' '".into(),
+            "`reason` is empty",
+        ),
+    ] {
+        let found = mistakes(&format!("{GOOD}{}", added.replace("; ", "\n")));
+        let found = Vec::from_iter(found.iter().map(Diagnostic::to_string));
+        let is_reported = matches!(&found[..], [one] if one.contains(expected));
+        assert!(is_reported, "{expected}: {found:#?}");
+    }
+}
+
+/// Each row: a choice, the variables that a submission gets, and those that the text depends on.
+#[test]
+fn variables_in_choices_belong_to_the_text() {
+    for (choice, shown, in_text) in [
+        ("port 80", "app", "app"),
+        ("port {{ port }}", "app port", "app port"),
+        ("{{ 'high' if port == '81' else 'low' }}", "app", "app port"),
+    ] {
+        let text = GOOD
+            .replace("[vars]", "[vars]\nport = { number = [81, 82] }")
+            .replace(
+                "id = \"one\"",
+                &format!("id = \"one\"\nchoices = [\"none\", \"{choice}\"]"),
+            );
+        let lab = FORMAT.parse(Path::new("lab-under-test"), &text, 1, &BTreeMap::new());
+        let lab = lab.unwrap();
+        assert_eq!(Vec::from_iter(lab.shown).join(" "), shown, "{choice}");
+        assert_eq!(Vec::from_iter(lab.text_vars).join(" "), in_text, "{choice}");
+    }
+}
