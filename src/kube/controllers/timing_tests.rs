@@ -2,7 +2,9 @@
 //! time. Each test looks half a second before and after the moment that matters.
 
 use kube_api::object::{self, list, text};
-use kube_api::resources::{CRON_JOBS, DEPLOYMENTS, JOBS, LEASES, NODES, PODS, Resource};
+use kube_api::resources::{
+    CRON_JOBS, DEPLOYMENTS, JOBS, LEASES, NAMESPACES, NODES, PODS, Resource,
+};
 use kube_testkit::FakeApi;
 
 use crate::Settings;
@@ -215,4 +217,23 @@ async fn a_cron_job_skips_a_start_that_is_past_its_deadline() {
         api.run_until(1200.5).await;
         assert_eq!(api.list(&JOBS).len(), late_jobs + 1, "back at {resumed}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_namespace_is_left_alone_for_five_seconds() {
+    let api = FakeApi::default();
+    api.create(&NAMESPACES, "app", "metadata: {finalizers: [kept]}");
+    // Emptying a namespace begins with reading it, and failed requests are recorded.
+    api.fail_requests(Some("/namespaces/app"));
+    start(&api, "namespace");
+    api.run_until(10.0).await;
+    let deleted = format!(
+        "metadata: {{deletionTimestamp: '{}'}}",
+        api.clock().rfc3339()
+    );
+    api.patch(&NAMESPACES, "app", &deleted);
+    api.run_until(14.5).await;
+    assert!(api.failed_requests().is_empty());
+    api.run_until(15.5).await;
+    assert!(!api.failed_requests().is_empty());
 }

@@ -340,26 +340,38 @@ mod tests {
         }
     }
 
-    #[test]
-    fn delayed_data_arrives_complete_and_in_order() {
+    /// Sends `one two` and closes the connection, over a line that holds data for so long. Returns the
+    /// other end.
+    fn send_delayed(hold_ms: u64) -> TcpStream {
         let (mut near, far) = connected();
         let (sender, mut out) = connected();
         let route = whole();
-        route.line.hold_ms.store(700, Ordering::Relaxed);
+        let line = Arc::clone(&route.line);
         thread::spawn(move || forward_delayed(&far, &sender, &route));
         // The first byte shows that the relay runs, and so that its grace period has begun.
         near.write_all(b"0").unwrap();
         out.read_exact(&mut [0]).unwrap();
+        line.hold_ms.store(hold_ms, Ordering::Relaxed);
         thread::sleep(GRACE_PERIOD + Duration::from_millis(100));
-        let begun = Instant::now();
         near.write_all(b"one ").unwrap();
         thread::sleep(Duration::from_millis(100));
         near.write_all(b"two").unwrap();
-        drop(near);
+        out
+    }
+
+    #[test]
+    fn delayed_data_arrives_complete_and_in_order() {
         let mut text = String::new();
-        out.read_to_string(&mut text).unwrap();
+        send_delayed(700).read_to_string(&mut text).unwrap();
         assert_eq!(text, "one two");
-        assert!(begun.elapsed() >= Duration::from_millis(700));
+    }
+
+    #[test]
+    fn neither_more_data_nor_its_end_shortens_a_delay() {
+        let mut out = send_delayed(600_000);
+        out.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+        let early = out.read_exact(&mut [0]).unwrap_err();
+        assert!(is_timeout(&early), "{early}");
     }
 
     fn connected() -> (TcpStream, TcpStream) {
