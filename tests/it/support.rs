@@ -14,6 +14,7 @@ pub mod member;
 pub mod name_server;
 pub mod nodes;
 pub mod process;
+pub mod scenarios;
 pub mod side;
 pub mod versions;
 

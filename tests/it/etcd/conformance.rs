@@ -19,6 +19,7 @@
 //! * A row goes to member 0, the leader, by default; `@1` selects the second member if
 //!   there is one. It is sent once all members have applied the same entries.
 //! * `ALONE` says why the row after it can't be compared on several members.
+//! * Comments name the [`scenarios`], whose names begin with their table's.
 
 use std::collections::BTreeMap;
 use std::thread::JoinHandle;
@@ -31,6 +32,7 @@ use testkit::{TIMEOUT, Transcript, eventually};
 
 use crate::support::endpoint::{Answer, Endpoint, base64};
 use crate::support::etcd::{Cluster, Plan};
+use crate::support::scenarios;
 use crate::support::side::Side;
 
 /// The tables, in the order in which they are run on one and the same cluster.
@@ -49,6 +51,7 @@ const TABLES: &[(&str, &str)] = &[
 struct Row<'a> {
     /// Table and number of the line.
     place: String,
+    scenario: String,
     line: &'a str,
     member: usize,
     spawn: Option<&'a str>,
@@ -57,33 +60,33 @@ struct Row<'a> {
     path: &'a str,
     body: &'a str,
     take: Vec<(&'a str, &'a str)>,
-    /// Why it is left out where there are several members.
-    alone: Option<&'a str>,
 }
 
-fn rows() -> Vec<Row<'static>> {
-    let lines = TABLES.iter().flat_map(|(table, text)| {
-        let numbered = text.lines().enumerate();
-        numbered.map(move |(at, line)| (format!("{table}.rows:{}", at + 1), line.trim()))
-    });
-    let (mut rows, mut alone) = (Vec::new(), None);
-    for (place, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
-        if let Some(reason) = line.strip_prefix("ALONE ") {
-            alone = Some(reason);
-            continue;
+/// The rows for a cluster of so many members.
+fn rows(members: usize) -> Vec<Row<'static>> {
+    let (mut rows, mut is_alone) = (Vec::new(), false);
+    for (table, text) in TABLES {
+        for line in scenarios::lines(text) {
+            let is_left_out = is_alone && members > 1;
+            is_alone = line.text.starts_with("ALONE ");
+            if !is_alone && !is_left_out {
+                rows.push(Row::parse(table, line));
+            }
         }
-        let mut row = Row::parse(place, line);
-        row.alone = alone.take();
-        rows.push(row);
     }
+    assert!(rows.len() > 300, "the tables hold {} rows", rows.len());
     rows
 }
 
 impl<'a> Row<'a> {
-    fn parse(place: String, line: &'a str) -> Self {
+    fn parse(table: &str, source: scenarios::Line<'a>) -> Self {
+        let line = source.text.trim();
         let (request, take) = line.split_once(" => ").unwrap_or((line, ""));
         let mut row = Self {
-            place,
+            place: format!("{table}.rows:{}", source.number),
+            scenario: format!("{table}.rows {}", source.scenario)
+                .trim()
+                .to_owned(),
             line,
             member: 0,
             spawn: None,
@@ -95,7 +98,6 @@ impl<'a> Row<'a> {
                 .split_whitespace()
                 .filter_map(|word| word.split_once('='))
                 .collect(),
-            alone: None,
         };
         let mut rest = request;
         while row.verb.is_empty() {
@@ -391,30 +393,30 @@ fn encode(text: &str) -> String {
     encoded
 }
 
-/// Runs all rows on a new cluster.
-fn answers(side: Side, members: usize, secure: bool) -> Transcript {
+/// Runs the rows on a new cluster.
+fn answers(side: Side, members: usize, secure: bool, rows: &[Row<'_>]) -> Transcript {
     let mut session = Session::start(side, members, secure);
     if members > 1 {
         // etcd refuses new members until its peers have been connected for five seconds.
         std::thread::sleep(std::time::Duration::from_secs(6));
     }
-    let rows = rows();
-    assert!(rows.len() > 300, "the tables hold {} rows", rows.len());
-    let asked = rows
-        .iter()
-        .filter(|row| members == 1 || row.alone.is_none());
-    asked.map(|row| (row.line, session.run(row))).collect()
+    rows.iter()
+        .map(|row| (row.line, session.run(row)))
+        .collect()
+}
+
+fn scenarios_of<'a>(rows: &'a [Row<'_>]) -> Vec<&'a str> {
+    rows.iter().map(|row| row.scenario.as_str()).collect()
 }
 
 #[track_caller]
 fn compare(members: usize, secure: bool) {
-    let scheme = if secure { "https" } else { "http" };
-    std::thread::scope(|scope| {
-        let theirs = || answers(Side::Theirs, members, secure);
-        let theirs = testkit::is_live().then(|| scope.spawn(theirs));
-        let ours = answers(Side::Ours, members, secure);
-        let theirs = theirs.map(|thread| thread.join().expect("the reference's answers"));
-        testkit::check(&format!("etcd/api-{members}-{scheme}"), theirs, &ours);
+    let (rows, scheme) = (rows(members), if secure { "https" } else { "http" });
+    let theirs = testkit::recorded(&format!("etcd/api-{members}-{scheme}"), || {
+        answers(Side::Theirs, members, secure, &rows)
+    });
+    scenarios::compare(&scenarios_of(&rows), &theirs, |count| {
+        answers(Side::Ours, members, secure, &rows[..count])
     });
 }
 
@@ -440,13 +442,22 @@ fn three_members_over_https() {
 
 #[test]
 fn responses_match_3_6_and_3_7() {
+    let rows = rows(1);
+    // Go's protobuf adds spaces or not, depending on the build.
+    let answers = |side, count: usize| -> Transcript {
+        let mut session = Session::start(side, 1, false);
+        let mut run = |row: &Row<'_>| session.run(row).replace(", ", ",").replace("  ", " ");
+        rows[..count]
+            .iter()
+            .map(|row| (row.line, run(row)))
+            .collect()
+    };
     for minor in [Minor::V3_6, Minor::V3_7] {
-        let sides = [Side::TheirsAt(minor), Side::OursAt(minor)];
-        testkit::built::compare(&format!("etcd-{}/api", minor.name()), sides, |side| {
-            let mut session = Session::start(side, 1, false);
-            // Go's protobuf adds spaces or not, depending on the build.
-            let mut run = |row: &Row<'_>| session.run(row).replace(", ", ",").replace("  ", " ");
-            rows().iter().map(|row| (row.line, run(row))).collect()
+        let theirs = testkit::built::recorded(&format!("etcd-{}/api", minor.name()), || {
+            answers(Side::TheirsAt(minor), rows.len())
+        });
+        scenarios::compare(&scenarios_of(&rows), &theirs, |count| {
+            answers(Side::OursAt(minor), count)
         });
     }
 }

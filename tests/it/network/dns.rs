@@ -9,7 +9,7 @@ use regex_lite::Regex;
 use testkit::{Transcript, built};
 
 use crate::support::lab::run_on;
-use crate::support::{Home, Running, copy_tree};
+use crate::support::{Home, Running, copy_tree, scenarios};
 
 const TABLES: [&str; 3] = [
     include_str!("dns/corefiles.rows"),
@@ -27,7 +27,7 @@ const MASKS: [&str; 6] = [
     r"( )\d+\.\d+s\b",
 ];
 
-fn transcript(is_ours: bool) -> Transcript {
+fn transcript(is_ours: bool, rows: &[&str]) -> Transcript {
     let home = Home::new();
     let mut lab = Running::start(
         home.kubedrill(["start", "--discard"])
@@ -51,9 +51,9 @@ fn transcript(is_ours: bool) -> Transcript {
         .unwrap();
     }
     lab.send(&format!(
-        "{}\nask <<'END'\n{}END\nexit\n",
+        "{}\nask <<'END'\n{}\nEND\nexit\n",
         include_str!("dns/prelude.sh"),
-        TABLES.concat()
+        rows.join("\n")
     ));
     let ended = lab.wait();
     let Some((output, _)) = ended.stdout.split_once('\u{2}') else {
@@ -76,7 +76,10 @@ fn transcript(is_ours: bool) -> Transcript {
 
 #[test]
 fn coredns_and_the_network_tools_answer_like_the_real_ones() {
-    built::compare("images/dns", [false, true], transcript);
+    let lines = TABLES.into_iter().flat_map(scenarios::lines);
+    let (names, rows): (Vec<_>, Vec<_>) = lines.map(|line| (line.scenario, line.text)).unzip();
+    let theirs = built::recorded("images/dns", || transcript(false, &rows));
+    scenarios::compare(&names, &theirs, |count| transcript(true, &rows[..count]));
 }
 
 #[test]

@@ -10,13 +10,14 @@
 //! - Any other line runs once, and must succeed.
 //! - A line that ends in `≠ REASON → OUTPUT` prints that on a real node. With only `≠ REASON`, it
 //!   is left out there. `book/src/testing.md` lists the reasons.
+//! - Comments name the [`scenarios`].
 
 use std::io::{Read as _, Seek as _, Write as _};
 use std::process::{Command, Stdio};
 
 use sandbox::{Exec, Sandbox};
 
-use crate::support::{Home, Running, SHELL_WAITS, run};
+use crate::support::{Home, Running, SHELL_WAITS, run, scenarios};
 
 /// More functions for the scripts, besides [`SHELL_WAITS`]. Each takes a container name: `newest` and
 /// `state` are about its latest run that has started, `crash_log` about the latest that has exited.
@@ -127,10 +128,19 @@ fn quote(text: &str) -> String {
 /// A script that runs a table, and prints the rows that fail.
 pub fn script(table: &str) -> String {
     let (mut manifests, mut rows) = (String::new(), String::new());
-    for line in table
-        .lines()
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+    let lines = scenarios::lines(table);
+    let selected = scenarios::selected(&Vec::from_iter(lines.iter().map(|line| line.scenario)));
+    let mut scenario = "";
+    for (line, _) in lines
+        .iter()
+        .zip(selected)
+        .filter(|(_, is_selected)| *is_selected)
     {
+        if line.scenario != scenario {
+            scenario = line.scenario;
+            rows += &format!("scenario_name={}\n", quote(scenario));
+        }
+        let line = line.text;
         let line = line.split_once(" ≠ ").map_or(line, |(ours, _)| ours);
         if let Some(command) = line.strip_prefix("+ ") {
             manifests += &format!("{command}\n");

@@ -3,6 +3,7 @@ cd /root
 until_ok 'kubectl get serviceaccount default'
 
 timeout_s=${timeout_s:-120}
+scenario_name=setup
 # prints COMMAND PATTERN leaves the output in the caller's `words`.
 prints() {
   local output
@@ -10,7 +11,7 @@ prints() {
   read -rd '' -a words <<<"$output"
   eval "[[ \"\${words[*]}\" == $2 ]]"
 }
-report() { printf '%s\n  expected: %s\n  printed:  %s\n' "$1" "$2" "${words[*]}"; }
+report() { printf '[%s] %s\n  expected: %s\n  printed:  %s\n' "$scenario_name" "$1" "$2" "${words[*]}"; }
 row() {
   local began=$SECONDS words
   until prints "$1" "$2"; do
@@ -26,7 +27,7 @@ always() {
     prints "$1" "$2" || { report "always $1" "$2"; return; }
   done
 }
-step() { eval "$1" >step.log 2>&1 </dev/null || { echo "$1: failed"; cat step.log; }; }
+step() { eval "$1" >step.log 2>&1 </dev/null || { echo "[$scenario_name] $1: failed"; cat step.log; }; }
 
 # object KIND NAME FIELDS
 object() { printf -- '---\n{apiVersion: v1, kind: %s, metadata: {name: %s, labels: {app: %s}}, %s}\n' "$1" "$2" "$2" "$3"; }

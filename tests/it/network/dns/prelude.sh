@@ -10,7 +10,6 @@ svc=shop.svc.cluster.local
 ask() {
   local row
   while read -r row; do
-    case $row in '' | '#'*) continue ;; esac
     printf '\1%s\n' "$row"
     eval "$row" 2>&1 </dev/null || echo "status $?"
   done
