@@ -56,7 +56,7 @@ struct Finding {
 
 pub fn run(args: &Lint) -> Result<u8, Error> {
     let mut findings = Vec::new();
-    let mut labs = 0;
+    let (mut labs, mut pack_count) = (0, 0);
     for wanted in &args.labs {
         let packs = find::packs(wanted);
         if packs.is_empty() {
@@ -70,11 +70,12 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
             findings.extend(mistakes.iter().map(|found| to_finding(found, "")));
         }
         for pack in packs.into_iter().chain(find::packs_in(&path)) {
+            pack_count += 1;
             lint_pack(&pack, &mut findings)?;
         }
     }
     let text = match args.format {
-        LintFormat::Text => render_text(&findings, labs),
+        LintFormat::Text => render_text(&findings, labs, pack_count),
         LintFormat::Json => crate::render::json(&json!(findings))?,
         LintFormat::Github => findings.iter().map(annotation).collect(),
         LintFormat::Sarif => crate::render::json(&sarif(&findings))?,
@@ -377,7 +378,7 @@ fn check_script(lab: &Lab, script: &Script, found: &mut Findings) -> Result<(), 
     Ok(())
 }
 
-fn render_text(findings: &[Finding], labs: usize) -> String {
+fn render_text(findings: &[Finding], labs: usize, packs: usize) -> String {
     let mut text = String::new();
     for found in findings {
         let level = found.level.as_str();
@@ -393,11 +394,12 @@ fn render_text(findings: &[Finding], labs: usize) -> String {
         1 => format!("1 {noun}"),
         _ => format!("{count} {noun}s"),
     };
-    text + &format!(
-        "{} in {}\n",
-        noun(findings.len(), "finding"),
-        noun(labs, "lab")
-    )
+    let checked = match (labs, packs) {
+        (_, 0) => noun(labs, "lab"),
+        (0, _) => noun(packs, "pack"),
+        _ => format!("{} and {}", noun(labs, "lab"), noun(packs, "pack")),
+    };
+    text + &format!("{} in {checked}\n", noun(findings.len(), "finding"))
 }
 
 fn annotation(found: &Finding) -> String {
