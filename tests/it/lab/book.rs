@@ -26,7 +26,7 @@ const FOR_LEARNERS: &[&str] = &[
     "book/src/differences.md",
     "book/src/threat-model.md",
 ];
-const FOR_AUTHORS: &[&str] = &["book/src/own-lab.md"];
+const FOR_AUTHORS: &[&str] = &["book/src/instructors.md"];
 
 const NOT_RUN: &str = "<!-- not run: ";
 
