@@ -7,6 +7,8 @@
 # Labs need user namespaces with their own mounts and /proc.
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
 # /proc are masked. No privileges are needed: kubedrill runs as an ordinary user.
+#
+# The Job of `kubedrill grade --print-job` relies on this image's user ID and KUBEDRILL_HOME.
 
 FROM docker.io/library/rust:1-slim-trixie AS build
 RUN useradd --create-home build
@@ -27,7 +29,7 @@ RUN apt-get update \
 RUN chmod u-s /usr/bin/newuidmap /usr/bin/newgidmap \
  && setcap cap_setuid=ep /usr/bin/newuidmap \
  && setcap cap_setgid=ep /usr/bin/newgidmap \
- && useradd --create-home --shell /bin/bash drill \
+ && useradd --uid 1000 --create-home --shell /bin/bash drill \
  && echo drill:2000:60000 >/etc/subuid \
  && echo drill:2000:60000 >/etc/subgid \
  && install --directory --owner=drill --group=drill /var/lib/kubedrill

@@ -12,6 +12,7 @@ mod faults;
 mod fields;
 mod hostile;
 mod interrupts;
+mod job;
 mod many;
 mod mistakes;
 mod mutation;

@@ -2,6 +2,7 @@
 
 mod codes;
 mod grade;
+mod job;
 
 use std::{fs, num::NonZeroUsize, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -13,6 +14,7 @@ use engine::{session, submissions::Code};
 
 pub use self::codes::{Codes, CodesFormat};
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
+pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.

@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, path::PathBuf};
 use clap::{Args as Group, ValueEnum};
 use engine::{limits::Limits, submissions::Shard};
 
-use super::{BinaryOverrides, name_and_value};
+use super::{BinaryOverrides, Job, name_and_value};
 
 /// The default limits of a submission.
 pub const GRADE_LIMITS: Limits = Limits {
@@ -81,4 +81,6 @@ pub struct Grade {
     pub disk_limit: u64,
     #[command(flatten)]
     pub binaries: BinaryOverrides,
+    #[command(flatten)]
+    pub job: Job,
 }

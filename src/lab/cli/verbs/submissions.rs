@@ -1,5 +1,6 @@
 //! `grade`: runs each submission in its own cluster, with resource limits.
 
+mod job;
 mod progress;
 mod run;
 mod table;

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # Boots a real cluster of two nodes, and runs the script on stdin on its control plane. Arguments:
-# the directory of the references, and kubedrill, which serves as crictl. Needs root and cgroup v1.
+# the directory of the references; kubedrill, which serves as crictl; and optionally a directory that
+# the nodes get as /shared. Needs root and cgroup v1.
 # It leaves nothing behind, and the kubelets can't change the host's kernel settings.
 set -e
 references=$(realpath "$1")
-export references kubedrill=$2 work group=real-node-$$
+export references kubedrill=$2 shared=$3 work group=real-node-$$
 export PATH=$references/k1.37:$references/3.5:$references/node/bin:$references/debian:/usr/local/bin:/usr/sbin:/usr/bin
 [ -x "$references/node/bin/containerd" ] || { echo 'run .ci/node-references first'; exit 1; }
 [ -d /sys/fs/cgroup/memory ] || { echo 'the real node needs cgroup v1'; exit 1; }
@@ -118,6 +119,7 @@ enter_root() {
   local root=$work/$1/root directory
   mount -t overlay -o "lowerdir=/,upperdir=/run/$1/upper,workdir=/run/$1/work" overlay "$root"
   for directory in "$references" "$work"; do mount --bind --mkdir "$directory" "$root$directory"; done
+  [ -z "$shared" ] || mount --bind --mkdir "$shared" "$root/shared"
   install "$kubedrill" "$root/usr/local/bin/crictl"
   mount --bind "$work/$1/var" "$root/var/lib"
   mount -t proc proc "$root/proc"
@@ -231,6 +233,8 @@ trap clean_up EXIT
 for directory in $groups; do
   mkdir "$directory"
   echo 1 >"$directory/cgroup.clone_children"
+  # On a busy machine, the whole cluster would otherwise get as much time as a single process.
+  [ ! -e "$directory/cpu.shares" ] || echo 8192 >"$directory/cpu.shares"
   for file in "$directory"/cpuset.{cpus,mems}; do [ ! -e "$file" ] || cat "$directory/../${file##*/}" >"$file"; done
 done
 # shellcheck disable=SC2046

@@ -32,6 +32,9 @@ use crate::{
 };
 
 pub fn run(args: &Grade) -> Result<u8, Error> {
+    if args.job.print_job {
+        return super::job::run(args);
+    }
     let target = find::assignment(&args.lab)?;
     let request = request(args, &target)?;
     let (assignment, is_single) = (&request.assignment, request.roster.students.len() == 1);
