@@ -311,6 +311,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
+    ("lab/report", &["lab/engine", "lab/format", "lab/grade"]),
     (
         "lab/cli",
         &[
@@ -318,6 +319,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "lab/engine",
             "lab/format",
             "lab/grade",
+            "lab/report",
             "node/image",
             "node/sandbox",
         ],
@@ -373,7 +375,7 @@ struct Ban {
 
 const BANS: &[Ban] = &[
     Ban {
-        crates: &["lab/engine"],
+        crates: &["lab/engine", "lab/report"],
         words: &[
             "print!(",
             "println!(",
@@ -397,6 +399,11 @@ const BANS: &[Ban] = &[
         crates: &["lab/engine"],
         words: &["remove_dir_all", "remove_tree"],
         why: "trees are deleted in session/ownership.rs",
+    },
+    Ban {
+        crates: &["lab/report"],
+        words: &["SystemTime", "HashMap", "HashSet", "env::var", "fs::write"],
+        why: "a report only reads results, and the same results give the same bytes",
     },
     Ban {
         crates: &["node/kubelet", "kube/kubeadm"],

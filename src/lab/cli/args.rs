@@ -3,6 +3,7 @@
 mod codes;
 mod grade;
 mod job;
+mod report;
 
 use std::{fs, num::NonZeroUsize, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -15,6 +16,7 @@ use engine::{session, submissions::Code};
 pub use self::codes::{Codes, CodesFormat};
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
+pub use self::report::{Report, ReportFormat};
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -63,6 +65,8 @@ pub enum Verb {
     Grade(Grade),
     /// Print the codes with which students practise on their own values
     Codes(Codes),
+    /// Merge the results of a class into a gradebook or a web page
+    Report(Report),
     /// Test that labs grade their solutions and wrong turns correctly
     Verify(Verify),
     /// Check lab files for errors without running them
@@ -443,6 +447,8 @@ pub enum SchemaKind {
     Exam,
     /// The grades of submissions, as `grade` prints them
     Grade,
+    /// The grades of a class, as `report` prints them
+    Gradebook,
     /// The reference for lab.toml and packs, in Markdown
     Reference,
 }

@@ -5,6 +5,7 @@ mod check;
 mod codes;
 mod doctor;
 mod exam;
+mod gradebook;
 mod images;
 mod lint;
 mod list;
@@ -47,6 +48,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Play(args) => play::run(&args),
         Verb::Grade(args) => submissions::run(&args),
         Verb::Codes(args) => codes::run(&args),
+        Verb::Report(args) => gradebook::run(&args),
         Verb::Verify(args) => verify::run(&args),
         Verb::Lint(args) => lint::run(&args),
         Verb::Schema(args) => schema::run(&args),

@@ -15,6 +15,7 @@ pub fn run(args: &Schema) -> Result<u8, Error> {
         SchemaKind::Report => schemars::schema_for!(Report).to_value(),
         SchemaKind::Exam => schemars::schema_for!(ExamReport).to_value(),
         SchemaKind::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
+        SchemaKind::Gradebook => schemars::schema_for!(report::Gradebook).to_value(),
         SchemaKind::Reference => {
             print!("{}", lab_format::reference::page(&grade::FORMAT));
             return Ok(status::DONE);

@@ -5,11 +5,9 @@ mod progress;
 mod run;
 mod table;
 
-use std::time::Duration;
-
 use engine::submissions::Graded;
 use grade::verdict::points;
-use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use report::render::{findings, junit_of_results};
 
 use crate::{
     args::GradeFormat,
@@ -44,7 +42,7 @@ fn summary(graded: &Graded) -> String {
 fn print(graded: &[Graded], format: GradeFormat) -> Result<(), Error> {
     let text = match format {
         GradeFormat::Json => render::json(&graded)?,
-        GradeFormat::Junit => junit(graded)?,
+        GradeFormat::Junit => junit_of_results(graded)?,
         GradeFormat::Github => graded.iter().map(annotations).collect(),
         GradeFormat::Text => graded.iter().map(render_text).collect(),
     };
@@ -86,19 +84,6 @@ fn fingerprint(graded: &Graded) -> String {
     }
 }
 
-/// What was graded, as JUnit properties.
-fn properties(graded: &Graded) -> [(&'static str, String); 6] {
-    let provenance = graded.provenance.clone();
-    [
-        ("submission_sha256", graded.submission_sha256.clone()),
-        ("lab", graded.lab.clone()),
-        ("lab_source", provenance.source),
-        ("lab_sha256", provenance.sha256),
-        ("seed", graded.seed.to_string()),
-        ("kubedrill_version", provenance.kubedrill_version),
-    ]
-}
-
 /// The end of a submission's output, each line preceded by `before`; empty if there was none.
 fn output_tail(graded: &Graded, before: &str) -> String {
     match graded.output.is_empty() {
@@ -108,69 +93,6 @@ fn output_tail(graded: &Graded, before: &str) -> String {
             graded.output.replace('\n', before)
         ),
     }
-}
-
-/// Renders JUnit XML (the format of Ant and Maven): one suite per submission, one case per task.
-/// The submission is also the class name, because some tools ignore suites. A task that could not
-/// be checked is an error, not a failure.
-fn junit(graded: &[Graded]) -> Result<String, Error> {
-    let mut report = quick_junit::Report::new("kubedrill");
-    for one in graded {
-        let mut suite = TestSuite::new(&*one.submission);
-        for (name, value) in properties(one) {
-            suite.add_property((name, value.as_str()));
-        }
-        let tasks = one.report.iter().flat_map(|report| &report.tasks);
-        // Split the run's time evenly, because tools add up the times of the cases.
-        let cases = u32::try_from(tasks.clone().count()).unwrap_or(1).max(1);
-        let took = Duration::try_from_secs_f64(one.seconds).unwrap_or_default();
-        let mut add = |name: &str, judged: TestCaseStatus| {
-            let mut case = TestCase::new(name, judged);
-            case.set_classname(&*one.submission).set_time(took / cases);
-            if !one.output.is_empty() {
-                case.set_system_out(&*one.output);
-            }
-            suite.add_test_case(case);
-        };
-        if one.report.is_none() {
-            let mut error = TestCaseStatus::non_success(NonSuccessKind::Error);
-            error.set_message(&*one.error);
-            add("the lab", error);
-        }
-        for task in tasks {
-            let judged = if task.solved() {
-                TestCaseStatus::success()
-            } else {
-                let kind = if task.failed() {
-                    NonSuccessKind::Failure
-                } else {
-                    NonSuccessKind::Error
-                };
-                let mut judged = TestCaseStatus::non_success(kind);
-                judged.set_message(findings(task));
-                judged
-            };
-            add(&task.id, judged);
-        }
-        suite.set_time(took);
-        report.add_test_suite(suite);
-    }
-    report
-        .to_string()
-        .map_err(|error| Error::Failed(error.to_string()))
-}
-
-/// What an unsolved task lacks, one line per check, after any partial credit.
-fn findings(task: &grade::TaskReport) -> String {
-    let mut lines = task.findings();
-    if task.earned_hundredths > 0 {
-        let earned = points(task.earned_hundredths);
-        lines.insert(
-            0,
-            format!("partly passed: {earned} of {} points", task.points),
-        );
-    }
-    lines.join("\n")
 }
 
 /// A notice with the grade and what it belongs to, and one annotation per unsolved task, all on
@@ -271,14 +193,14 @@ mod tests {
     }
 
     #[test]
-    fn junit_cases_have_submission_duration_and_output() {
+    fn junit_cases_have_student_duration_and_output() {
         let mut late = graded();
-        late.submission = "late.sh".into();
+        late.student = "late".into();
         late.output = "one\n\\u{1b}[2Jtwo".into();
-        let text = junit(&[graded(), late]).expect("XML");
+        let text = junit_of_results(&[graded(), late]).expect("XML");
         for (words, times) in [
-            (r#"classname="a/b, c.sh" time="0.333""#, 3),
-            (r#"classname="late.sh" time="0.333""#, 3),
+            (r#"classname="b, c" time="0.333""#, 3),
+            (r#"classname="late" time="0.333""#, 3),
             ("\\u{1b}[2Jtwo</system-out>", 3),
             (r#"name="lab_sha256" value="1ab""#, 2),
             (r#"failures="1" time="1.000""#, 2),
@@ -289,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_check_error_is_not_reported_as_a_failure() {
-        let text = junit(&[graded()]).expect("XML");
+        let text = junit_of_results(&[graded()]).expect("XML");
         assert!(
             text.contains(r#"tests="3" skipped="0" failures="1" errors="1""#),
             "{text}"
