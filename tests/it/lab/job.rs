@@ -19,6 +19,7 @@ fn the_api_server_accepts_every_field_of_the_job() {
         ),
     ] {
         let mut grade = home.kubedrill(["grade", "--class=class", "--print-job", "--image=image"]);
+        grade.env_remove("KUBEDRILL_LABS");
         let job = run(grade.args(flags).current_dir(home.path()), "").expect(0);
         let path = format!(
             "/apis/batch/v1/namespaces/default/jobs/{name}?fieldManager=test&fieldValidation=Strict"
