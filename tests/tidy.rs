@@ -338,6 +338,7 @@ const TOP_LEVEL: &[&str] = &[
     "NOTICE",
     "README.md",
     "SECURITY.md",
+    "action.yml",
     "book",
     "build.rs",
     "deny.toml",

@@ -51,8 +51,7 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      - if: endsWith(matrix.command, 'built') || endsWith(matrix.command, 'class')
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - name: Run the gate, or at night all checks

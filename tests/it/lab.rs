@@ -16,6 +16,7 @@ mod job;
 mod many;
 mod mistakes;
 mod mutation;
+mod pipelines;
 mod preflight;
 mod progress;
 mod restarts;

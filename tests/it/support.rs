@@ -244,7 +244,7 @@ impl Running {
         });
     }
 
-    fn has_closed_output(&self) -> bool {
+    pub fn has_closed_output(&self) -> bool {
         [&self.stdout, &self.stderr]
             .into_iter()
             .flatten()

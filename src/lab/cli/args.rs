@@ -467,6 +467,9 @@ pub struct New {
     /// Copy this lab, with its solutions: the name of a built-in one, or a path
     #[arg(long, value_name = "LAB")]
     pub from: Option<String>,
+    /// Create an instructor's repository instead: a lab, a pack, example submissions and pipelines
+    #[arg(long, conflicts_with = "from")]
+    pub pack: bool,
 }
 
 #[derive(Debug, Group)]

@@ -10,6 +10,7 @@ mod images;
 mod lint;
 mod list;
 mod new;
+mod new_pack;
 mod overview;
 mod play;
 mod schema;
@@ -52,6 +53,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Verify(args) => verify::run(&args),
         Verb::Lint(args) => lint::run(&args),
         Verb::Schema(args) => schema::run(&args),
+        Verb::New(args) if args.pack => new_pack::run(&args.dir),
         Verb::New(args) => new::run(&args),
         Verb::Image(command) => images::run(command),
         Verb::Doctor => doctor::run(),
