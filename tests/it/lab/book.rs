@@ -233,6 +233,7 @@ fn every_command_in_the_book_exists() {
     let pages = fs::read_dir(book).expect("the book").flatten();
     let mut pages: Vec<_> = pages
         .map(|page| format!("book/src/{}", page.file_name().to_string_lossy()))
+        .filter(|page| page.ends_with(".md"))
         .collect();
     pages.push("README.md".to_owned());
     let named: BTreeSet<String> = pages
