@@ -313,6 +313,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("lab/report", &["lab/engine", "lab/format", "lab/grade"]),
     (
+        "lab/import",
+        &["lab/format", "lab/grade", "node/image", "node/mirror"],
+    ),
+    (
         "lab/cli",
         &[
             "base/go",
@@ -320,6 +324,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "lab/format",
             "lab/grade",
             "lab/report",
+            "lab/import",
             "node/image",
             "node/sandbox",
         ],
@@ -392,7 +397,7 @@ const BANS: &[Ban] = &[
         why: "the engine returns data and events; a front end prints them and reads the arguments",
     },
     Ban {
-        crates: &["lab/cli", "lab/format", "lab/grade"],
+        crates: &["lab/cli", "lab/format", "lab/grade", "lab/import"],
         words: &["remove_dir_all", "remove_tree", "remove_session"],
         why: "only `Session::remove` and `Session::clear` delete trees: they check ownership first",
     },

@@ -13,6 +13,7 @@ mod fields;
 mod hostile;
 mod interrupts;
 mod job;
+mod killercoda;
 mod many;
 mod mistakes;
 mod mutation;

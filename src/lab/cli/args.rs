@@ -1,5 +1,7 @@
 //! The command line.
 
+pub mod import;
+
 mod codes;
 mod grade;
 mod job;
@@ -75,6 +77,9 @@ pub enum Verb {
     Schema(Schema),
     /// Create a small working lab to start from, or copy one
     New(New),
+    /// Turn a scenario from another platform into a lab
+    #[command(subcommand)]
+    Import(import::Import),
     /// Manage real container images, which labs prefer to the built-in ones
     #[command(subcommand)]
     Image(Image),

@@ -222,7 +222,7 @@ pub fn run_step(
     node: &str,
     step: &str,
     exec: &Exec,
-    input: &str,
+    input: impl AsRef<[u8]>,
     seconds: u32,
 ) -> Result<(), Error> {
     run_into(None, sandbox, node, step, exec, input, seconds)
@@ -244,7 +244,7 @@ fn run_into(
     node: &str,
     step: &str,
     exec: &Exec,
-    input: &str,
+    input: impl AsRef<[u8]>,
     seconds: u32,
 ) -> Result<(), Error> {
     let io_error = Error::io("run a command on", node);
@@ -252,7 +252,7 @@ fn run_into(
     let mut printed = tempfile::tempfile().map_err(io_error)?;
     let mut stdin = tempfile::tempfile().map_err(io_error)?;
     stdin
-        .write_all(input.as_bytes())
+        .write_all(input.as_ref())
         .and_then(|()| stdin.rewind())
         .map_err(io_error)?;
     let mut child = sandbox

@@ -41,5 +41,6 @@ pub use order::Order;
 pub use pack::Pack;
 pub use parse::{Format, ProbeSyntax};
 pub use scripts::task_marker;
+pub use setup::VERIFIER;
 pub use summary::{Summaries, Summary};
 pub use table::Table;

@@ -24,7 +24,7 @@ pub struct Lab {
     /// The lab's name, which is also the name of its directory.
     pub id: Name,
     /// The SHA-256 of `lab.toml`, which holds everything that decides a grade, in hexadecimal.
-    /// Windows line endings are converted first. If setup steps use files, it is the SHA-256 of
+    /// Windows line endings are converted first. If setup steps or checks use files, it is the SHA-256 of
     /// that hash followed by theirs.
     pub sha256: String,
     /// A one-line title for lists.
@@ -100,9 +100,13 @@ pub struct Setup {
     /// The path that `copy` writes. Missing directories are created.
     #[serde(default)]
     pub to: String,
-    /// The rendered text of the file in `apply` or `copy`.
+    /// Whether `copy` takes the file byte for byte, and not as a template. It may then be binary, and
+    /// have up to 1 MiB.
+    #[serde(default)]
+    pub verbatim: bool,
+    /// The contents of the file in `apply` or `copy`, rendered unless `verbatim` is set.
     #[serde(skip)]
-    pub contents: String,
+    pub contents: Vec<u8>,
     /// A template that produces `true` or `false`: whether to take the step in this run.
     #[serde(default = "crate::fault::always")]
     pub(crate) when: String,

@@ -215,6 +215,7 @@ impl Format {
         };
         self.resolve(&mut lab, &root);
         setup::load_files(&mut lab, &root, &written_setup);
+        setup::load_verifiers(&mut lab, &root, &tasks);
         shown::classify(&mut lab, &head, &tasks);
         for (solution, table) in file.solution.into_iter().zip(root.children("solution")) {
             let solution = solution.load(&table, &lab);

@@ -167,22 +167,45 @@ pub(crate) fn validate_markers(solution: &Script, table: &Table<'_>, lab: &Lab) 
 
 /// The text of `file`, the value of `key`. `noun` says what it is. Empty after an error.
 pub(crate) fn read(table: &Table<'_>, key: &str, noun: &str, dir: &Path, file: &str) -> String {
+    read_with(table, key, noun, file, || {
+        let text = standard::read(dir, &dir.join(file)).map_err(|error| error.to_string())?;
+        match control_character(&text) {
+            None => Ok(text),
+            Some(found) => Err(format!(
+                "it has the control character U+{:04X}",
+                found as u32
+            )),
+        }
+    })
+}
+
+/// Like [`read`], for any bytes.
+pub(crate) fn read_verbatim(table: &Table<'_>, key: &str, dir: &Path, file: &str) -> Vec<u8> {
+    read_with(table, key, "file", file, || {
+        standard::read_bytes(dir, &dir.join(file), standard::MAX_VERBATIM_BYTES)
+            .map_err(|error| error.to_string())
+    })
+}
+
+/// Calls `read` if `file` is a path inside the lab, and reports its error.
+fn read_with<T: Default>(
+    table: &Table<'_>,
+    key: &str,
+    noun: &str,
+    file: &str,
+    read: impl FnOnce() -> Result<T, String>,
+) -> T {
     let code = format!("lab::{noun}");
     let mut parts = Path::new(file).components();
     if !parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
         let message = format!("the {noun} `{file}` is outside the lab");
         let label = "expected a path inside the lab's directory";
         table.error(key, &code, &message, label);
-        return String::new();
+        return T::default();
     }
-    let reason = match standard::read(dir, &dir.join(file)) {
-        Ok(text) => match control_character(&text) {
-            None => return text,
-            Some(found) => format!("it has the control character U+{:04X}", found as u32),
-        },
-        Err(error) => error.to_string(),
-    };
-    let message = format!("could not read the {noun} `{file}`");
-    table.error(key, &code, &message, &reason);
-    String::new()
+    read().unwrap_or_else(|reason| {
+        let message = format!("could not read the {noun} `{file}`");
+        table.error(key, &code, &message, &reason);
+        T::default()
+    })
 }

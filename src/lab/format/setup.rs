@@ -1,4 +1,4 @@
-//! `[[setup]]`: its validation, and the files beside `lab.toml` that its steps use.
+//! `[[setup]]`: its validation, and the files beside `lab.toml` that its steps and verifiers use.
 
 use serde_json::Value;
 
@@ -10,6 +10,9 @@ use crate::{
     table::Table,
     template::Templates,
 };
+
+/// The key of the probe that names a script file. Its text is added to its keys as `contents`.
+pub const VERIFIER: &str = "verifier";
 
 impl Setup {
     pub(crate) fn validate(&self, table: &Table<'_>, cluster: Cluster) {
@@ -30,6 +33,10 @@ impl Setup {
             }
             (false, true) => table.error("to", "lab::setup", "`to` is unused", "expected `copy`"),
             (false, false) => {}
+        }
+        if table.has("verbatim") && !table.has("copy") {
+            let message = "`verbatim` is unused";
+            table.error("verbatim", "lab::setup", message, "expected `copy`");
         }
         if let Some(until) = &self.until {
             cluster.require_kubernetes(table, "until");
@@ -56,11 +63,16 @@ pub(crate) fn load_files(lab: &mut Lab, root: &Table<'_>, written: &Value) {
             table.error(key, "lab::file", &message, label);
             continue;
         }
+        if setup.verbatim {
+            setup.contents = scripts::read_verbatim(&table, key, &lab.dir, file);
+            hashes += &standard::sha256(&setup.contents);
+            continue;
+        }
         let text = scripts::read(&table, key, "file", &lab.dir, file);
         hashes += &standard::sha256(text.as_bytes());
         let mut errors = Diagnostics::new(&lab.dir.join(file).to_string_lossy(), &text);
         let rendered = templates.render(&text, 0..text.len(), &mut errors);
-        setup.contents = rendered.unwrap_or_default();
+        setup.contents = rendered.unwrap_or_default().into();
         table.include(errors);
     }
     if !hashes.is_empty() {
@@ -68,4 +80,36 @@ pub(crate) fn load_files(lab: &mut Lab, root: &Table<'_>, written: &Value) {
     }
     lab.setup
         .retain(|setup| setup.when.eq_ignore_ascii_case("true"));
+}
+
+/// Reads the scripts of all `verifier` checks, and adds them to the lab's hash. `written` is
+/// `[[task]]` before its templates were rendered.
+pub(crate) fn load_verifiers(lab: &mut Lab, root: &Table<'_>, written: &Value) {
+    // Each check keeps a copy, so many checks could otherwise multiply one file.
+    const MAX_TOTAL_BYTES: usize = 16 << 20;
+    let mut total_bytes = 0;
+    for (at, (task, table)) in lab.tasks.iter_mut().zip(root.children("task")).enumerate() {
+        let checks = task.checks.iter_mut().zip(table.children("check"));
+        for (number, (check, table)) in checks.enumerate() {
+            let file = check.probe[VERIFIER][VERIFIER].as_str();
+            let Some(file) = file.filter(|_| table.is_valid(VERIFIER)) else {
+                continue;
+            };
+            let error = |message, label| table.error(VERIFIER, "lab::script", message, label);
+            if written[at]["check"][number][VERIFIER] != file {
+                error("`verifier` can't be a template", "expected a fixed path");
+                continue;
+            }
+            let text = scripts::read(&table, VERIFIER, "script", &lab.dir, file);
+            total_bytes += text.len();
+            if total_bytes > MAX_TOTAL_BYTES {
+                return error(
+                    "the verifiers are too long",
+                    "expected at most 16 MiB in all",
+                );
+            }
+            lab.sha256 = standard::sha256(format!("{}{text}", lab.sha256).as_bytes());
+            check.probe[VERIFIER]["contents"] = text.into();
+        }
+    }
 }

@@ -14,6 +14,9 @@ use crate::state_file;
 /// The size limit for each file of a lab or a pack.
 pub const MAX_FILE_BYTES: u64 = 256 << 10;
 
+/// The size limit for a file that is copied to a node as it is.
+pub const MAX_VERBATIM_BYTES: u64 = 1 << 20;
+
 /// The virtual directory of the standard labs.
 pub const BUILTIN: &str = "standard-labs:";
 
@@ -82,20 +85,31 @@ pub fn leads_out(dir: &Path, path: &Path) -> bool {
 /// It is missing, unreadable, not UTF-8, not a regular file, larger than [`MAX_FILE_BYTES`], or a
 /// link that leads out of `dir`.
 pub fn read(dir: &Path, path: &Path) -> io::Result<String> {
+    let text = String::from_utf8(read_bytes(dir, path, MAX_FILE_BYTES)?);
+    Ok(text
+        .map_err(|_| invalid("it is not UTF-8"))?
+        .replace("\r\n", "\n"))
+}
+
+/// Like [`read`], but returns the bytes as they are.
+///
+/// # Errors
+/// As for [`read`], with `max_bytes` as the limit.
+pub fn read_bytes(dir: &Path, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     if let Ok(below) = path.strip_prefix(BUILTIN) {
         let found = all().iter().find(|(name, _)| Path::new(name) == below);
         let (_, text) = found.ok_or(io::ErrorKind::NotFound)?;
-        return Ok(text.replace("\r\n", "\n"));
+        return Ok(text.as_bytes().to_vec());
     }
-    let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidData, why);
     let resolved = fs::canonicalize(path)?;
     if !is_inside(dir, &resolved) {
         return Err(invalid("it is a link that leads out of its directory"));
     }
-    let text = String::from_utf8(state_file::read(&resolved, MAX_FILE_BYTES)?);
-    Ok(text
-        .map_err(|_| invalid("it is not UTF-8"))?
-        .replace("\r\n", "\n"))
+    state_file::read(&resolved, max_bytes)
+}
+
+fn invalid(why: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
 /// The SHA-256 of `bytes` in hexadecimal, as `sha256sum` prints it.

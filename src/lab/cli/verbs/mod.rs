@@ -7,6 +7,7 @@ mod doctor;
 mod exam;
 mod gradebook;
 mod images;
+mod import;
 mod lint;
 mod list;
 mod new;
@@ -55,6 +56,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Schema(args) => schema::run(&args),
         Verb::New(args) if args.pack => new_pack::run(&args.dir),
         Verb::New(args) => new::run(&args),
+        Verb::Import(command) => import::run(&command),
         Verb::Image(command) => images::run(command),
         Verb::Doctor => doctor::run(),
         Verb::Bench(args) => bench::run(&args),

@@ -34,6 +34,18 @@ pub struct CommandProbe {
     seconds: u32,
 }
 
+impl CommandProbe {
+    /// Judges another probe's command, which must exit with 0.
+    pub(super) fn succeeds() -> Self {
+        Self {
+            script: String::new(),
+            status: 0,
+            prints: Vec::new(),
+            seconds: 0,
+        }
+    }
+}
+
 impl Probe for CommandProbe {
     const KEY: &str = "command";
 
@@ -115,9 +127,10 @@ fn without_script_line(message: &str) -> &str {
     rest.map_or(message, |(_, words)| words)
 }
 
-/// The script of a `command` check. `None` for other probes.
+/// The script of a `command` or `verifier` check. `None` for other probes.
 pub fn script_of(check: &Check) -> Option<&str> {
-    check.probe[CommandProbe::KEY][CommandProbe::KEY].as_str()
+    let command = check.probe[CommandProbe::KEY][CommandProbe::KEY].as_str();
+    command.or(check.probe[lab_format::VERIFIER]["contents"].as_str())
 }
 
 /// The last non-blank line, truncated.

@@ -27,6 +27,7 @@ pub mod process;
 pub mod restore_order;
 pub mod snapshot;
 pub mod unit;
+pub mod verifier;
 
 use std::pin::Pin;
 
@@ -64,6 +65,7 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<cold_database::ColdDatabaseProbe>(),
     DynProbe::new::<answer::AnswerProbe>(),
     DynProbe::new::<choice::ChoiceProbe>(),
+    DynProbe::new::<verifier::VerifierProbe>(),
 ];
 
 type CheckFuture<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;

@@ -1,0 +1,155 @@
+//! Finds programs, URLs and images that nodes lack. It reads code with regular expressions, so it
+//! misses what a script computes.
+
+use std::{collections::BTreeSet, sync::LazyLock};
+
+use glob::Pattern;
+use regex_lite::Regex;
+
+use crate::{
+    note::Kind,
+    text::{matches, programs, regex},
+};
+
+/// Programs that scenarios expect, and that kubedrill doesn't bring.
+const PROGRAMS: &str = "apparmor_parser argocd cilium ctr docker dpkg falco helm iptables istioctl \
+    k3s kube-bench kubectl-convert kubesec kustomize lsmod modprobe nerdctl podman runsc snap trivy yq";
+
+/// Patterns for other things that labs lack, each with its note.
+const FEATURES: [(&str, &str); 6] = [
+    (r"\b(?:kubectl|k) top\b", "`kubectl top` has no metrics"),
+    (
+        r"\b(?:kubectl|k) (?:kustomize|apply -k)\b",
+        "kubectl has no Kustomize",
+    ),
+    (
+        r"\bkubeadm (?:init|join|upgrade|reset|token)\b",
+        "kubeadm can't create, join, upgrade or reset nodes",
+    ),
+    (
+        r#"storageClassName: *["']?local-path"#,
+        "there is no StorageClass `local-path`",
+    ),
+    (
+        r"\b(?:apt|apt-get|pip3?|npm) (?:-\S+ )*install\b",
+        "no packages can be installed, except `etcd-client`",
+    ),
+    (
+        "/etc/killercoda/",
+        "there is no /etc/killercoda, and ports are not published",
+    ),
+];
+
+/// The ends of host names that are in the cluster, or made up.
+const LOCAL_DOMAINS: [&str; 6] = [
+    ".local",
+    ".svc",
+    ".test",
+    ".internal",
+    "example.com",
+    ".default",
+];
+
+static FEATURE_PATTERNS: LazyLock<[Regex; 6]> =
+    LazyLock::new(|| FEATURES.map(|(pattern, _)| regex(pattern)));
+static URL: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#"(?:https?|oci)://(([\w.-]+\.[a-z]+)\b[^\s"'`)|;<>]*)"#));
+static IMAGE: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#"(?:--image[= ]|\bimage: +)["']?([a-z0-9][\w./:@-]*)(?:["'\s,}]|$)"#));
+
+/// A note for each thing that `code` uses and nodes lack.
+pub fn missing(code: &str) -> BTreeSet<(Kind, String)> {
+    let mut found = BTreeSet::new();
+    let code = code.replace("\\\n", " ");
+    for line in code.lines().filter(|line| !line.trim().starts_with('#')) {
+        let mut fetches = false;
+        for program in programs(line) {
+            fetches |= matches!(program, "curl" | "wget" | "kubectl" | "k" | "helm" | "git");
+            if PROGRAMS.split(' ').any(|lacking| lacking == program) {
+                found.insert((Kind::Program, format!("kubedrill has no `{program}`")));
+            }
+        }
+        if fetches && line.contains("://") {
+            let urls = URL.captures_iter(line);
+            for url in urls.filter(|url| !is_reachable(&url[2], &url[1])) {
+                found.insert((Kind::Url, format!("nodes can't download {}", &url[0])));
+            }
+        }
+        if line.contains("image") {
+            let images = IMAGE.captures_iter(line);
+            for image in images.filter(|image| is_missing(&image[1])) {
+                found.insert((
+                    Kind::Image,
+                    format!("the image {} isn't built in", &image[1]),
+                ));
+            }
+        }
+        for (pattern, (_, message)) in FEATURE_PATTERNS.iter().zip(FEATURES) {
+            if pattern.is_match(line) {
+                found.insert((Kind::Program, message.to_owned()));
+            }
+        }
+    }
+    found
+}
+
+/// `address` is a URL without its scheme.
+fn is_reachable(host: &str, address: &str) -> bool {
+    let manifests = mirror::addons::MANIFESTS.iter();
+    let served = manifests.flat_map(|manifest| manifest.urls.iter().copied());
+    let mut served = served.chain([
+        "github.com/etcd-io/etcd/releases/download/*/*",
+        "storage.googleapis.com/etcd/*/*",
+    ]);
+    // Without a path, `web.shop` is more likely a Service than a site.
+    let has_path = address
+        .split_once('/')
+        .is_some_and(|(_, path)| !path.is_empty());
+    let is_site = has_path
+        || [".com", ".io", ".org", ".sh"]
+            .iter()
+            .any(|end| host.ends_with(end));
+    !is_site
+        || LOCAL_DOMAINS.iter().any(|end| host.ends_with(end))
+        || served.any(|url| Pattern::new(url).is_ok_and(|url| matches(&url, address)))
+}
+
+/// Whether an image probably exists, but isn't built in. Scenarios name wrong ones on purpose.
+fn is_missing(name: &str) -> bool {
+    let repository = |name: &str| {
+        let full = image::full_name(name);
+        full.rsplit_once(':').map(|(start, _)| start.to_owned())
+    };
+    let wanted = repository(name);
+    let mut built_in = image::recipes().into_iter().flat_map(|(names, _)| names);
+    image::catalog::exists(name) && !built_in.any(|name| repository(name) == wanted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_nodes_lack_is_reported() {
+        for (code, expected) in [
+            ("a=$(sudo helm list)", "kubedrill has no `helm`"),
+            ("# helm list\necho docker", ""),
+            ("k top pods", "`kubectl top` has no metrics"),
+            (
+                "kubectl apply \\\n -f https://a.io/b.yaml",
+                "nodes can't download https://a.io/b.yaml",
+            ),
+            ("echo see https://a.io/b", ""),
+            ("curl http://web.shop:80 http://web.shop.svc/a", ""),
+            (
+                "wget https://github.com/etcd-io/etcd/releases/download/v3.5.1/SHA256SUMS",
+                "",
+            ),
+            ("  - image: 'mongo'", "the image mongo isn't built in"),
+            ("k run a --image=nginx:1.27 --image=ngnix --image=$b", ""),
+        ] {
+            let found = Vec::from_iter(missing(code).into_iter().map(|(_, message)| message));
+            assert_eq!(found.join("; "), expected, "{code}");
+        }
+    }
+}

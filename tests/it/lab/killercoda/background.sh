@@ -1,0 +1,2 @@
+kubectl create namespace bakery
+touch /tmp/ready

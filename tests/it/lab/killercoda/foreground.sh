@@ -1,0 +1,1 @@
+until [ -e /tmp/ready ]; do sleep 0.1; done
