@@ -45,10 +45,10 @@ pub(crate) fn for_definition(definition: &str) -> &'static [Tag] {
             .map(|(name, fields)| (name, fields.split(' ').filter_map(parse).collect()))
             .collect()
     });
-    let name = definition
-        .trim_start_matches("io.k8s.api.")
-        .trim_start_matches("io.k8s.apiextensions-apiserver.pkg.apis.")
-        .trim_start_matches("io.k8s.apimachinery.pkg.apis.");
+    let name = (definition.strip_prefix("io.k8s.api."))
+        .or_else(|| definition.strip_prefix("io.k8s.apiextensions-apiserver.pkg.apis."))
+        .or_else(|| definition.strip_prefix("io.k8s.apimachinery.pkg.apis."))
+        .unwrap_or(definition);
     STRUCTS.get(name).map_or(&[], Vec::as_slice)
 }
 
