@@ -1,7 +1,6 @@
 //! Runs a script with limits on time, output, memory and disk usage.
 
 use std::{
-    collections::{HashMap, HashSet},
     fmt, fs,
     io::{self, Read, Write},
     os::unix::fs::MetadataExt,
@@ -18,6 +17,10 @@ use std::{
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use memory::MemoryWatch;
+
+mod memory;
 
 /// Limits for a script. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -68,7 +71,8 @@ impl fmt::Display for Exceeded {
     }
 }
 
-/// How often the limits are polled. Disk usage is slower to measure and has its own interval.
+/// How often the limits are polled. Memory and disk usage are slower to measure and have their own
+/// intervals.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -125,11 +129,15 @@ fn watch(
 ) -> io::Result<(ExitStatus, Option<Exceeded>)> {
     let begun = Instant::now();
     let mut files_seen = begun;
+    let mut memory = MemoryWatch::new(mib(limits.memory_limit));
     loop {
         if let Some(status) = child.try_wait()? {
             return Ok((status, None));
         }
         let mut exceeded = exceeded_limit(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
+        if exceeded.is_none() && limits.memory_limit > 0 && memory.is_exceeded() {
+            exceeded = Some(Exceeded::Memory(limits.memory_limit));
+        }
         if exceeded.is_none() && files_seen.elapsed() > DISK_POLL_INTERVAL {
             exceeded = disk_exceeded(limits, files);
             files_seen = Instant::now();
@@ -165,13 +173,7 @@ fn exceeded_limit(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceed
     if limits.time_limit > 0 && ran >= Duration::from_secs(limits.time_limit) {
         return Some(Exceeded::Time(limits.time_limit));
     }
-    if let Some(exceeded) = output_exceeded(limits, printed) {
-        return Some(exceeded);
-    }
-    if limits.memory_limit > 0 && memory_bytes() > mib(limits.memory_limit) {
-        return Some(Exceeded::Memory(limits.memory_limit));
-    }
-    None
+    output_exceeded(limits, printed)
 }
 
 fn output_exceeded(limits: &Limits, printed: u64) -> Option<Exceeded> {
@@ -202,108 +204,6 @@ fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit:
         // Keep the script running even if the reader is gone.
         let _ = out.write_all(&buffer[..count]).and_then(|()| out.flush());
     }
-}
-
-/// Memory used by our descendants, which include the nodes: resident memory plus tmpfs files.
-fn memory_bytes() -> u64 {
-    let processes = descendants();
-    let own: u64 = processes.iter().map(|(_, bytes)| bytes).sum();
-    own + memory_files_bytes(processes.iter().map(|(pid, _)| *pid))
-}
-
-/// A file in `/proc`, where names need not be UTF-8; empty if the process has exited.
-fn read_lossy(path: &Path) -> String {
-    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
-}
-
-/// The PID and resident bytes of each descendant of this process.
-fn descendants() -> Vec<(u32, u64)> {
-    let mut parents: HashMap<u32, (u32, u64)> = HashMap::new();
-    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let Some(pid) = entry
-            .file_name()
-            .to_str()
-            .and_then(|name| name.parse().ok())
-        else {
-            continue;
-        };
-        let status = read_lossy(&entry.path().join("status"));
-        let number = |name: &str| -> u64 {
-            status
-                .lines()
-                .find_map(|line| line.strip_prefix(name))
-                .and_then(|rest| rest.split_whitespace().next()?.parse().ok())
-                .unwrap_or(0)
-        };
-        parents.insert(pid, (number("PPid:") as u32, number("VmRSS:") * 1024));
-    }
-    let own = std::process::id();
-    let descends = |mut pid: u32| {
-        // Bounded, in case PID reuse has produced a cycle.
-        for _ in 0..=parents.len() {
-            match parents.get(&pid) {
-                Some((parent, _)) if *parent == own => return true,
-                Some((parent, _)) => pid = *parent,
-                None => return false,
-            }
-        }
-        false
-    };
-    let below = parents.iter().filter(|(pid, _)| descends(**pid));
-    below.map(|(pid, (_, bytes))| (*pid, *bytes)).collect()
-}
-
-/// Bytes used on the tmpfs mounts that these processes see and we don't.
-fn memory_files_bytes(pids: impl Iterator<Item = u32>) -> u64 {
-    let mut known: HashSet<String> = memory_mounts("self").map(|(device, _)| device).collect();
-    let mut namespaces = HashSet::new();
-    let mut sum = 0;
-    for pid in pids {
-        let dir = Path::new("/proc").join(pid.to_string());
-        let namespace = fs::read_link(dir.join("ns/mnt")).ok();
-        if !namespaces.insert(namespace) {
-            continue;
-        }
-        for (device, place) in memory_mounts(&pid.to_string()) {
-            let place = dir.join("root").join(place.trim_start_matches('/'));
-            let Ok(system) = nix::sys::statvfs::statvfs(&place) else {
-                continue;
-            };
-            if known.insert(device) {
-                let blocks = system.blocks().saturating_sub(system.blocks_free());
-                sum += blocks * system.fragment_size();
-            }
-        }
-    }
-    sum
-}
-
-/// The device and mount point of each tmpfs that a process sees.
-fn memory_mounts(process: &str) -> impl Iterator<Item = (String, String)> {
-    let path = Path::new("/proc").join(process).join("mountinfo");
-    let text = read_lossy(&path);
-    let mounts: Vec<_> = text.lines().filter_map(memory_mount).collect();
-    mounts.into_iter()
-}
-
-/// Parses a line of mountinfo (proc(5)); `None` unless it is a tmpfs.
-fn memory_mount(line: &str) -> Option<(String, String)> {
-    let (mount, system) = line.split_once(" - ")?;
-    if !system.starts_with("tmpfs ") {
-        return None;
-    }
-    let mut fields = mount.split(' ').skip(2);
-    let (device, place) = (fields.next()?, fields.nth(1)?);
-    let mut plain = place.to_owned();
-    for (escape, one) in [
-        ("\\040", " "),
-        ("\\011", "\t"),
-        ("\\012", "\n"),
-        ("\\134", "\\"),
-    ] {
-        plain = plain.replace(escape, one);
-    }
-    Some((device.to_owned(), plain))
 }
 
 /// The disk usage of `dir`. Stops counting once it exceeds `enough`. A tree that is too deep to
