@@ -324,6 +324,14 @@ fn junit_has_points_where_there_is_a_grade() {
 }
 
 #[test]
+fn junit_has_no_characters_that_xml_forbids() {
+    let mut bob = graded("bob\u{fffe}", "lab", 1);
+    bob.output = "\u{ffff}".into();
+    let text = render::junit_of_results(&[bob]).unwrap();
+    assert!(!text.contains(['\u{fffe}', '\u{ffff}']), "{text}");
+}
+
+#[test]
 fn the_page_escapes_everything() {
     let name = "\"'><script>";
     let mut files = files(&[(name, 0), ("ada", 2), ("<script>", 1)], 1);

@@ -64,9 +64,11 @@ pub fn junit_of_results(results: &[Graded]) -> Result<String, Error> {
 fn document(suites: Vec<TestSuite>) -> Result<String, Error> {
     let mut report = quick_junit::Report::new("kubedrill");
     report.add_test_suites(suites);
-    report
+    let text = report
         .to_string()
-        .map_err(|error| Error::Failed(error.to_string()))
+        .map_err(|error| Error::Failed(error.to_string()))?;
+    // XML forbids these two, and a parser would refuse the whole class.
+    Ok(text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 
 fn suite(graded: &Graded, names_lab: bool) -> TestSuite {
