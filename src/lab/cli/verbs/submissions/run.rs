@@ -110,6 +110,13 @@ fn request(args: &Grade, target: &Target) -> Result<BatchRequest, Error> {
 fn refuse_among_submissions(args: &Grade) -> Result<(), Error> {
     let absolute = |path: &Path| path.canonicalize().or_else(|_| path::absolute(path)).ok();
     let class = args.class.as_deref().and_then(absolute);
+    // Links are never run, and a student's link must not stop the whole class.
+    let given: Vec<PathBuf> = args
+        .submissions
+        .iter()
+        .filter(|path| !has_link(path))
+        .filter_map(|path| absolute(path))
+        .collect();
     for (flag, own) in [
         ("--results", &args.results),
         ("--secret-file", &args.secret_file),
@@ -118,14 +125,18 @@ fn refuse_among_submissions(args: &Grade) -> Result<(), Error> {
             continue;
         };
         let below = class.as_ref().and_then(|dir| own.strip_prefix(dir).ok());
-        let mut given = args.submissions.iter().filter_map(|path| absolute(path));
-        if below.is_some_and(|below| !shown(below).starts_with('.')) || given.any(|one| one == own)
-        {
+        if below.is_some_and(|below| !shown(below).starts_with('.')) || given.contains(&own) {
             let message = format!("{flag} {} is among the submissions; move it", shown(&own));
             return Err(Error::Usage(message));
         }
     }
     Ok(())
+}
+
+fn has_link(path: &Path) -> bool {
+    // A trailing slash would have a link followed.
+    let path: PathBuf = path.components().collect();
+    path.ancestors().any(Path::is_symlink)
 }
 
 fn default_results(args: &Grade, assignment: &LoadedAssignment) -> Result<PathBuf, Error> {
@@ -176,5 +187,39 @@ fn advise(args: &Grade, request: &BatchRequest, target: &Target, graded: &[Grade
         eprintln!("Each student had their own values; `kubedrill codes` prints their codes.");
     } else if graded.iter().any(|one| !one.given.is_empty()) {
         eprintln!("Students get the graded text with `kubedrill {verb} {lab} --assignment`{also}.");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, os::unix::fs::symlink};
+
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Debug, Parser)]
+    struct Line {
+        #[command(flatten)]
+        grade: Grade,
+    }
+
+    fn is_refused(submission: &Path, results: &Path) -> bool {
+        let mut args = Line::parse_from(["grade", "lab", "ada.sh"]).grade;
+        args.submissions = vec![submission.to_owned()];
+        args.results = Some(results.to_owned());
+        refuse_among_submissions(&args).is_err()
+    }
+
+    #[test]
+    fn a_link_to_the_results_does_not_stop_the_class() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let top = dir.path().canonicalize().expect("a path");
+        let results = top.join("results");
+        fs::create_dir(&results).expect("a directory");
+        symlink(&results, top.join("eve")).expect("a link");
+        assert!(is_refused(&results, &results));
+        assert!(!is_refused(&top.join("eve"), &results));
+        assert!(!is_refused(&top.join("eve/"), &results));
     }
 }
