@@ -129,6 +129,13 @@ fn refuse_among_submissions(args: &Grade) -> Result<(), Error> {
             let message = format!("{flag} {} is among the submissions; move it", shown(&own));
             return Err(Error::Usage(message));
         }
+        // `report` takes every JSON file below the results for a result.
+        if class.iter().chain(&given).any(|one| one.starts_with(&own)) {
+            return Err(Error::Usage(format!(
+                "{flag} {} contains submissions, which could forge results; name another directory",
+                shown(&own)
+            )));
+        }
     }
     Ok(())
 }
@@ -209,6 +216,14 @@ mod tests {
         args.submissions = vec![submission.to_owned()];
         args.results = Some(results.to_owned());
         refuse_among_submissions(&args).is_err()
+    }
+
+    #[test]
+    fn submissions_cannot_be_below_the_results() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let top = dir.path().canonicalize().expect("a path");
+        assert!(is_refused(&top.join("class/ada"), &top));
+        assert!(!is_refused(&top.join("class/ada"), &top.join("results")));
     }
 
     #[test]
