@@ -106,6 +106,7 @@ fn files(class: &[(&str, u32)], count: usize) -> Files {
                 pass_percent: None,
             },
             kubedrill_version: "9.9".into(),
+            values_sha256: "7a".into(),
             shard: Shard { index, count },
             class: Class {
                 size: class.len(),
@@ -174,7 +175,7 @@ fn a_doubtful_result_is_named_and_gives_no_score() {
     let no_grade = (Status::NoGrade, &[Kind::NoGrade][..]);
     let conflict = (Status::Conflict, &[Kind::Conflict][..]);
     let duplicate = (Status::Graded, &[Kind::Duplicate][..]);
-    let cases: [(Change, (Status, &[Kind])); 15] = [
+    let cases: [(Change, (Status, &[Kind])); 16] = [
         (
             |f| drop(f.results.remove(0)),
             (Status::Missing, &[Kind::MissingResult]),
@@ -196,6 +197,7 @@ fn a_doubtful_result_is_named_and_gives_no_score() {
         ),
         (|f| f.results[0].1.submission_sha256.clear(), other_version),
         (|f| f.results[0].1.seed = 2, other_version),
+        (|f| f.manifests[0].1.values_sha256.clear(), other_version),
         (
             |f| f.manifests[0].1.assignment.sha256 = "fff".into(),
             other_version,

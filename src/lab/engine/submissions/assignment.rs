@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use lab_format::{Lab, Pack};
+use lab_format::{Lab, Pack, standard};
 
 use super::{Assignment, AssignmentKind, Values};
 use crate::Error;
@@ -107,6 +107,16 @@ impl LoadedAssignment {
 
     pub(super) fn seed_for(&self, part: &Part, student: &str) -> u64 {
         self.values.hidden_seed(&self.about.id, student, &part.lab)
+    }
+
+    /// The same for shards with the same secret, `--seed` and `--set`. It says no more about the
+    /// secret than a seed does.
+    pub(super) fn values_sha256(&self) -> String {
+        let mut values = Vec::new();
+        for part in &self.parts {
+            values.push((self.seed_for(part, ""), &part.given));
+        }
+        standard::sha256(format!("{values:?}").as_bytes())
     }
 
     /// The lab with the values of `student`.

@@ -214,6 +214,7 @@ fn plan(request: &BatchRequest) -> (Manifest, Vec<Work<'_>>) {
     let manifest = Manifest {
         assignment: assignment.about.clone(),
         kubedrill_version: env!("CARGO_PKG_VERSION").to_owned(),
+        values_sha256: assignment.values_sha256(),
         shard: request.shard,
         class: request.roster.class(),
         students,

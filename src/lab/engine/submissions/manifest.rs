@@ -14,6 +14,9 @@ const MAX_MANIFEST_BYTES: u64 = 512 << 20;
 pub struct Manifest {
     pub assignment: Assignment,
     pub kubedrill_version: String,
+    /// A SHA-256, in hexadecimal, that changes with the secret, `--seed` and `--set`.
+    #[serde(default)]
+    pub values_sha256: String,
     pub shard: Shard,
     pub class: Class,
     /// The students of this shard, sorted by name.

@@ -23,10 +23,11 @@ pub(super) fn most_common<K: Ord>(votes: impl IntoIterator<Item = (K, usize)>) -
     best.map(|(key, _)| key)
 }
 
-fn version(manifest: &Manifest) -> (&str, &str, &str) {
+fn version(manifest: &Manifest) -> (&str, &str, &str, &str) {
     let assignment = &manifest.assignment;
     let kubedrill = &manifest.kubedrill_version;
-    (&assignment.id, &assignment.sha256, kubedrill)
+    let values = &manifest.values_sha256;
+    (&assignment.id, &assignment.sha256, kubedrill, values)
 }
 
 /// Splits the manifests into those of the version with the most results, and the others.
@@ -46,12 +47,16 @@ pub(super) fn by_version<'a>(
     let (current, others): (Vec<_>, Vec<_>) = manifests
         .iter()
         .partition(|(_, manifest)| version(manifest) == chosen);
-    let words = |(id, sha256, kubedrill): (&str, &str, &str)| {
+    let words = |(id, sha256, kubedrill, _): (&str, &str, &str, &str)| {
         format!("{id} (sha256 {sha256:.12}, kubedrill {kubedrill})")
     };
     for (path, manifest) in &others {
         let (found, wanted) = (words(version(manifest)), words(chosen));
-        let message = format!("{path} is for {found}, but this report is for {wanted}");
+        let message = if found == wanted {
+            format!("{path} was graded with another secret, --seed or --set than this report")
+        } else {
+            format!("{path} is for {found}, but this report is for {wanted}")
+        };
         problems.push(Problem::new(ProblemKind::OtherVersion, message));
     }
     (current, others)
