@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use engine::submissions::{LoadedAssignment, Roster, Values, shown};
+use report::render::csv_cell;
 use serde::Serialize;
 
 use crate::{
@@ -50,23 +51,16 @@ pub fn run(args: &Codes) -> Result<u8, Error> {
         CodesFormat::Csv => {
             println!("student,code,labs");
             for row in rows {
-                println!("{},{},{}", cell(&row.student), row.code, row.labs.join(" "));
+                println!(
+                    "{},{},{}",
+                    csv_cell(&row.student),
+                    row.code,
+                    row.labs.join(" ")
+                );
             }
         }
     }
     let (verb, lab) = (super::submissions::practice_verb(&target), shown(&args.lab));
     eprintln!("A student practises with `kubedrill {verb} {lab} --assignment CODE`.");
     Ok(status::DONE)
-}
-
-/// Quotes a name for CSV, and keeps a spreadsheet from taking it for a formula.
-fn cell(name: &str) -> String {
-    let name = match name.starts_with(['=', '+', '-', '@']) {
-        true => format!("'{name}"),
-        false => name.to_owned(),
-    };
-    match name.contains([',', '"']) {
-        true => format!("\"{}\"", name.replace('"', "\"\"")),
-        false => name,
-    }
 }

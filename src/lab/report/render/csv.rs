@@ -62,7 +62,7 @@ fn columns(book: &Gradebook) -> Vec<(&str, u32)> {
 }
 
 /// Quotes text, and puts an apostrophe before what a spreadsheet would take for a formula.
-fn cell(text: &str) -> String {
+pub fn cell(text: &str) -> String {
     let mut text = escape_controls(text);
     let formula = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
     if text.trim_start().starts_with(formula) {

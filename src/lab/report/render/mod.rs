@@ -7,7 +7,7 @@ mod junit;
 mod markdown;
 mod text;
 
-pub use csv::csv;
+pub use csv::{cell as csv_cell, csv};
 pub use gradescope::gradescope;
 pub use html::html;
 pub use junit::{junit, junit_of_results};
