@@ -11,7 +11,7 @@ use crate::{
     draft::Files,
     needs,
     note::{Kind, Note},
-    text::is_unprintable,
+    text::{is_unprintable, regex},
 };
 
 /// The directory of the lab that holds the copies.
@@ -83,7 +83,7 @@ impl<'a> Source<'a> {
         let (path, bytes) = self.read(file, standard::MAX_FILE_BYTES)?;
         let reason = match str::from_utf8(&bytes) {
             Ok(text) if text.contains(is_unprintable) => "it has control characters",
-            Ok(text) if !text.lines().any(can_fail) => "it checks nothing, so it can't fail",
+            Ok(text) if !can_fail(text) => "it checks nothing, so it can't fail",
             Ok(_) => return Some(self.keep(&path, bytes)),
             Err(_) => "it is not UTF-8",
         };
@@ -123,13 +123,14 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Whether a line of a script does more than print and succeed.
-fn can_fail(line: &str) -> bool {
-    let line = line.trim();
-    let is_harmless = ["", "true", "exit 0", "set -e"].contains(&line)
-        || line.starts_with('#')
-        || (line.starts_with("echo ") && !line.contains(['|', ';', '&']));
-    !is_harmless
+/// Whether a script does more than print and succeed.
+fn can_fail(script: &str) -> bool {
+    let harmless = regex(concat!(
+        r"^(?:true|exit(?: 0)?|sleep [\d.]+|set(?: [-+][a-z]+| pipefail)+|",
+        r#"(?:echo|printf)(?: (?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^|;&"'\\])*)?)(?: +#.*)?$"#,
+    ));
+    let mut lines = script.trim_start_matches('\u{feff}').lines().map(str::trim);
+    lines.any(|line| !(line.is_empty() || line.starts_with('#') || harmless.is_match(line)))
 }
 
 /// `file` without `./` and repeated slashes. The error says why a lab can't use it.

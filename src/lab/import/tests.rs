@@ -78,6 +78,22 @@ fn steps_without_a_verifier_earn_nothing() {
 }
 
 #[test]
+fn a_verifier_that_only_prints_is_left_out() {
+    for (script, graded_tasks) in [
+        ("#!/bin/bash\nset -euo pipefail\necho", 0),
+        ("printf 'a; b'\necho \"c & d\"\nexit 0 # ok", 0),
+        ("\u{feff}#!/bin/sh\nsleep 1", 0),
+        ("echo \"a\" | grep \"b\"", 1),
+        ("echo a; exit 1", 1),
+        ("exit 1", 1),
+    ] {
+        let details = json!({"steps": [{"verify": "v.sh"}]});
+        let (imported, _) = import(&scenario(&details, &[("v.sh", script.as_bytes())]));
+        assert_eq!(imported.graded_tasks, graded_tasks, "{script}");
+    }
+}
+
+#[test]
 fn assets_keep_their_bytes_and_count_towards_the_hash() {
     let bytes = b"\xff\0{{ a }}\r\n";
     let details = json!({"assets": {
