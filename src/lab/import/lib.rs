@@ -127,5 +127,10 @@ fn name_for(dir: &Path) -> String {
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
     let words = name.split(|letter: char| !letter.is_ascii_alphanumeric());
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    format!("{:.63}", words.join("-").to_ascii_lowercase())
+    let name = words.join("-").to_ascii_lowercase();
+    match name.as_str() {
+        // The lab would take the place of `labs` itself, or of its directory of packs.
+        "" | "packs" => "scenario".to_owned(),
+        name => format!("{name:.63}"),
+    }
 }

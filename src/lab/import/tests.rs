@@ -178,6 +178,17 @@ fn a_solution_script_is_preferred_to_code_blocks() {
 }
 
 #[test]
+fn a_lab_is_named_after_its_scenario_if_possible() {
+    for (dir, name) in [
+        ("/missing/01_My Pods", "01-my-pods"),
+        ("/missing/课程", "scenario"),
+        ("/missing/packs", "scenario"),
+    ] {
+        assert_eq!(crate::name_for(dir.as_ref()), name);
+    }
+}
+
+#[test]
 fn times_become_minutes() {
     for (time, minutes) in [
         ("10-15 minutes", Some(15)),
