@@ -71,11 +71,12 @@ fn ungraded(student: &str) -> Graded {
     }
 }
 
-fn entry(lab: &str, weight: u32) -> LabEntry {
+fn entry(student: &str, lab: &str, weight: u32) -> LabEntry {
     LabEntry {
         lab: lab.into(),
         sha256: "1ab".into(),
         seed: 1,
+        given: graded(student, lab, 0).given,
         submission_sha256: "5e".into(),
         weight,
         tasks: vec!["easy".into(), "hard".into()],
@@ -94,7 +95,7 @@ fn files(class: &[(&str, u32)], count: usize) -> Files {
             students.push(StudentEntry {
                 student: (*name).into(),
                 submission: format!("{count}/{name}.sh"),
-                labs: vec![entry("lab", 100)],
+                labs: vec![entry(name, "lab", 100)],
             });
         }
         let manifest = Manifest {
@@ -126,7 +127,7 @@ fn pack() -> Files {
     {
         manifest.assignment.kind = AssignmentKind::Pack;
         manifest.assignment.pass_percent = Some(60);
-        manifest.students[0].labs = vec![entry("lab", 70), entry(lab, 30)];
+        manifest.students[0].labs = vec![entry(name, "lab", 70), entry(name, lab, 30)];
         files.results.push((lab.into(), graded(name, lab, 0)));
     }
     files
@@ -175,7 +176,7 @@ fn a_doubtful_result_is_named_and_gives_no_score() {
     let no_grade = (Status::NoGrade, &[Kind::NoGrade][..]);
     let conflict = (Status::Conflict, &[Kind::Conflict][..]);
     let duplicate = (Status::Graded, &[Kind::Duplicate][..]);
-    let cases: [(Change, (Status, &[Kind])); 16] = [
+    let cases: [(Change, (Status, &[Kind])); 17] = [
         (
             |f| drop(f.results.remove(0)),
             (Status::Missing, &[Kind::MissingResult]),
@@ -197,6 +198,7 @@ fn a_doubtful_result_is_named_and_gives_no_score() {
         ),
         (|f| f.results[0].1.submission_sha256.clear(), other_version),
         (|f| f.results[0].1.seed = 2, other_version),
+        (|f| f.results[0].1.given.clear(), other_version),
         (|f| f.manifests[0].1.values_sha256.clear(), other_version),
         (
             |f| f.manifests[0].1.assignment.sha256 = "fff".into(),

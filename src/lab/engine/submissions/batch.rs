@@ -186,10 +186,12 @@ fn plan(request: &BatchRequest) -> (Manifest, Vec<Work<'_>>) {
             let file = student.file(&part.lab.id, assignment.about.kind);
             let bytes = file.clone().and_then(|file| roster::read(&file));
             let sha256 = bytes.map(|bytes| standard::sha256(&bytes));
+            let lab = assignment.lab_for(part, &student.name);
             labs.push(LabEntry {
                 lab: part.lab.id.to_string(),
                 sha256: part.lab.sha256.clone(),
                 seed: assignment.seed_for(part, &student.name),
+                given: lab.map(|lab| lab.given).unwrap_or_default(),
                 submission_sha256: sha256.clone().unwrap_or_default(),
                 weight: part.weight,
                 tasks: part.task_ids(),

@@ -1,6 +1,6 @@
 //! The manifest of a shard: which results a directory should hold once the shard has finished.
 
-use std::{fmt, io, path::Path, str::FromStr};
+use std::{collections::BTreeMap, fmt, io, path::Path, str::FromStr};
 
 use lab_format::state_file;
 use schemars::JsonSchema;
@@ -15,7 +15,6 @@ pub struct Manifest {
     pub assignment: Assignment,
     pub kubedrill_version: String,
     /// A SHA-256, in hexadecimal, that changes with the secret, `--seed` and `--set`.
-    #[serde(default)]
     pub values_sha256: String,
     pub shard: Shard,
     pub class: Class,
@@ -40,7 +39,7 @@ pub struct Assignment {
     pub kind: AssignmentKind,
     pub id: String,
     pub title: String,
-    /// The SHA-256 of `lab.toml` or of the pack's file, in hexadecimal.
+    /// The SHA-256 of `lab.toml`, or of a pack and its labs, in hexadecimal.
     pub sha256: String,
     /// The percentage needed to pass a pack.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,6 +79,8 @@ pub struct LabEntry {
     /// The SHA-256 of `lab.toml`, in hexadecimal.
     pub sha256: String,
     pub seed: u64,
+    /// As in the result: the variables that weren't drawn from the seed.
+    pub given: BTreeMap<String, String>,
     /// As in the result: empty if no file was read.
     pub submission_sha256: String,
     /// The lab's percentage of the assignment; 100 for a single lab.

@@ -83,7 +83,7 @@ fn listings<'a>(manifests: &[&'a Found]) -> BTreeMap<&'a str, Listings<'a>> {
     found
 }
 
-/// The most common hash of each lab. A pack's own hash doesn't cover its labs.
+/// The most common hash of each lab.
 fn lab_versions<'a>(manifests: &[&'a Found]) -> BTreeMap<&'a str, &'a str> {
     let mut votes = BTreeMap::<&str, Vec<(&str, usize)>>::new();
     for (_, manifest) in manifests.iter().copied() {
@@ -110,6 +110,8 @@ fn difference(graded: &Graded, entry: &LabEntry, kubedrill_version: &str) -> Opt
         Some("another version of the submission")
     } else if graded.seed != entry.seed {
         Some("another seed")
+    } else if graded.given != entry.given {
+        Some("other values")
     } else if !graded.report.as_ref().is_none_or(has_tasks) {
         Some("other tasks")
     } else {
