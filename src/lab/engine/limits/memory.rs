@@ -1,4 +1,4 @@
-//! Measures the memory of our descendants, which include the nodes: resident memory plus tmpfs files.
+//! Measures the memory of our descendants, which include the nodes: what they allocated, plus tmpfs files.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -8,7 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use nix::unistd::{SysconfVar, sysconf};
+use nix::{
+    fcntl::{OFlag, open},
+    sys::{
+        stat::{Mode, fstat, major, minor},
+        statvfs::fstatvfs,
+    },
+};
 
 /// Memory is measured again before it could have reached the limit by growing this fast (16 GiB a
 /// second), and after `MAX_INTERVAL` at the latest.
@@ -42,7 +48,8 @@ impl MemoryWatch {
             return false;
         }
         let pids = self.descendants();
-        let used_bytes = resident_bytes(&pids) + memory_files_bytes(&pids);
+        let allocated = |pid: &u32| allocated_bytes(&read_lossy(&pid.to_string(), "status"));
+        let used_bytes = pids.iter().map(allocated).sum::<u64>() + memory_files_bytes(&pids);
         self.due = now + interval(self.limit_bytes.saturating_sub(used_bytes));
         used_bytes > self.limit_bytes
     }
@@ -116,16 +123,15 @@ fn parent(pid: u32) -> Option<u32> {
     (parent > 0 || pid <= 2).then_some(parent)
 }
 
-fn resident_bytes(pids: &[u32]) -> u64 {
-    let page_bytes = sysconf(SysconfVar::PAGE_SIZE).ok().flatten();
-    let pages = pids.iter().filter_map(|pid| {
-        let statm = read_lossy(&pid.to_string(), "statm");
-        statm.split(' ').nth(1)?.parse::<u64>().ok()
-    });
-    pages.sum::<u64>()
-        * page_bytes
-            .and_then(|bytes| u64::try_from(bytes).ok())
-            .unwrap_or(4096)
+/// The anonymous and shared memory in a process's `status` (proc(5)). Pages of files don't count: the
+/// kernel can reclaim them, and every process of a lab maps the same program.
+fn allocated_bytes(status: &str) -> u64 {
+    let kib = |line: &str| -> Option<u64> {
+        let (name, value) = line.split_once(':')?;
+        let counts = matches!(name, "RssAnon" | "RssShmem");
+        counts.then(|| value.split_whitespace().next()?.parse().ok())?
+    };
+    status.lines().filter_map(kib).sum::<u64>() * 1024
 }
 
 /// Bytes used on the tmpfs mounts that these processes see and we don't.
@@ -144,14 +150,25 @@ fn memory_files_bytes(pids: &[u32]) -> u64 {
                 continue;
             }
             let place = dir.join("root").join(place.trim_start_matches('/'));
-            if let Ok(system) = nix::sys::statvfs::statvfs(&place) {
+            if let Some(bytes) = used_bytes(&place, &device) {
                 known.insert(device);
-                let blocks = system.blocks().saturating_sub(system.blocks_free());
-                sum += blocks * system.fragment_size();
+                sum += bytes;
             }
         }
     }
     sum
+}
+
+/// Bytes used on `device` (`MAJOR:MINOR`); `None` unless `place` leads there. It can lead to the
+/// host's disk instead, while a container changes its root or if another mount covers it.
+fn used_bytes(place: &Path, device: &str) -> Option<u64> {
+    let handle = open(place, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
+    let found = fstat(&handle).ok()?.st_dev;
+    if format!("{}:{}", major(found), minor(found)) != device {
+        return None;
+    }
+    let system = fstatvfs(&handle).ok()?;
+    Some(system.blocks().saturating_sub(system.blocks_free()) * system.fragment_size())
 }
 
 /// The device and mount point of each tmpfs that a process sees.
@@ -210,6 +227,22 @@ mod tests {
         ] {
             assert_eq!(is_descendant(pid, own, &parents, &known), expected, "{pid}");
         }
+    }
+
+    #[test]
+    fn pages_of_the_program_are_not_counted() {
+        let status = "Name:\tetcd\nVmRSS:\t 20007 kB\nRssAnon:\t 4 kB\nRssFile:\t 20000 kB\nRssShmem:\t 3 kB\n";
+        assert_eq!(allocated_bytes(status), 7 * 1024);
+        assert_eq!(allocated_bytes(""), 0);
+    }
+
+    #[test]
+    fn a_path_that_leads_to_another_file_system_is_not_counted() {
+        let root = Path::new("/");
+        let found = nix::sys::stat::stat(root).expect("the root").st_dev;
+        let device = |offset| format!("{}:{}", major(found), minor(found) + offset);
+        assert!(used_bytes(root, &device(0)).is_some());
+        assert_eq!(used_bytes(root, &device(1)), None);
     }
 
     #[test]
