@@ -44,9 +44,19 @@ pub enum Addon {
     Gateway,
     /// Addresses for Services of type LoadBalancer.
     LoadBalancer,
+    /// The metrics API, for `kubectl top` and autoscalers.
+    MetricsServer,
+    /// A provisioner of volumes on the nodes' disks, and its StorageClass `local-path`.
+    LocalPath,
 }
 
-const ADDONS: [Addon; 3] = [Addon::IngressNginx, Addon::Gateway, Addon::LoadBalancer];
+const ADDONS: [Addon; 5] = [
+    Addon::IngressNginx,
+    Addon::Gateway,
+    Addon::LoadBalancer,
+    Addon::MetricsServer,
+    Addon::LocalPath,
+];
 
 /// A set of add-ons.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
@@ -131,8 +141,8 @@ pub struct Cluster {
     /// The Pod network. If this or `addons` is set, the setup waits until kube-proxy, CoreDNS and
     /// all add-ons work. Otherwise they start in the background.
     pub network: Network,
-    /// What to install besides kube-proxy and CoreDNS: any of `ingress-nginx`, `gateway` and
-    /// `load-balancer`.
+    /// What to install besides kube-proxy and CoreDNS: any of `ingress-nginx`, `gateway`,
+    /// `load-balancer`, `metrics-server` and `local-path`.
     #[schemars(with = "Vec<Addon>")]
     pub addons: Addons,
     /// Whether kube-proxy and CoreDNS are installed. `false` is like
