@@ -48,6 +48,7 @@ pub(crate) fn for_definition(definition: &str) -> &'static [Tag] {
     let name = (definition.strip_prefix("io.k8s.api."))
         .or_else(|| definition.strip_prefix("io.k8s.apiextensions-apiserver.pkg.apis."))
         .or_else(|| definition.strip_prefix("io.k8s.apimachinery.pkg.apis."))
+        .or_else(|| definition.strip_prefix("io.k8s.kube-aggregator.pkg.apis."))
         .unwrap_or(definition);
     STRUCTS.get(name).map_or(&[], Vec::as_slice)
 }
