@@ -115,7 +115,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "kube/scheduler",
-        &["kube/api", "kube/client", "kube/component"],
+        &["base/go", "kube/api", "kube/client", "kube/component"],
     ),
     (
         "kube/apiserver",

@@ -6,5 +6,6 @@ mod controllers;
 mod flags;
 mod kubectl;
 mod panics;
+mod scheduler;
 mod streams;
 mod workloads;

@@ -1,31 +1,65 @@
-//! Filters and scores nodes for a Pod, without IO. Source of the messages:
+//! Rules out the nodes that a Pod can't run on. Source of the messages:
 //! `pkg/scheduler/framework/plugins` (1.37).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use kube_api::object::{at, int, list, text};
-use kube_api::placement::{self, affinity_matches, term_matches, tolerates, untolerated};
-use kube_api::pod_resources::{self, Amounts, requests};
-use kube_api::quantity::Quantity;
-use kube_api::selector::LabelSelector;
-use kube_client::{Node, Pod};
-use serde_json::{Value, json};
+use kube_api::object::{at, list, strings};
+use kube_api::placement::{self, affinity_matches, selects, tolerates, untolerated};
+use serde_json::json;
 
+use crate::cache::{Cache, Changes, NodeInfo, PodInfo};
 use crate::claims::VolumeConflict;
+use crate::config::{Plugin, Point, Profile};
+use crate::stores::Stores;
+use crate::volumes::Volumes;
+use crate::{affinity, spread};
 
-/// Checks whether the Pod can have its volumes on a node.
-type VolumeFilter<'a> = &'a dyn Fn(Node<'_>) -> Result<(), VolumeConflict>;
+const REQUIRED_NODES: &str =
+    "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution";
 
-/// A Pod that is bound to a node, or assumed to be.
-pub struct Assigned<'a> {
-    pub pod: Pod<'a>,
-    pub node_name: String,
+/// A Pod to place, and everything that the decision depends on.
+#[derive(Clone, Copy)]
+pub struct Context<'a> {
+    pub pod: &'a PodInfo,
+    pub profile: &'a Profile,
+    pub cache: &'a Cache,
+    pub stores: &'a Stores,
+    has_node_affinity: bool,
 }
 
-/// The filter that rules a node out.
-enum Reason {
+impl<'a> Context<'a> {
+    pub fn new(
+        pod: &'a PodInfo,
+        profile: &'a Profile,
+        cache: &'a Cache,
+        stores: &'a Stores,
+    ) -> Self {
+        let has = |path| !at(&pod.json, path).is_null();
+        Self {
+            pod,
+            profile,
+            cache,
+            stores,
+            has_node_affinity: has("spec.nodeSelector") || has(REQUIRED_NODES),
+        }
+    }
+
+    pub fn matches_node_affinity(self, node: &NodeInfo) -> bool {
+        !self.has_node_affinity || affinity_matches(&self.pod.json, &node.json)
+    }
+}
+
+pub fn tolerates_node(pod: &PodInfo, node: &NodeInfo) -> bool {
+    !node.has_taints || untolerated(&pod.json, &node.json, &["NoSchedule", "NoExecute"]).is_none()
+}
+
+/// Why a node is ruled out.
+pub enum Reason {
+    /// The Pod's affinity lists other nodes by name.
+    NotListed,
     Unschedulable,
     UntoleratedTaint,
+    AddedAffinity,
     NodeAffinity,
     PortConflict,
     Resources {
@@ -34,31 +68,43 @@ enum Reason {
         fits_empty_node: bool,
     },
     Volumes(VolumeConflict),
-    PodAntiAffinity,
+    VolumeZone,
+    SpreadLabel,
+    Spread,
     PodAffinity,
+    PodAntiAffinity,
+    ExistingAntiAffinity,
 }
 
 impl Reason {
     /// Whether removing other Pods could make the node feasible.
-    fn preemption_may_help(&self) -> bool {
-        match self {
-            Self::PortConflict | Self::PodAntiAffinity => true,
-            Self::Resources {
-                fits_empty_node, ..
-            } => *fits_empty_node,
-            Self::Volumes(conflict) => *conflict == VolumeConflict::InUse,
-            Self::Unschedulable
-            | Self::UntoleratedTaint
-            | Self::NodeAffinity
-            | Self::PodAffinity => false,
-        }
+    pub fn preemption_may_help(&self) -> bool {
+        matches!(
+            self,
+            Self::PortConflict
+                | Self::Resources {
+                    fits_empty_node: true,
+                    ..
+                }
+                | Self::Volumes(VolumeConflict::InUse)
+                | Self::Spread
+                | Self::PodAntiAffinity
+                | Self::ExistingAntiAffinity
+        )
+    }
+
+    /// Whether placing other Pods could make the node feasible.
+    pub fn other_pods_may_help(&self) -> bool {
+        matches!(self, Self::Spread | Self::PodAffinity)
     }
 
     /// Only resources can have more than one.
-    fn messages(&self) -> Vec<String> {
+    pub fn messages(&self) -> Vec<String> {
         let message = match self {
+            Self::NotListed => "node(s) didn't satisfy plugin(s) [NodeAffinity]",
             Self::Unschedulable => "node(s) were unschedulable",
             Self::UntoleratedTaint => "node(s) had untolerated taint(s)",
+            Self::AddedAffinity => "node(s) didn't match scheduler-enforced node affinity",
             Self::NodeAffinity => placement::AFFINITY_MISMATCH,
             Self::PortConflict => placement::PORT_CONFLICT,
             Self::Resources {
@@ -73,273 +119,136 @@ impl Reason {
                 return others.chain(pods).collect();
             }
             Self::Volumes(conflict) => conflict.message(),
-            Self::PodAntiAffinity => "node(s) didn't match pod anti-affinity rules",
+            Self::VolumeZone => "node(s) had no available volume zone",
+            Self::SpreadLabel => {
+                "node(s) didn't match pod topology spread constraints (missing required label)"
+            }
+            Self::Spread => "node(s) didn't match pod topology spread constraints",
             Self::PodAffinity => "node(s) didn't match pod affinity rules",
+            Self::PodAntiAffinity => "node(s) didn't match pod anti-affinity rules",
+            Self::ExistingAntiAffinity => {
+                "node(s) didn't satisfy existing pods anti-affinity rules"
+            }
         };
         vec![message.to_owned()]
     }
 }
 
-fn pods_on<'a>(node: Node<'a>, assigned: &'a [Assigned<'a>]) -> impl Iterator<Item = Pod<'a>> {
-    let here = assigned
-        .iter()
-        .filter(move |other| other.node_name == node.name());
-    here.map(|other| other.pod)
-}
-
-/// The total requests and the number of the node's Pods.
-fn used(node: Node<'_>, assigned: &[Assigned<'_>]) -> (Amounts, i64) {
-    let mut total = Amounts::new();
-    let mut count = 0;
-    for pod in pods_on(node, assigned) {
-        count += 1;
-        pod_resources::add(&mut total, &requests(pod.json()));
+/// `0/3 nodes are available: 1 first message, 2 second message.`
+pub fn summary(nodes: usize, messages: impl IntoIterator<Item = String>) -> String {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for message in messages {
+        *counts.entry(message).or_default() += 1;
     }
-    (total, count)
-}
-
-fn filter_resources(pod: Pod<'_>, node: Node<'_>, assigned: &[Assigned<'_>]) -> Result<(), Reason> {
-    let (used, count) = used(node, assigned);
-    let most = node.allocatable("pods").value();
-    let too_many_pods = most > 0 && count >= most;
-    let (mut insufficient, mut fits_empty_node) = (Vec::new(), true);
-    for (name, wanted) in requests(pod.json()) {
-        let allocatable = node.allocatable(&name);
-        let taken = used.get(&name).copied().unwrap_or(Quantity::ZERO);
-        fits_empty_node &= wanted <= allocatable;
-        if wanted.value() != 0 && taken.plus(wanted) > allocatable {
-            insufficient.push(name);
-        }
-    }
-    if !too_many_pods && insufficient.is_empty() {
-        return Ok(());
-    }
-    Err(Reason::Resources {
-        too_many_pods,
-        insufficient,
-        fits_empty_node,
-    })
-}
-
-/// Required anti-affinity and affinity between Pods.
-fn filter_pod_affinity(
-    pod: Pod<'_>,
-    node: Node<'_>,
-    nodes: &[Node<'_>],
-    assigned: &[Assigned<'_>],
-) -> Result<(), Reason> {
-    let terms = |kind: &str| {
-        let path = format!("spec.affinity.{kind}.requiredDuringSchedulingIgnoredDuringExecution");
-        list(pod.json(), &path)
-    };
-    let is_satisfied = |term: &Value| {
-        let selector = LabelSelector::from_object(at(term, "labelSelector"));
-        let key = text(term, "topologyKey");
-        let here = node.label(key);
-        let namespaces = list(term, "namespaces");
-        assigned.iter().any(|other| {
-            let in_scope = match namespaces {
-                [] => other.pod.namespace() == pod.namespace(),
-                listed => listed.iter().any(|name| name == other.pod.namespace()),
-            };
-            in_scope
-                && selector.matches(other.pod.labels())
-                && !here.is_empty()
-                && nodes
-                    .iter()
-                    .any(|n| n.name() == other.node_name && n.label(key) == here)
-        })
-    };
-    if terms("podAntiAffinity").iter().any(is_satisfied) {
-        return Err(Reason::PodAntiAffinity);
-    }
-    for term in terms("podAffinity") {
-        let selector = LabelSelector::from_object(at(term, "labelSelector"));
-        let matches = |pod: Pod<'_>| selector.matches(pod.labels());
-        // The first Pod of a group with affinity to itself may go anywhere.
-        let first = matches(pod) && !assigned.iter().any(|other| matches(other.pod));
-        if !first && !is_satisfied(term) {
-            return Err(Reason::PodAffinity);
-        }
-    }
-    Ok(())
-}
-
-/// Runs the filters in Kubernetes' order, up to the first that fails.
-fn filter(
-    pod: Pod<'_>,
-    node: Node<'_>,
-    nodes: &[Node<'_>],
-    assigned: &[Assigned<'_>],
-    filter_volumes: VolumeFilter<'_>,
-) -> Result<(), Reason> {
-    let cordon = json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
-    if node.is_unschedulable() && !pod.tolerations().iter().any(|t| tolerates(t, &cordon)) {
-        return Err(Reason::Unschedulable);
-    }
-    if untolerated(pod.json(), node.json(), &["NoSchedule", "NoExecute"]).is_some() {
-        return Err(Reason::UntoleratedTaint);
-    }
-    if !affinity_matches(pod.json(), node.json()) {
-        return Err(Reason::NodeAffinity);
-    }
-    if pods_on(node, assigned).any(|other| placement::ports_conflict(pod.json(), other.json())) {
-        return Err(Reason::PortConflict);
-    }
-    filter_resources(pod, node, assigned)?;
-    filter_volumes(node).map_err(Reason::Volumes)?;
-    filter_pod_affinity(pod, node, nodes, assigned)
-}
-
-/// The best node, or the message of the `FailedScheduling` event.
-pub fn choose<'a>(
-    pod: Pod<'_>,
-    nodes: &[Node<'a>],
-    assigned: &[Assigned<'_>],
-    filter_volumes: VolumeFilter<'_>,
-) -> Result<Node<'a>, String> {
-    if nodes.is_empty() {
-        return Err("no nodes available to schedule pods".to_string());
-    }
-    let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
-    let mut preemptible = 0;
-    let mut best: Option<(i64, Node<'a>)> = None;
-    for &node in nodes {
-        match filter(pod, node, nodes, assigned, filter_volumes) {
-            Ok(()) => {
-                let score = score(pod, node, assigned);
-                if best.is_none_or(|(have, _)| score > have) {
-                    best = Some((score, node));
-                }
-            }
-            Err(reason) => {
-                preemptible += usize::from(reason.preemption_may_help());
-                for message in reason.messages() {
-                    *reasons.entry(message).or_default() += 1;
-                }
-            }
-        }
-    }
-    if let Some((_, node)) = best {
-        return Ok(node);
-    }
-    let total = nodes.len();
-    let mut parts: Vec<String> = reasons
-        .iter()
-        .map(|(why, count)| format!("{count} {why}"))
-        .collect();
+    let mut parts = Vec::from_iter(counts.iter().map(|(why, count)| format!("{count} {why}")));
     parts.sort();
-    let mut preemption = Vec::new();
-    if preemptible > 0 {
-        preemption.push(format!(
-            "{preemptible} No preemption victims found for incoming pod"
-        ));
-    }
-    if preemptible < total {
-        preemption.push(format!(
-            "{} Preemption is not helpful for scheduling",
-            total - preemptible
-        ));
-    }
-    preemption.sort();
-    Err(format!(
-        "0/{total} nodes are available: {}. preemption: 0/{total} nodes are available: {}.",
-        parts.join(", "),
-        preemption.join(", ")
-    ))
+    format!("0/{nodes} nodes are available: {}.", parts.join(", "))
 }
 
-/// Scores a node. Free resources, fewer Pods of the same owner and fewer Pods overall score higher.
-fn score(pod: Pod<'_>, node: Node<'_>, assigned: &[Assigned<'_>]) -> i64 {
-    let (used, count) = used(node, assigned);
-    let mut free = 0;
-    for resource in ["cpu", "memory"] {
-        let capacity = node.allocatable(resource).milli();
-        if capacity > 0 {
-            let taken = used.get(resource).map_or(0, |q| q.milli());
-            free += (capacity - taken.clamp(0, capacity)) / (capacity / 100).max(1) / 2;
+/// A profile's filters, prepared for one Pod.
+pub struct Filters<'a> {
+    pub context: Context<'a>,
+    pub volumes: Volumes,
+    listed_nodes: Option<BTreeSet<&'a str>>,
+    has_ports: bool,
+    spread: spread::Filter<'a>,
+    affinity: affinity::Filter<'a>,
+    /// By node, the Pods of at least the same priority for which room is being made.
+    nominated: HashMap<&'a str, Vec<(&'a PodInfo, i64)>>,
+}
+
+impl<'a> Filters<'a> {
+    /// Fails with the reason why the Pod can't run on any node.
+    pub fn new(context: Context<'a>) -> Result<Self, String> {
+        let Context { pod, profile, .. } = context;
+        let listed_nodes =
+            listed_nodes(pod).filter(|_| profile.has(Point::PreFilter, Plugin::NodeAffinity));
+        if listed_nodes.as_ref().is_some_and(BTreeSet::is_empty) {
+            return Err("pod affinity terms conflict".to_owned());
         }
-    }
-    let owner = pod.controller_uid();
-    let siblings = pods_on(node, assigned)
-        .filter(|other| owner.is_some() && other.controller_uid() == owner)
-        .count();
-    let tainted = i64::from(untolerated(pod.json(), node.json(), &["PreferNoSchedule"]).is_some());
-    let siblings = i64::try_from(siblings).unwrap_or(0);
-    free - siblings * 50 - count.min(100) / 4 - tainted * 300 + affinity_score(pod, node)
-}
-
-fn affinity_score(pod: Pod<'_>, node: Node<'_>) -> i64 {
-    list(
-        pod.json(),
-        "spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution",
-    )
-    .iter()
-    .filter(|p| term_matches(at(p, "preference"), node.json()))
-    .filter_map(|p| int(p, "weight"))
-    .sum()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn node(name: &str, taint: Option<&str>) -> Value {
-        let taints = taint.map(|key| json!([{"key": key, "effect": "NoSchedule"}]));
-        json!({"metadata": {"name": name, "labels": {"disk": name}}, "spec": {"taints": taints},
-            "status": {"allocatable": {"cpu": "1", "memory": "1Gi", "pods": "110"}}})
+        let mut nominated: HashMap<_, Vec<_>> = HashMap::new();
+        for other in context.cache.nominated.values() {
+            if other.priority >= pod.priority && other.key != pod.key {
+                let here = nominated.entry(other.nominated_node()).or_default();
+                here.push((&**other, 1));
+            }
+        }
+        Ok(Self {
+            context,
+            volumes: Volumes::new(context)?,
+            listed_nodes,
+            has_ports: placement::ports_conflict(&pod.json, &pod.json),
+            spread: spread::Filter::new(context),
+            affinity: affinity::Filter::new(context),
+            nominated,
+        })
     }
 
-    #[test]
-    fn failure_messages_match_upstream() {
-        let nodes = [
-            node("a", Some("node-role.kubernetes.io/control-plane")),
-            node("b", None),
-        ];
-        let nodes = nodes.each_ref().map(Node);
-        let choose = |pod: &Value| choose(Pod(pod), &nodes, &[], &|_| Ok(())).map(Node::name);
-        let pod = json!({"spec": {"nodeSelector": {"disk": "ssd"}}});
-        assert_eq!(
-            choose(&pod),
-            Err("0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
-        );
-        let big = json!({"spec": {"containers": [{"resources": {"requests": {"cpu": "4"}}}]}});
-        assert_eq!(
-            choose(&big),
-            Err("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
-        );
-        assert_eq!(choose(&json!({})), Ok("b"));
-    }
-
-    #[test]
-    fn preemption_may_help_only_if_another_pod_is_in_the_way() {
-        let cpu =
-            |amount: &str| json!({"containers": [{"resources": {"requests": {"cpu": amount}}}]});
-        let affinity = |kind: &str, app: &str| {
-            let term =
-                json!({"topologyKey": "disk", "labelSelector": {"matchLabels": {"app": app}}});
-            json!({"affinity": {kind: {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}})
+    /// Whether the Pod fits after these changes, both with the nominated Pods and without them.
+    pub fn check(&self, node: &NodeInfo, changes: &Changes<'a>) -> Result<(), Reason> {
+        if let Some(names) = &self.listed_nodes
+            && !names.contains(node.name.as_str())
+        {
+            return Err(Reason::NotListed);
+        }
+        let run_all = |changes: &Changes<'_>| {
+            let mut plugins = self.context.profile.plugins(Point::Filter);
+            plugins.try_for_each(|(plugin, _)| self.run(plugin, node, changes))
         };
-        let node = node("a", None);
-        let other = json!({"metadata": {"labels": {"app": "web"}}, "spec": cpu("600m")});
-        let assigned = [Assigned {
-            pod: Pod(&other),
-            node_name: "a".into(),
-        }];
-        for (spec, volumes, expected) in [
-            (cpu("400m"), Ok(()), None),
-            (cpu("401m"), Ok(()), Some(true)),
-            (cpu("2"), Ok(()), Some(false)),
-            (affinity("podAntiAffinity", "web"), Ok(()), Some(true)),
-            (affinity("podAffinity", "web"), Ok(()), None),
-            (affinity("podAffinity", "db"), Ok(()), Some(false)),
-            (json!({}), Err(VolumeConflict::InUse), Some(true)),
-            (json!({}), Err(VolumeConflict::NoVolume), Some(false)),
-        ] {
-            let (pod, node) = (json!({"spec": spec}), Node(&node));
-            let reason = filter(Pod(&pod), node, &[node], &assigned, &|_| volumes).err();
-            let helps = reason.map(|reason| reason.preemption_may_help());
-            assert_eq!(helps, expected, "{pod} {volumes:?}");
+        if let Some(nominated) = self.nominated.get(node.name.as_str()) {
+            run_all(&[changes, &nominated[..]].concat())?;
+        }
+        run_all(changes)
+    }
+
+    fn run(&self, plugin: Plugin, node: &NodeInfo, changes: &Changes<'_>) -> Result<(), Reason> {
+        let (pod, args) = (self.context.pod, &self.context.profile.args);
+        match plugin {
+            Plugin::NodeUnschedulable if node.is_unschedulable && !tolerates_cordon(pod) => {
+                Err(Reason::Unschedulable)
+            }
+            Plugin::TaintToleration if !tolerates_node(pod, node) => Err(Reason::UntoleratedTaint),
+            Plugin::NodeAffinity if !selects(&args.added_required, &node.json) => {
+                Err(Reason::AddedAffinity)
+            }
+            Plugin::NodeAffinity if !self.context.matches_node_affinity(node) => {
+                Err(Reason::NodeAffinity)
+            }
+            Plugin::NodePorts if self.has_ports && has_port_conflict(pod, node, changes) => {
+                Err(Reason::PortConflict)
+            }
+            Plugin::NodeResourcesFit => args.fit.filter(pod, node, changes),
+            Plugin::VolumeRestrictions => self.volumes.check_users(changes),
+            Plugin::VolumeBinding => self.volumes.reservations(node).map(drop),
+            Plugin::VolumeZone => self.volumes.check_zone(node),
+            Plugin::PodTopologySpread => self.spread.check(node, changes),
+            Plugin::InterPodAffinity => self.affinity.check(node, changes),
+            _ => Ok(()),
         }
     }
+}
+
+/// The nodes that the Pod's affinity names, if each of its terms names some.
+fn listed_nodes(pod: &PodInfo) -> Option<BTreeSet<&str>> {
+    let terms = list(at(&pod.json, REQUIRED_NODES), "nodeSelectorTerms");
+    let mut all = BTreeSet::new();
+    for term in terms {
+        let fields = list(term, "matchFields").iter();
+        let names = (fields.filter(|field| field["operator"] == "In"))
+            .map(|field| BTreeSet::from_iter(strings(field, "values")));
+        all.extend(names.reduce(|a, b| &a & &b)?);
+    }
+    (!terms.is_empty()).then_some(all)
+}
+
+fn tolerates_cordon(pod: &PodInfo) -> bool {
+    let cordon = json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
+    (pod.view().tolerations().iter()).any(|toleration| tolerates(toleration, &cordon))
+}
+
+fn has_port_conflict(pod: &PodInfo, node: &NodeInfo, changes: &Changes<'_>) -> bool {
+    let present = node.pods.values().map(|other| (&**other, 1));
+    let conflicts = (present.chain(changes.iter().copied()))
+        .filter(|(other, _)| placement::ports_conflict(&pod.json, &other.json));
+    conflicts.map(|(_, sign)| sign).sum::<i64>() > 0
 }

@@ -214,7 +214,7 @@ fn status(context: &Context, health: &Health, old: &Value) -> Value {
             { "address": config.address.to_string(), "type": "InternalIP" },
             { "address": config.node, "type": "Hostname" },
         ],
-        "allocatable": resources,
+        "allocatable": allocatable(&resources, old),
         "capacity": resources,
         "conditions": [
             condition("MemoryPressure", false, "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
@@ -236,6 +236,18 @@ fn status(context: &Context, health: &Health, old: &Value) -> Value {
             "systemUUID": read("/etc/machine-id"),
         },
     })
+}
+
+/// A merge patch for the allocatable resources. Extended resources, which an administrator adds to
+/// the capacity, are allocatable for as long as they are there.
+fn allocatable(own: &Value, old: &Value) -> Value {
+    let mut all = own.clone();
+    for (name, _) in object::entries(old, "allocatable").chain(object::entries(old, "capacity")) {
+        if name.contains('/') && old["allocatable"][name] != old["capacity"][name] {
+            all[name] = old["capacity"][name].clone();
+        }
+    }
+    all
 }
 
 fn read(path: &str) -> String {
