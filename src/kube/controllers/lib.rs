@@ -99,6 +99,11 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         volumes::start,
     ),
     (
+        "persistentvolume-expander",
+        "expand-controller",
+        volumes::expand::start,
+    ),
+    (
         "persistentvolume-protection",
         "pv-protection-controller",
         protection::start_volumes,

@@ -1,5 +1,5 @@
 //! Binds claims to PersistentVolumes, and reclaims those whose claims are gone
-//! (`pkg/controller/volume/persistentvolume`, 1.37). There is no dynamic provisioning.
+//! (`pkg/controller/volume/persistentvolume`, 1.37). Provisioning is left to external programs.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use super::workload::set_or_omit;
 
 mod claim;
 pub mod ephemeral;
+pub mod expand;
 mod reclaim;
 
 /// A single queue key, because a freed volume could match any claim.
@@ -96,8 +97,12 @@ impl Binder {
         if let Some(claim) = claim.filter(|claim| is_owner(claim)) {
             return match text(&claim, "spec.volumeName") {
                 "" => Ok(()),
-                name if name != object::name(volume) => self.unbind(volume).await,
-                _ => self.set_phase(volume, "Bound", "").await.map(drop),
+                name if name == object::name(volume) => {
+                    self.set_phase(volume, "Bound", "").await.map(drop)
+                }
+                // The claim found another volume while this one was being provisioned.
+                _ if reclaim::is_disposable(volume) => self.release(volume).await,
+                _ => self.unbind(volume).await,
             };
         }
         if matches!(text(volume, "status.phase"), "Released" | "Failed") {
@@ -108,6 +113,13 @@ impl Binder {
         match client.get(&self.claims.resource, namespace, name).await {
             Ok(claim) if is_owner(&claim) => Ok(()),
             Err(error) if !error.is_not_found() => Err(error),
+            _ => self.set_phase(volume, "Released", "").await.map(drop),
+        }
+    }
+
+    async fn release(&self, volume: &Value) -> Result<()> {
+        match text(volume, "status.phase") {
+            "Released" | "Failed" => self.reclaim(volume).await,
             _ => self.set_phase(volume, "Released", "").await.map(drop),
         }
     }

@@ -13,6 +13,8 @@ use serde_json::{Value, json};
 use super::{BOUND_BY_CONTROLLER, Binder};
 
 const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+/// Set by the scheduler, when a claim that waits for a Pod is to be provisioned.
+const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
 pub fn was_bound(claim: &Value) -> bool {
     !object::annotation(claim, BIND_COMPLETED).is_empty()
@@ -80,7 +82,7 @@ impl Binder {
             return self.bind(&volume, claim).await;
         }
         let mut new = claim.clone();
-        if waits {
+        if waits && object::annotation(claim, SELECTED_NODE).is_empty() {
             self.explain_wait(claim);
         } else if !text(claim, "spec.storageClassName").is_empty() {
             self.ask_provisioner(&mut new, class.as_deref());

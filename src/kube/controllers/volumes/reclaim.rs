@@ -8,11 +8,18 @@ use serde_json::{Value, json};
 
 use super::Binder;
 
+const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 const RECYCLER_PREFIX: &str = "recycler-for-";
 const RECYCLE_FAILED: &str = "Recycle failed";
 
 pub fn is_recycler(pod: &Value) -> bool {
     object::name(pod).starts_with(RECYCLER_PREFIX)
+}
+
+/// Whether the volume was provisioned for its claim, and is deleted with it.
+pub fn is_disposable(volume: &Value) -> bool {
+    !object::annotation(volume, PROVISIONED_BY).is_empty()
+        && text(volume, "spec.persistentVolumeReclaimPolicy") == "Delete"
 }
 
 impl Binder {
@@ -28,7 +35,7 @@ impl Binder {
     /// The files stay, as with kubeadm, whose controller manager can't see the node's directories.
     async fn delete(&self, volume: &Value) -> Result<()> {
         let (name, path) = (object::name(volume), text(volume, "spec.hostPath.path"));
-        let provisioner = object::annotation(volume, "pv.kubernetes.io/provisioned-by");
+        let provisioner = object::annotation(volume, PROVISIONED_BY);
         let is_external = !provisioner.is_empty() && !provisioner.starts_with("kubernetes.io/");
         let why = if is_external || at(volume, "spec.csi").is_object() {
             return Ok(());
