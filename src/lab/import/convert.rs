@@ -77,6 +77,7 @@ pub fn convert(dir: &Path, index: &Index) -> Result<Draft, String> {
         minutes,
         machines,
         uses_policies: converter.source.uses_policies,
+        addons: converter.source.addons.expected(),
         setup: converter.setup,
         tasks,
         notes: converter.source.notes(),

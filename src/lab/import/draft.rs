@@ -81,6 +81,7 @@ pub struct Draft {
     pub minutes: Option<u32>,
     pub machines: Machines,
     pub uses_policies: bool,
+    pub addons: Vec<&'static str>,
     pub setup: Vec<Setup>,
     pub tasks: Vec<Task>,
     /// All files but `lab.toml` and the solution.
@@ -121,7 +122,11 @@ impl Draft {
         }
         let workers = self.machines.nodes().len() - 1;
         let network = if self.uses_policies { "calico" } else { "ptp" };
-        text + &format!("workers = {workers}\nnetwork = \"{network}\"\n")
+        let addons = match self.addons.is_empty() {
+            true => String::new(),
+            false => format!("addons = {:?}\n", self.addons),
+        };
+        text + &format!("workers = {workers}\nnetwork = \"{network}\"\n{addons}")
     }
 
     fn solution(&self) -> String {

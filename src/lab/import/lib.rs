@@ -3,6 +3,7 @@
 //! A scenario comes from a stranger: none of it is run, and nothing outside its directory is read.
 #![forbid(unsafe_code)]
 
+mod addons;
 mod assets;
 mod convert;
 mod draft;

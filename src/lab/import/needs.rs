@@ -16,8 +16,7 @@ const PROGRAMS: &str = "apparmor_parser argocd cilium ctr docker dpkg falco helm
     k3s kube-bench kubectl-convert kubesec kustomize lsmod modprobe nerdctl podman runsc snap trivy yq";
 
 /// Patterns for other things that labs lack, each with its note.
-const FEATURES: [(&str, &str); 6] = [
-    (r"\b(?:kubectl|k) top\b", "`kubectl top` has no metrics"),
+const FEATURES: [(&str, &str); 4] = [
     (
         r"\b(?:kubectl|k) (?:kustomize|apply -k)\b",
         "kubectl has no Kustomize",
@@ -25,10 +24,6 @@ const FEATURES: [(&str, &str); 6] = [
     (
         r"\bkubeadm (?:init|join|upgrade|reset|token)\b",
         "kubeadm can't create, join, upgrade or reset nodes",
-    ),
-    (
-        r#"storageClassName: *["']?local-path"#,
-        "there is no StorageClass `local-path`",
     ),
     (
         r"\b(?:apt|apt-get|pip3?|npm) (?:-\S+ )*install\b",
@@ -50,7 +45,7 @@ const LOCAL_DOMAINS: [&str; 6] = [
     ".default",
 ];
 
-static FEATURE_PATTERNS: LazyLock<[Regex; 6]> =
+static FEATURE_PATTERNS: LazyLock<[Regex; 4]> =
     LazyLock::new(|| FEATURES.map(|(pattern, _)| regex(pattern)));
 static URL: LazyLock<Regex> =
     LazyLock::new(|| regex(r#"(?:https?|oci)://(([\w.-]+\.[a-z]+)\b[^\s"'`)|;<>]*)"#));
@@ -134,7 +129,7 @@ mod tests {
         for (code, expected) in [
             ("a=$(sudo helm list)", "kubedrill has no `helm`"),
             ("# helm list\necho docker", ""),
-            ("k top pods", "`kubectl top` has no metrics"),
+            ("k top pods", ""),
             (
                 "kubectl apply \\\n -f https://a.io/b.yaml",
                 "nodes can't download https://a.io/b.yaml",

@@ -8,6 +8,7 @@ use std::{
 use lab_format::standard;
 
 use crate::{
+    addons::Addons,
     draft::Files,
     needs,
     note::{Kind, Note},
@@ -26,6 +27,7 @@ pub struct Source<'a> {
     pub copies: Files,
     /// Whether any file so far mentions NetworkPolicies.
     pub uses_policies: bool,
+    pub addons: Addons,
     notes: BTreeSet<Note>,
 }
 
@@ -35,6 +37,7 @@ impl<'a> Source<'a> {
             dir,
             copies: Files::new(),
             uses_policies: false,
+            addons: Addons::default(),
             notes: BTreeSet::new(),
         }
     }
@@ -61,6 +64,7 @@ impl<'a> Source<'a> {
 
     /// Notes what the commands or manifests in `code` need and nodes lack.
     pub fn scan(&mut self, file: &str, code: &str) {
+        self.addons.scan(code);
         for (kind, message) in needs::missing(code).into_iter().take(MAX_NOTES) {
             self.note(kind, file, &message);
         }
