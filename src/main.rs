@@ -31,6 +31,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "kubeadm" => |args| kubeadm::run(&words(&args[1..]), render_addon),
         "kubectl" => |args| kubectl::run(&words(&args[1..]), mirror::manifest),
         "kubelet" => kubelet::run_kubelet,
+        "local-path-provisioner" => local_path::run,
         "kernel-features" => network::run_kernel_features,
         "load-balancer" => load_balancer::run,
         "ip" => network::run_ip,

@@ -266,6 +266,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "addons/local_path",
+        &["base/go", "kube/api", "kube/client", "kube/component"],
+    ),
+    (
         "addons/load_balancer",
         &[
             "base/go",

@@ -8,6 +8,7 @@ mod image_programs;
 mod kubelet;
 mod runtime;
 mod sandbox;
+mod storage;
 mod systemd;
 mod tools;
 mod users;

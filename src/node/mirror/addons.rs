@@ -3,7 +3,7 @@
 /// One file of an add-on.
 pub struct Manifest {
     /// The add-on's name in `[cluster]`. Every cluster has `kube-proxy` and `coredns`, and only
-    /// students install `tigera-operator`.
+    /// students install `tigera-operator` and `local-path-provisioner`.
     pub addon: &'static str,
     /// Where its project publishes it, without `https://`. `*` stands for the rest of a path
     /// segment, such as a version. Empty if it can't be downloaded.
@@ -117,6 +117,25 @@ pub const MANIFESTS: &[Manifest] = &[
         addon: "load-balancer",
         urls: &[],
         text: include_str!("addons/load-balancer.yaml"),
+        ready: "",
+    },
+    // Storage
+    Manifest {
+        addon: "local-path-provisioner",
+        urls: &[
+            "raw.githubusercontent.com/rancher/local-path-provisioner/*/deploy/local-path-storage.yaml",
+        ],
+        text: include_str!("addons/local-path.yaml"),
+        ready: "",
+    },
+    // The file ends with the metadata of its StorageClass, which is the default one in a lab.
+    Manifest {
+        addon: "local-path",
+        urls: &[],
+        text: concat!(
+            include_str!("addons/local-path.yaml"),
+            "  annotations: {storageclass.kubernetes.io/is-default-class: 'true'}\n"
+        ),
         ready: "",
     },
     // Ingress and Gateway API
