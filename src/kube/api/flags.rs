@@ -1,7 +1,7 @@
 //! The flags of Kubernetes' servers: the control plane and the kubelet.
 //!
 //! Each program knows all flags of the real one, so that none in a real manifest is reported as
-//! unknown. Flags that only tune are accepted and ignored; flags that would enable a missing
+//! unknown. Flags that only tune are accepted with a warning; flags that would enable a missing
 //! feature are refused. Source: the programs' `--help` and option packages.
 
 pub mod gates;
@@ -105,6 +105,20 @@ impl Table {
             return Err(format!("flag --{name} is not supported: {reason}"));
         }
         Ok(Flags(set))
+    }
+
+    /// A log line for each flag that is set but has no effect: those that `own` marks as accepted,
+    /// and the accepted ones that it lacks.
+    pub fn warnings(&self, release: &Release, program: &'static str, flags: &Flags) -> Vec<String> {
+        let lines = self.lines(release);
+        let is_ignored = |name: &&str| match self.own.iter().find(|flag| flag.0 == *name) {
+            Some((_, kind)) => matches!(kind, Kind::Accepted(_) | Kind::AcceptedSwitch(_)),
+            None => (lines.iter()).any(|line| line[0] == *name && line[2] == "accept"),
+        };
+        let used = flags.0.uses().iter().map(|(name, _)| *name);
+        used.filter(is_ignored)
+            .filter_map(|name| crate::ignored::flag_warning(program, name))
+            .collect()
     }
 
     /// The usage text, which lists all flags.
@@ -232,6 +246,18 @@ mod tests {
         assert!(flags.switch("on", false));
         assert!(!parse("--on=0").unwrap().switch("on", true));
         assert!(parse("--on=maybe").is_err());
+    }
+
+    #[test]
+    fn flags_without_effect_give_warnings() {
+        let flags = parse("--name=a --profiling --qps=5 --logs=false").unwrap();
+        assert_eq!(
+            TABLE.warnings(&crate::version::RELEASES[0], "test", &flags),
+            [
+                "flag --profiling has no effect in kubedrill: there is no profiler",
+                "flag --qps has no effect in kubedrill: it tunes something that is fixed here"
+            ]
+        );
     }
 
     #[test]

@@ -12,6 +12,7 @@ pub mod csr;
 pub mod defaults;
 mod events;
 pub mod flags;
+pub mod ignored;
 pub mod image;
 pub mod jsonpath;
 pub mod kubeconfig;

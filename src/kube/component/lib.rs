@@ -53,6 +53,9 @@ pub fn run_on(
         Ok(flags) => flags,
         Err(code) => return code,
     };
+    for warning in table.warnings(version().release, name, &flags) {
+        klog::warning(&warning);
+    }
     let runtime = match runtime.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {

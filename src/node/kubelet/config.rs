@@ -132,11 +132,15 @@ const FLAGS: Table = Table {
     own: &[
         ("anonymous-auth", Kind::Switch),
         ("authentication-token-webhook", Kind::Switch),
+        ("authentication-token-webhook-cache-ttl", Kind::Value),
         ("authorization-mode", Kind::Value),
+        ("authorization-webhook-cache-authorized-ttl", Kind::Value),
         ("client-ca-file", Kind::Value),
         ("cluster-dns", Kind::Value),
         ("cluster-domain", Kind::Value),
         ("config", Kind::Value),
+        ("container-log-max-files", Kind::Int),
+        ("container-log-max-size", Kind::Value),
         ("container-runtime-endpoint", Kind::Value),
         ("file-check-frequency", Kind::Duration),
         ("healthz-port", Kind::Int),
@@ -323,6 +327,11 @@ impl Config {
             .get("config")
             .map_or(Ok(Value::Null), |path| load(path.as_ref()))?;
         set_feature_gates(flags, &config)?;
+        let mut warnings = FLAGS.warnings(component::version().release, "kubelet", flags);
+        warnings.extend(kube_api::ignored::kubelet_warnings(&config));
+        for warning in warnings {
+            go::klog::warning(&warning);
+        }
         // The older flag overrides the file.
         let endpoint = flags
             .given("container-runtime-endpoint")

@@ -135,6 +135,7 @@ impl Resource {
         check(object, old, &self.validation.warnings)
             .into_iter()
             .map(|warning| warning.message)
+            .chain(crate::ignored::object_warnings(self, object, old))
             .collect()
     }
 }

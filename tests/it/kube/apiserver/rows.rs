@@ -124,8 +124,8 @@ pub fn describe(response: &Response, options: &Options<'_>) -> String {
     let mut lines = vec![response.status.to_string()];
     for name in ["content-type", "retry-after", "warning"] {
         for value in response.headers.get_all(name) {
-            if value != "application/json" {
-                let value = String::from_utf8_lossy(value.as_bytes());
+            let value = String::from_utf8_lossy(value.as_bytes());
+            if value != "application/json" && !value.contains(kube_api::ignored::NO_EFFECT) {
                 lines.push(format!("{name}: {value}"));
             }
         }

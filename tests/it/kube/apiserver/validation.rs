@@ -182,7 +182,10 @@ fn send(
     remove(&mut object, "spec.extra");
     let mut lines = vec![response.status.to_string()];
     for warning in response.headers.get_all("warning") {
-        lines.push(String::from_utf8_lossy(warning.as_bytes()).into());
+        let warning = String::from_utf8_lossy(warning.as_bytes());
+        if !warning.contains(kube_api::ignored::NO_EFFECT) {
+            lines.push(warning.into());
+        }
     }
     differences("", Some(before), Some(&object), &mut lines);
     (lines.join("\n"), object)
