@@ -2,6 +2,7 @@
 
 mod admission;
 mod mirror;
+mod resize;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -23,7 +24,9 @@ use crate::{
 
 /// A Pod that has a worker, or had one and is still in the API.
 struct Entry {
+    /// With the resources that are allocated to it.
     pod: Arc<Value>,
+    resize: Option<resize::Pending>,
     /// The worker's latest report; null before the first.
     status: Value,
     worker: Handle,
@@ -126,6 +129,7 @@ pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) 
             Some(uid) = exited.recv() => kubelet.wake(uid.as_deref()),
             Ok(()) = kubelet.node_uid.changed() => kubelet.sync_mirrors(),
         }
+        kubelet.retry_resizes();
     }
 }
 
@@ -202,9 +206,19 @@ impl Kubelet {
     }
 
     fn start(&mut self, pod: Arc<Value>) {
-        if object::is_deleting(&pod) || Pod(&pod).is_finished() || self.admit(&pod, is_static(&pod))
+        let allocated = resize::as_allocated(&pod).map_or_else(|| pod.clone(), Arc::new);
+        if object::is_deleting(&pod)
+            || Pod(&pod).is_finished()
+            || self.admit(&allocated, is_static(&pod))
         {
-            self.spawn(pod.clone(), false);
+            let resize = (!Arc::ptr_eq(&allocated, &pod)).then(|| resize::Pending {
+                pod: pod.clone(),
+                is_reported: false,
+            });
+            self.spawn(allocated, false);
+            if let Some(entry) = self.pods.get_mut(object::uid(&pod)) {
+                entry.resize = resize;
+            }
             self.publish(object::uid(&pod));
         }
     }
@@ -221,6 +235,7 @@ impl Kubelet {
             object::uid(&pod).into(),
             Entry {
                 pod,
+                resize: None,
                 status: Value::Null,
                 worker,
                 is_stopped: false,
@@ -361,11 +376,11 @@ impl Kubelet {
         object::remove(&mut pod, "metadata.managedFields");
         let pod = Arc::new(pod);
         let uid = object::uid(&pod);
+        self.update(&pod);
         let Some(entry) = self.pods.get_mut(uid) else {
             return self.start(pod);
         };
-        (entry.pod, entry.is_gone) = (pod.clone(), false);
-        entry.worker.update(pod.clone());
+        entry.is_gone = false;
         if object::is_deleting(&pod) {
             entry.worker.stop(grace_seconds(&pod));
         }

@@ -3,6 +3,7 @@
 //! Sources: `kubelet_pods.go` and `status/generate.go` in `pkg/kubelet` of Kubernetes 1.37.
 
 mod container;
+mod resize;
 
 use kube_api::object;
 use kube_client::Phase;
@@ -10,6 +11,10 @@ use serde_json::{Value, json};
 
 use container::with_reason;
 pub use container::{Container, Problem, Reason, Role, Run, is_recursively_read_only, specs};
+pub use resize::{Applied, message as resize_message};
+
+/// The conditions that a Pod has only while it is being resized.
+pub const RESIZE_CONDITIONS: [&str; 2] = ["PodResizePending", "PodResizeInProgress"];
 
 /// Whether a status is that of a Pod that will never run again.
 pub fn is_terminal(status: &Value) -> bool {
@@ -44,6 +49,10 @@ pub struct PodState {
     pub failure: Option<Problem>,
     /// Whether all of it has been stopped for good.
     pub is_terminated: bool,
+    /// Why the node has no room for its new resources.
+    pub resize_deferral: Option<String>,
+    /// Why its containers couldn't be given the resources that are allocated to them.
+    pub resize_error: Option<String>,
 }
 
 /// Whether a condition holds, its reason and its message.
@@ -75,6 +84,24 @@ impl PodState {
                 && one.exit_code().is_some()
                 && self.sandbox.as_ref().is_some_and(|id| one.ran_in(id))
         })
+    }
+
+    /// Whether a container runs with other resources than are allocated to it.
+    pub fn is_resizing(&self, pod: &Value) -> bool {
+        (self.containers.iter()).any(|one| !one.outdated_resources(pod).is_empty())
+    }
+
+    fn resize_conditions(&self, pod: &Value) -> Vec<(&'static str, Condition)> {
+        let [pending, in_progress] = RESIZE_CONDITIONS;
+        let mut conditions = Vec::new();
+        if let Some(why) = self.resize_deferral.clone().filter(|_| !self.is_terminated) {
+            conditions.push((pending, (true, "Deferred", why)));
+        }
+        if self.is_resizing(pod) {
+            let failed = self.resize_error.clone().map(|why| (true, "Error", why));
+            conditions.push((in_progress, failed.unwrap_or(SATISFIED)));
+        }
+        conditions
     }
 
     fn phase(&self) -> Phase {
@@ -160,13 +187,18 @@ impl PodState {
             }
             value
         };
-        let conditions = self.conditions(pod).map(|(kind, (holds, reason, message))| {
+        let conditions = self
+            .resize_conditions(pod)
+            .into_iter()
+            .chain(self.conditions(pod));
+        let conditions = conditions.map(|(kind, (holds, reason, message))| {
             let status = if holds { "True" } else { "False" };
             let before = object::list(old, "conditions").iter().find(|one| one["type"] == kind && one["status"] == status);
             let since = before.and_then(|one| one["lastTransitionTime"].as_str()).unwrap_or(now);
             let condition = json!({"lastProbeTime": null, "lastTransitionTime": since, "status": status, "type": kind});
             with_generation(with_reason(condition, reason, &message))
         });
+        let conditions = Vec::from_iter(conditions);
         let mut status = with_generation(json!({
             "conditions": conditions, "hostIP": self.host_ip, "hostIPs": [{"ip": self.host_ip}],
             "phase": format!("{:?}", self.phase()), "startTime": old["startTime"].as_str().unwrap_or(now),
@@ -174,6 +206,9 @@ impl PodState {
         if !self.pod_ip.is_empty() {
             status["podIP"] = json!(self.pod_ip);
             status["podIPs"] = json!([{"ip": self.pod_ip}]);
+        }
+        if let Some(resources) = pod["spec"].get("resources") {
+            status["resources"] = resources.clone();
         }
         let initial = self.initial_state(pod);
         for role in [Role::Init, Role::Regular, Role::Ephemeral] {

@@ -7,6 +7,8 @@ use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use crate::state::RESIZE_CONDITIONS;
+
 /// A pending status update.
 pub struct StatusUpdate {
     /// `/api/v1/namespaces/<ns>/pods/<name>`.
@@ -61,6 +63,7 @@ async fn write(client: &Client, update: &StatusUpdate) -> kube_client::Result<()
     let ours = object::list(&update.status, "conditions");
     let mut conditions = object::list(&pod, "status.conditions").to_vec();
     conditions.retain(|theirs| ours.iter().all(|our| our["type"] != theirs["type"]));
+    conditions.retain(|old| !RESIZE_CONDITIONS.contains(&object::text(old, "type")));
     conditions.extend_from_slice(ours);
     let mut patch = json!({"metadata": {"resourceVersion": object::resource_version(&pod)}, "status": update.status});
     patch["status"]["conditions"] = conditions.into();

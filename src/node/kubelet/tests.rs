@@ -5,7 +5,7 @@ mod fake_runtime;
 
 use std::sync::Arc;
 
-use kube_api::object::text;
+use kube_api::object::{list, text};
 use kube_api::resources::PODS;
 use kube_testkit::FakeApi;
 use tempfile::TempDir;
@@ -62,6 +62,45 @@ impl Node {
             path,
         )
         .to_owned()
+    }
+
+    /// Sets the container's memory. Returns its request as allocated, its limit as applied, its
+    /// restarts and the reasons of the resize conditions, a second later.
+    async fn resize(&self, request: &str, limit: &str, policy: &str) -> String {
+        let container = format!(
+            "{{name: c, image: present, resizePolicy: [{{resourceName: memory, restartPolicy: {policy}}}], \
+             resources: {{requests: {{memory: {request}}}, limits: {{memory: {limit}}}}}}}"
+        );
+        let spec = format!("spec: {{containers: [{container}]}}");
+        self.api.patch(&PODS, "pod", &spec);
+        let later = self.api.elapsed().as_secs_f64() + 1.0;
+        let allocated = self.container_at(later, "allocatedResources.memory").await;
+        let applied = self.container_at(later, "resources.limits.memory").await;
+        let status = &self.api.list(&PODS)[0]["status"];
+        let restarts = &status["containerStatuses"][0]["restartCount"];
+        let reasons: String = (list(status, "conditions").iter())
+            .filter(|one| text(one, "type").starts_with("PodResize"))
+            .map(|one| format!(" {}", text(one, "reason")))
+            .collect();
+        format!("{allocated} {applied} {restarts}{reasons}")
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_running_container_is_resized_as_far_as_possible() {
+    let node = Node::start("present", "", &[]);
+    node.api.run_until(1.0).await;
+    // The container uses 8Mi.
+    for (request, limit, policy, expected) in [
+        ("1Mi", "20Mi", "NotRequired", "1Mi 20Mi 0"),
+        ("2Mi", "4Mi", "NotRequired", "2Mi 20Mi 0 Error"),
+        ("2Mi", "10Mi", "NotRequired", "2Mi 10Mi 0"),
+        ("1Pi", "1Pi", "NotRequired", "2Mi 10Mi 0 Deferred"),
+        ("2Mi", "10Mi", "NotRequired", "2Mi 10Mi 0"),
+        ("2Mi", "4Mi", "RestartContainer", "2Mi 4Mi 1"),
+        ("3Mi", "4Mi", "RestartContainer", "3Mi 4Mi 2"),
+    ] {
+        assert_eq!(node.resize(request, limit, policy).await, expected);
     }
 }
 

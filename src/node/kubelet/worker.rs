@@ -4,6 +4,7 @@
 mod disk;
 mod observe;
 mod pull;
+mod resize;
 mod start;
 mod stop;
 mod sync;
@@ -24,7 +25,7 @@ use crate::{
     action::Target,
     context::Context,
     probe::Probes,
-    state::{self, Container, PodState},
+    state::{self, Applied, Container, PodState},
     volumes::{self, Volumes},
 };
 
@@ -53,6 +54,7 @@ pub enum Report {
 /// The sync loop's end of a worker.
 pub struct Handle {
     pod: watch::Sender<Arc<Value>>,
+    deferral: watch::Sender<Option<String>>,
     grace_seconds: watch::Sender<Option<u64>>,
     wake: Arc<Notify>,
 }
@@ -67,6 +69,7 @@ impl Handle {
     ) -> Self {
         let handle = Self {
             pod: watch::Sender::new(pod.clone()),
+            deferral: watch::Sender::new(None),
             grace_seconds: watch::Sender::new(grace_seconds),
             wake: Arc::default(),
         };
@@ -85,6 +88,8 @@ impl Handle {
             },
             status: pod["status"].clone(),
             pods: handle.pod.subscribe(),
+            deferral: handle.deferral.subscribe(),
+            has_resize_begun: false,
             grace_seconds: handle.grace_seconds.subscribe(),
             wake: handle.wake.clone(),
             slots: Vec::new(),
@@ -103,10 +108,15 @@ impl Handle {
         handle
     }
 
-    /// Passes on a new version of the Pod. The echo of its own status doesn't wake the worker.
-    pub fn update(&self, pod: Arc<Value>) {
+    /// Passes on a new version of the Pod, and why it lacks the resources that it asks for. The echo
+    /// of its own status doesn't wake the worker.
+    pub fn update(&self, pod: Arc<Value>, deferral: Option<String>) {
+        let is_deferral_new = self.deferral.send_replace(deferral) != *self.deferral.borrow();
+        let is_deferred = self.deferral.borrow().is_some();
         self.pod.send_if_modified(|old| {
-            let matters = !object::list(&pod, "spec.readinessGates").is_empty()
+            let matters = is_deferral_new
+                || is_deferred && old["metadata"]["generation"] != pod["metadata"]["generation"]
+                || !object::list(&pod, "spec.readinessGates").is_empty()
                 || ["spec", "metadata.labels", "metadata.annotations"]
                     .iter()
                     .any(|path| object::at(old, path) != object::at(&pod, path));
@@ -155,6 +165,10 @@ struct Worker {
     context: Arc<Context>,
     reports: mpsc::UnboundedSender<Report>,
     pods: watch::Receiver<Arc<Value>>,
+    /// Why the node has no room for the Pod's new resources.
+    deferral: watch::Receiver<Option<String>>,
+    /// Whether the end of a resize is still to be recorded.
+    has_resize_begun: bool,
     /// Set once the Pod is to be torn down.
     grace_seconds: watch::Receiver<Option<u64>>,
     wake: Arc<Notify>,
@@ -255,23 +269,39 @@ impl Worker {
         pending.is_none()
     }
 
-    /// Takes over the latest version of the Pod, which may have new images or ephemeral containers.
+    /// Takes over the latest version of the Pod, which may have new images, resources or ephemeral
+    /// containers.
     fn refresh_spec(&mut self) {
-        self.pod = self.pods.borrow_and_update().clone();
+        let new = self.pods.borrow_and_update().clone();
+        let old = std::mem::replace(&mut self.pod, new);
+        self.state.resize_deferral = self.deferral.borrow().clone();
+        self.has_resize_begun |= old["spec"]["resources"] != self.pod["spec"]["resources"];
         for (role, spec) in state::specs(&self.pod) {
             let mut known = self.state.containers.iter();
             let Some(index) = known.position(|one| one.spec["name"] == spec["name"]) else {
-                self.state.containers.push(Container {
+                let mut container = Container {
                     role,
                     spec: spec.clone(),
+                    applied: Applied::new(&old, spec),
                     ..Container::default()
-                });
+                };
+                // An earlier kubelet may have started it.
+                if let Some(resources) = container.reported(&self.status).get("resources") {
+                    container.applied.resources = resources.clone();
+                }
+                self.state.containers.push(container);
                 self.slots.push(Slot::default());
                 continue;
             };
             let (container, slot) = (&mut self.state.containers[index], &mut self.slots[index]);
             if container.spec["image"] != spec["image"] {
                 (slot.restart_delay, slot.pull, slot.retry_at, slot.failures) = Default::default();
+            }
+            let [before, now] = [(&old, &container.spec), (&self.pod, spec)]
+                .map(|(pod, spec)| Applied::new(pod, spec));
+            if !before.differences(&now).is_empty() {
+                (slot.restart_delay, slot.retry_at) = Default::default();
+                self.has_resize_begun = true;
             }
             container.spec.clone_from(spec);
         }

@@ -117,7 +117,7 @@ fn requests(pod: &Value) -> Amounts {
     amounts
 }
 
-fn check(pod: &Value, is_static: bool, others: &[&Value]) -> Result<(), Rejection> {
+pub(super) fn check(pod: &Value, is_static: bool, others: &[&Value]) -> Result<(), Rejection> {
     if !matches!(object::text(pod, "spec.os.name"), "" | "linux") {
         let message = "Failed to admit pod as the OS field doesn't match node OS";
         return Err(("PodOSNotSupported".into(), message.into()));

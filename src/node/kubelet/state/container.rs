@@ -168,6 +168,7 @@ pub struct Container {
     pub ready: bool,
     /// Whether it was stopped in order to be restarted, whatever its exit code.
     pub must_restart: bool,
+    pub applied: super::Applied,
 }
 
 impl Container {
@@ -258,6 +259,14 @@ impl Container {
         if let Some(current) = &self.current {
             let run = &current.status;
             status["containerID"] = format!("{ID_PREFIX}{}", run.id).into();
+            let resources = match self.running() {
+                Some(_) => &self.applied.resources,
+                None => &self.spec["resources"],
+            };
+            status["resources"] = resources.as_object().cloned().unwrap_or_default().into();
+            if let Some(requests) = self.spec["resources"].get("requests") {
+                status["allocatedResources"] = requests.clone();
+            }
             status["restartCount"] = current.attempt.into();
             status["imageID"] = run.image_ref.as_str().into();
             if let Some(image) = &run.image {

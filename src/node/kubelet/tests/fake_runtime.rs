@@ -181,7 +181,18 @@ impl FakeRuntime {
                 ..Default::default()
             }),
             "StopPodSandbox" => state.sandboxes[0].set_state(PodSandboxState::SandboxNotready),
-            "PodSandboxStatus" => {}
+            "PodSandboxStatus" | "UpdateContainerResources" => {}
+            "ContainerStats" => {
+                let memory = v1::MemoryUsage {
+                    working_set_bytes: Some(v1::UInt64Value { value: 8 << 20 }),
+                    ..Default::default()
+                };
+                let stats = Some(v1::ContainerStats {
+                    memory: Some(memory),
+                    ..Default::default()
+                });
+                return Ok(v1::ContainerStatsResponse { stats }.encode_to_vec());
+            }
             "StartContainer" => self.start(state, decode(method::START_CONTAINER, request).id),
             "StopContainer" => {
                 let id = decode(method::STOP_CONTAINER, request).container_id;

@@ -11,7 +11,7 @@ use crate::{
     backoff,
     logs::Log,
     spec::container::Inputs,
-    state::{self, Problem, Reason},
+    state::{self, Applied, Problem, Reason},
 };
 
 /// How long a container shows as Error or Completed before it shows as CrashLoopBackOff.
@@ -139,6 +139,7 @@ impl Worker {
             ..Default::default()
         };
         container.must_restart = false;
+        container.applied = Applied::new(&self.pod, &container.spec);
         let paths = &self.context.paths;
         Log::new(paths, &self.pod, container.name(), attempt, &id.id).create_link();
 

@@ -35,6 +35,7 @@ impl Worker {
         if let Some(sandbox) = self.state.sandbox.clone() {
             self.apply_restart_all_rule(&sandbox).await?;
             self.sync_containers(&sandbox).await?;
+            self.resize().await;
         }
         if !self.state.is_finished(&self.pod) && !self.is_stopping() {
             self.report();
@@ -185,7 +186,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Stops a running container if its image was changed or a probe has failed.
+    /// Stops a running container if its image was changed, a resize demands it, or a probe has failed.
     fn supervise(&mut self, index: usize) {
         let container = &self.state.containers[index];
         let Some(run) = container.running() else {
@@ -200,6 +201,8 @@ impl Worker {
             != Some(&spec::container::hash(&container.spec))
         {
             ("definition changed".to_owned(), true)
+        } else if container.needs_restart_to_resize(&self.pod) {
+            ("resize requires restart".to_owned(), true)
         } else if let Some(kind) = failed {
             let probe = kind.spec(&container.spec);
             grace_seconds = probe["terminationGracePeriodSeconds"]
