@@ -1,6 +1,7 @@
 //! The API server, the controllers and kubectl.
 
 mod apiserver;
+mod autoscaling;
 mod control_plane;
 mod controllers;
 mod flags;

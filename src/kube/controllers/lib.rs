@@ -19,6 +19,7 @@ use tokio::sync::watch;
 
 mod adoption;
 mod aggregation;
+mod autoscaler;
 mod cidr;
 mod cronjob;
 mod custom;
@@ -88,6 +89,11 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         "garbage-collector",
         "generic-garbage-collector",
         garbage_collector::start,
+    ),
+    (
+        "horizontal-pod-autoscaler",
+        "horizontal-pod-autoscaler",
+        autoscaler::start,
     ),
     ("job", "job-controller", job::start),
     ("namespace", "namespace-controller", namespace::start),
@@ -170,6 +176,20 @@ const FLAGS: Table = Table {
             "feature-gates",
             Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
+        (
+            "horizontal-pod-autoscaler-cpu-initialization-period",
+            Kind::Duration,
+        ),
+        (
+            "horizontal-pod-autoscaler-downscale-stabilization",
+            Kind::Duration,
+        ),
+        (
+            "horizontal-pod-autoscaler-initial-readiness-delay",
+            Kind::Duration,
+        ),
+        ("horizontal-pod-autoscaler-sync-period", Kind::Duration),
+        ("horizontal-pod-autoscaler-tolerance", Kind::Value),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
         ("master", Kind::Refused("use --kubeconfig")),
@@ -294,6 +314,7 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 struct Settings {
     /// What `--controllers` lists; empty means all.
     listed: Vec<String>,
+    autoscaler: autoscaler::Settings,
     root_ca: Option<String>,
     node_grace_ms: u64,
     cluster_cidr: Option<cidr::ClusterCidr>,
@@ -323,6 +344,7 @@ impl Settings {
         };
         Ok(Self {
             listed: flags.all("controllers"),
+            autoscaler: autoscaler::Settings::from_flags(flags)?,
             root_ca,
             node_grace_ms,
             cluster_cidr,
