@@ -65,7 +65,7 @@ impl PodInfo {
         text(&self.json, "status.nominatedNodeName")
     }
 
-    /// Whether two versions of a Pod keep the same Pods off their node, spreading aside.
+    /// Whether two versions of a Pod keep the same Pods off their node.
     pub fn is_equivalent(&self, other: &Self) -> bool {
         self.uid() == other.uid()
             && self.labels() == other.labels()

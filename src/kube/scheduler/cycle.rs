@@ -202,7 +202,7 @@ impl Scheduler {
         let mut frees_room = match pod.as_ref().zip(node) {
             Some((pod, node)) => {
                 let old = self.cache.assign(Arc::clone(pod), node);
-                if (old.as_ref()).is_none_or(|old| old.pod.is_deleting != pod.is_deleting) {
+                if old.is_none() {
                     self.queue.wake_after_placement();
                 }
                 old.is_some_and(|old| old.node != node || !old.pod.is_equivalent(pod))

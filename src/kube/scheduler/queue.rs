@@ -15,7 +15,7 @@ pub enum Wake {
     Never,
     /// A change to nodes or volumes, or a Pod that leaves its node.
     OnChange,
-    /// That, or a Pod that gets a node or starts to terminate.
+    /// That, or a Pod that gets a node.
     OnPlacement,
 }
 
