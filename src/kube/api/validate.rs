@@ -46,6 +46,7 @@ mod resources;
 mod scheduling;
 mod security;
 pub(crate) mod service;
+pub(crate) mod service_cidr;
 pub(crate) mod signing;
 pub(crate) mod status;
 pub(crate) mod storage;

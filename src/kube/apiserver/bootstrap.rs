@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use crate::app::{App, encode_for_storage};
 use crate::etcd::{EtcdError, WriteResult};
 
+pub mod addresses;
 mod endpoints;
 pub mod identity;
 
@@ -56,6 +57,13 @@ fn essential_objects(app: &App) -> Vec<(Arc<Resource>, Value)> {
             "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack",
             "ports": [{"name": "https", "protocol": "TCP", "port": 443, "targetPort": app.settings.port}]}}),
     );
+    let mut range = with_server_fields(
+        &resources::SERVICE_CIDRS,
+        json!({"metadata": {"name": "kubernetes"}, "spec": {"cidrs": [app.settings.service_network.trunc().to_string()]}}),
+    );
+    range["status"] = json!({"conditions": [{"type": "Ready", "status": "True", "reason": "",
+        "message": "Kubernetes default Service CIDR is ready", "lastTransitionTime": range["metadata"]["creationTimestamp"]}]});
+    objects.push((Arc::clone(&resources::SERVICE_CIDRS), range));
     objects
 }
 

@@ -347,6 +347,7 @@ async fn populate(app: Arc<App>, flags: Flags) {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     app.bootstrapped.store(true, Ordering::Relaxed);
+    tokio::spawn(bootstrap::addresses::maintain(Arc::clone(&app)));
     tokio::spawn(bootstrap::maintain(Arc::clone(&app)));
     tokio::spawn(async move { bootstrap::identity::publish(&app, &flags).await });
 }

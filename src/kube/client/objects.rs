@@ -19,16 +19,24 @@ fn path(resource: &Resource, namespace: &str, name: &str, sub: &str) -> String {
 impl Client {
     /// Asks the server which kinds it serves. Fails unless every group answers.
     pub async fn discover(&self) -> Result<Registry> {
-        let mut registry = Registry::default();
+        let (registry, mut failures) = self.discover_available().await?;
+        failures.pop().map_or(Ok(registry), |(_, error)| Err(error))
+    }
+
+    /// The kinds of the APIs that answer, and the `GROUP/VERSION` and error of each other one.
+    pub async fn discover_available(&self) -> Result<(Registry, Vec<(String, crate::Error)>)> {
+        let (mut registry, mut failures) = (Registry::default(), Vec::new());
         discovery::read_resource_list(&mut registry, "v1", &self.get_path("/api/v1").await?);
         for group in object::list(&self.get_path("/apis").await?, "groups") {
             for version in object::list(group, "versions") {
                 let version = object::text(version, "groupVersion");
-                let list = self.get_path(&format!("/apis/{version}")).await?;
-                discovery::read_resource_list(&mut registry, version, &list);
+                match self.get_path(&format!("/apis/{version}")).await {
+                    Ok(list) => discovery::read_resource_list(&mut registry, version, &list),
+                    Err(error) => failures.push((version.to_owned(), error)),
+                }
             }
         }
-        Ok(registry)
+        Ok((registry, failures))
     }
 
     /// Reads an object.

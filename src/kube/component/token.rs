@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use x509_parser::prelude::FromDer;
+use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
 /// The issuer of the tokens in Secrets, which have no audience and don't expire.
@@ -26,6 +27,8 @@ pub struct Tokens {
     signer: Option<Arc<(Key, Value)>>,
     /// The key bits of the public keys.
     keys: Vec<Vec<u8>>,
+    /// The public keys as JSON web keys.
+    pub web_keys: Vec<Value>,
     issuers: Vec<String>,
     /// Audiences of the API server itself.
     pub audiences: Vec<String>,
@@ -49,6 +52,25 @@ fn key_id(spki: &[u8]) -> String {
     B64.encode(Sha256::digest(spki))
 }
 
+/// An RSA or P-256 key in the format of RFC 7517.
+fn web_key(spki: &[u8]) -> Option<Value> {
+    let (_, parsed) = SubjectPublicKeyInfo::from_der(spki).ok()?;
+    let unsigned = |number: &[u8]| B64.encode(number.strip_prefix(&[0]).unwrap_or(number));
+    let mut key = match parsed.parsed().ok()? {
+        PublicKey::RSA(key) => {
+            json!({"kty": "RSA", "alg": "RS256", "n": unsigned(key.modulus), "e": unsigned(key.exponent)})
+        }
+        PublicKey::EC(point) if point.data().len() == 65 => {
+            let (x, y) = point.data()[1..].split_at(32);
+            json!({"kty": "EC", "alg": "ES256", "crv": "P-256", "x": B64.encode(x), "y": B64.encode(y)})
+        }
+        _ => return None,
+    };
+    key["use"] = "sig".into();
+    key["kid"] = key_id(spki).into();
+    Some(key)
+}
+
 impl Tokens {
     /// Reads the keys. `verifying` are PEM texts of public or private keys; `signing`
     /// is the PEM text of the private key.
@@ -62,7 +84,7 @@ impl Tokens {
             let key = PrivateKeyDer::from_pem_slice(pem).map_err(|e| e.to_string())?;
             rustls::crypto::ring::sign::any_supported_type(&key).map_err(|e| e.to_string())
         };
-        let mut keys = Vec::new();
+        let (mut keys, mut web_keys) = (Vec::new(), Vec::new());
         for pem in verifying {
             let spki = match SubjectPublicKeyInfoDer::from_pem_slice(pem) {
                 Ok(spki) => spki.to_vec(),
@@ -72,6 +94,7 @@ impl Tokens {
                     .to_vec(),
             };
             keys.push(public_bits(&spki).ok_or("not a public key")?);
+            web_keys.extend(web_key(&spki));
         }
         let signer = match signing {
             None => None,
@@ -81,6 +104,7 @@ impl Tokens {
                 let id = key_id(&spki);
                 if keys.is_empty() {
                     keys.extend(public_bits(&spki));
+                    web_keys.extend(web_key(&spki));
                 }
                 METHODS.into_iter().find_map(|name| {
                     let key = Key::from_pem(Method::from_name(name)?, b"", pem).ok()?;
@@ -96,6 +120,7 @@ impl Tokens {
         Ok(Tokens {
             signer,
             keys,
+            web_keys,
             issuers,
             audiences,
         })

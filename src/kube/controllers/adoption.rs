@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
+use kube_api::resources::{JOBS, REPLICATION_CONTROLLERS, Resource};
 use kube_api::selector::LabelSelector;
 use kube_client::{Informer, Result};
 use serde_json::{Value, json};
@@ -12,6 +13,16 @@ use super::{Shared, owned_by, owner};
 
 /// Keeps a Pod in the API until its Job has counted it.
 pub const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
+
+/// The selector of a workload. That of a ReplicationController is a plain map.
+pub(super) fn selector(kind: &Resource, workload: &Value) -> LabelSelector {
+    let selector = at(workload, "spec.selector");
+    if kind.is(&REPLICATION_CONTROLLERS) {
+        LabelSelector::from_map(selector)
+    } else {
+        LabelSelector::from_object(selector)
+    }
+}
 
 /// Adopts and releases the objects in `all` for `set`, and returns its children. Only objects that
 /// satisfy `eligible` are considered.
@@ -22,7 +33,7 @@ pub(super) async fn claim(
     set: &Value,
     eligible: &(dyn Fn(&Value) -> bool + Sync),
 ) -> Result<Vec<Arc<Value>>> {
-    let selector = LabelSelector::from_object(at(set, "spec.selector"));
+    let selector = selector(&sets.resource, set);
     let mut children = Vec::new();
     for child in all.in_namespace(object::namespace(set)) {
         if !eligible(&child) {
@@ -46,7 +57,7 @@ pub(super) async fn claim(
             let mut owners = list(&child, "metadata.ownerReferences").to_vec();
             owners.push(owner(set, &sets.resource));
             let mut metadata = json!({"ownerReferences": owners});
-            if sets.resource.is(&kube_api::resources::JOBS) {
+            if sets.resource.is(&JOBS) {
                 let others = object::strings(&child, "metadata.finalizers")
                     .filter(|name| *name != JOB_FINALIZER);
                 metadata["finalizers"] = others.chain([JOB_FINALIZER]).collect();

@@ -144,16 +144,34 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
     collect(shared, &store, &object).await
 }
 
+/// What has become of an owner.
+#[derive(Clone, Copy, PartialEq)]
+enum Owner {
+    Present,
+    /// It is being deleted in the foreground.
+    Waiting,
+    Gone,
+}
+
+fn waits_for_dependents(object: &Value) -> bool {
+    object::is_deleting(object) && has_finalizer(object, "foregroundDeletion")
+}
+
 /// Looks in the cache, and then asks the server.
-async fn owner_exists(shared: &Shared, object: &Value, owner: &Value) -> Result<bool> {
+async fn look_up(shared: &Shared, object: &Value, owner: &Value) -> Result<Owner> {
     let Some((resource, key)) = locate(shared, object, owner) else {
         // Assume that an owner of an unknown kind exists.
-        return Ok(true);
+        return Ok(Owner::Present);
     };
     let (name, uid) = (text(owner, "name"), text(owner, "uid"));
     let cached = store_for(shared, &resource.qualified()).and_then(|store| store.get(&key));
-    if cached.is_some_and(|found| object::uid(&found) == uid) {
-        return Ok(true);
+    let classify = |found: &Value| match object::uid(found) == uid {
+        true if waits_for_dependents(found) => Owner::Waiting,
+        true => Owner::Present,
+        false => Owner::Gone,
+    };
+    if let Some(state @ (Owner::Present | Owner::Waiting)) = cached.as_deref().map(classify) {
+        return Ok(state);
     }
     // A 404 without the name can mean that this server doesn't serve the version at the moment.
     let is_final = |status: &Value| {
@@ -165,35 +183,52 @@ async fn owner_exists(shared: &Shared, object: &Value, owner: &Value) -> Result<
         .client
         .get(&resource, object::namespace(object), name);
     match found.await {
-        Ok(found) => Ok(object::uid(&found) == uid),
-        Err(Error::Status { code, status }) if code == 404 && is_final(&status) => Ok(false),
+        Ok(found) => Ok(classify(&found)),
+        Err(Error::Status { code, status }) if code == 404 && is_final(&status) => Ok(Owner::Gone),
         Err(error) => Err(error),
     }
 }
 
-/// Deletes an object if none of its owners exists.
+/// Deletes an object if none of its owners stays; otherwise removes the references to the others.
 async fn collect(shared: &Shared, store: &Informer, object: &Value) -> Result<()> {
     let owners = list(object, "metadata.ownerReferences");
-    if owners.is_empty() {
-        return Ok(());
-    }
-    let mut existing = Vec::new();
+    let (mut present, mut is_awaited) = (Vec::new(), false);
     for owner in owners {
-        if owner_exists(shared, object, owner).await? {
-            existing.push(owner.clone());
+        match look_up(shared, object, owner).await? {
+            Owner::Present => present.push(owner.clone()),
+            Owner::Waiting => is_awaited = true,
+            Owner::Gone => {}
         }
     }
-    if existing.is_empty() {
-        let policy = if has_finalizer(object, "foregroundDeletion") {
-            "Foreground"
-        } else {
-            "Background"
-        };
-        shared.delete(&store.resource, object, policy).await?;
-    } else if existing.len() < owners.len() {
-        set_owners(shared, store, object, existing).await?;
+    if present.len() == owners.len() {
+        return Ok(());
+    } else if !present.is_empty() {
+        return set_owners(shared, store, object, present).await;
     }
-    Ok(())
+    let mut own = Vec::new();
+    if is_awaited {
+        own.extend(
+            stores(shared)
+                .iter()
+                .flat_map(|all| dependents(all, object)),
+        );
+    }
+    if own.iter().any(|dependent| waits_for_dependents(dependent)) {
+        // This may be a cycle, in which everybody would wait forever.
+        let mut unblocked = owners.to_vec();
+        for owner in &mut unblocked {
+            owner["blockOwnerDeletion"] = json!(false);
+        }
+        set_owners(shared, store, object, unblocked).await?;
+    }
+    let policy = if has_finalizer(object, "orphan") {
+        "Orphan"
+    } else if !own.is_empty() || has_finalizer(object, "foregroundDeletion") {
+        "Foreground"
+    } else {
+        "Background"
+    };
+    shared.delete(&store.resource, object, policy).await
 }
 
 /// The result goes into the cache: with its old owner there, an orphan would be collected.
@@ -239,13 +274,16 @@ async fn delete_dependents(
                 .any(|o| text(o, "uid") == uid && flag(o, "blockOwnerDeletion"));
             blocked |= blocks;
             if !object::is_deleting(&dependent) {
-                let kind = &other.resource;
-                shared.delete(kind, &dependent, "Foreground").await?;
+                queue.add(format!(
+                    "{} {}",
+                    other.resource.qualified(),
+                    object::key(&dependent)
+                ));
             }
         }
     }
     if blocked {
-        // A dependent's deletion requeues the owner; this timer is a fallback.
+        // A dependent's deletion requeues the owner, but its release doesn't.
         queue.add_after(item, Duration::from_secs(2));
         return Ok(());
     }

@@ -38,6 +38,7 @@ mod quota;
 mod replicaset;
 mod rollout;
 mod service_account;
+mod service_cidr;
 mod signer;
 mod statefulset;
 mod template;
@@ -125,7 +126,17 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         podgc::start,
     ),
     ("replicaset", "replicaset-controller", replicaset::start),
+    (
+        "replicationcontroller",
+        "replication-controller",
+        replicaset::start_replication,
+    ),
     ("resourcequota", "resourcequota-controller", quota::start),
+    (
+        "service-cidr",
+        "service-cidrs-controller",
+        service_cidr::start,
+    ),
     (
         "serviceaccount",
         "service-account-controller",

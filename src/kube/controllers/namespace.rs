@@ -1,6 +1,7 @@
 //! Deletes the contents of terminating namespaces, then finalizes them.
-//! (`pkg/controller/namespace`, 1.32.)
+//! (`pkg/controller/namespace`, 1.37.)
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use kube_api::resources::{self, Resource};
 use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
-use super::Shared;
+use super::{Shared, views::time_at};
 
 /// How long a deleted namespace keeps its contents (`namespaceDeletionGracePeriod`). Clients rely on
 /// it: `kubectl delete -f` deletes a file's Namespace first, and then expects to find the rest.
@@ -28,122 +29,177 @@ pub fn start(shared: &Arc<Shared>) {
         }
     });
     let again = Arc::clone(&queue);
-    shared.work("namespace", &queue, 2, move |shared, key| {
+    shared.work("namespace", &queue, 4, move |shared, key| {
         let again = Arc::clone(&again);
         async move {
             let (name, uid) = key.split_once('/').unwrap_or_default();
-            if sync(&shared, name, uid).await? {
-                // The remaining objects are terminating; check again later.
-                again.add_after(key, Duration::from_millis(250));
+            if let Some(delay) = sync(&shared, name, uid).await? {
+                again.add_after(key, delay);
             }
             Ok(())
         }
     });
 }
 
-/// Returns whether objects remain.
-async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<bool> {
-    let store = shared.store(&resources::NAMESPACES);
-    let current = match shared.client.get(&store.resource, "", name).await {
-        Ok(current) => current,
-        Err(error) if error.is_not_found() => return Ok(false),
-        Err(error) => return Err(error),
+/// What keeps a namespace from going.
+#[derive(Default)]
+struct Obstacles {
+    /// `GROUP/VERSION: ERROR` for each API whose kinds are unknown.
+    undiscovered: Vec<String>,
+    errors: Vec<String>,
+    /// The number of objects, by `PLURAL.GROUP`.
+    objects: BTreeMap<String, usize>,
+    /// The number of objects, by finalizer.
+    finalizers: BTreeMap<String, usize>,
+}
+
+/// Returns when to look again, if something remains.
+async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<Option<Duration>> {
+    let kind = &resources::NAMESPACES;
+    let mut namespace = match shared.client.get(kind, "", name).await {
+        Ok(current) if object::uid(&current) == uid => current,
+        Err(error) if !error.is_not_found() => return Err(error),
+        _ => return Ok(None),
     };
-    if object::uid(&current) != uid {
-        return Ok(false);
+    let (kinds, undiscovered) = shared.client.discover_available().await?;
+    let mut obstacles = Obstacles::default();
+    for (version, _) in undiscovered {
+        let problem = format!("{version}: stale GroupVersion discovery: {version}");
+        obstacles.undiscovered.push(problem);
     }
-    let (mut left, mut stuck): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-    let kinds = shared.client.discover().await?.preferred();
-    for resource in kinds
+    // Pods go first, so that none runs without its NetworkPolicies. Kubernetes doesn't count them.
+    let has_pods = !delete_all(shared, &resources::PODS, name).await?.is_empty();
+    let is_content = |kind: &&Arc<Resource>| kind.namespaced && kind.supports("deletecollection");
+    for kind in kinds
+        .preferred()
         .iter()
-        .filter(|kind| kind.namespaced && kind.supports("deletecollection"))
+        .filter(is_content)
+        .filter(|_| !has_pods)
     {
-        let items = shared.client.list(resource, name, "").await?;
-        if list(&items, "items").is_empty() {
-            continue;
-        }
-        shared.client.delete_all(resource, name).await?;
-        let items = shared.client.list(resource, name, "").await?;
-        let remaining = list(&items, "items");
-        if remaining.is_empty() {
-            continue;
-        }
-        let Resource { plural, group, .. } = &**resource;
-        let count = remaining.len();
-        left.push(format!("{plural}.{group} has {count} resource instances"));
-        for item in remaining {
-            stuck.extend(object::strings(item, "metadata.finalizers").map(String::from));
+        match delete_all(shared, kind, name).await {
+            Ok(remaining) => obstacles.count(kind, &remaining),
+            Err(error) => obstacles.errors.push(error.to_string()),
         }
     }
-    if !left.is_empty() {
-        report_remaining(shared, current, &left, &stuck).await?;
-        return Ok(true);
+    let conditions = obstacles.conditions();
+    let is_blocked = has_pods || conditions.iter().any(|one| one["status"] == "True");
+    let before = namespace["status"].clone();
+    for mut condition in conditions {
+        let old = object::condition(&namespace, text(&condition, "type"));
+        if old.is_none_or(|old| old["message"] != condition["message"]) {
+            condition["lastTransitionTime"] = shared.clock.rfc3339().into();
+            object::set_condition(&mut namespace, condition);
+        }
     }
-    let mut done = current;
-    let finalizers: Vec<Value> = list(&done, "spec.finalizers")
-        .iter()
-        .filter(|f| *f != "kubernetes")
-        .cloned()
-        .collect();
-    set(&mut done, "spec.finalizers", json!(finalizers));
-    let finalized = shared.client.update(&store.resource, &done, "finalize");
-    match finalized.await {
+    if namespace["status"] != before {
+        namespace = shared.client.update(kind, &namespace, "status").await?;
+    }
+    if is_blocked {
+        let deleted = time_at(&namespace, "metadata.deletionTimestamp").unwrap_or(0);
+        let age_s = (shared.clock.now() - deleted).clamp(5, 100).unsigned_abs();
+        return Ok(Some(Duration::from_millis(50 * age_s)));
+    }
+    let mut finalizers = list(&namespace, "spec.finalizers").to_vec();
+    finalizers.retain(|finalizer| finalizer != "kubernetes");
+    set(&mut namespace, "spec.finalizers", json!(finalizers));
+    match shared.client.update(kind, &namespace, "finalize").await {
         Err(error) if !error.is_not_found() => Err(error),
-        _ => Ok(false),
+        _ => Ok(None),
     }
 }
 
-/// Records in the status what is blocking the deletion.
-async fn report_remaining(
-    shared: &Shared,
-    mut namespace: Value,
-    left: &[String],
-    stuck: &[String],
-) -> Result<()> {
-    let store = shared.store(&resources::NAMESPACES);
-    let time = shared.clock.rfc3339();
-    let mut wanted = vec![(
-        "NamespaceContentRemaining",
-        "SomeResourcesRemain",
-        format!("Some resources are remaining: {}", left.join(", ")),
-    )];
-    if !stuck.is_empty() {
-        let mut counts: std::collections::BTreeMap<&str, usize> = std::collections::BTreeMap::new();
-        for finalizer in stuck {
-            *counts.entry(finalizer).or_default() += 1;
+/// Deletes a namespace's objects of one kind, and returns those that are still there.
+async fn delete_all(shared: &Shared, kind: &Resource, namespace: &str) -> Result<Vec<Value>> {
+    let mut found = shared.client.list(kind, namespace, "").await?;
+    if !list(&found, "items").iter().all(object::is_deleting) {
+        shared.client.delete_all(kind, namespace).await?;
+        found = shared.client.list(kind, namespace, "").await?;
+    }
+    Ok(list(&found, "items").to_vec())
+}
+
+impl Obstacles {
+    fn count(&mut self, kind: &Resource, remaining: &[Value]) {
+        for object in remaining {
+            let name = format!("{}.{}", kind.plural, kind.group);
+            *self.objects.entry(name).or_default() += 1;
+            for finalizer in object::strings(object, "metadata.finalizers") {
+                *self.finalizers.entry(finalizer.to_owned()).or_default() += 1;
+            }
         }
-        let parts: Vec<String> = counts
-            .iter()
-            .map(|(f, n)| format!("{f} in {n} resource instances"))
-            .collect();
-        wanted.push((
-            "NamespaceFinalizersRemaining",
-            "SomeFinalizersRemain",
-            format!(
-                "Some content in the namespace has finalizers remaining: {}",
-                parts.join(", ")
+    }
+
+    /// The five conditions of a terminating namespace, without their times.
+    fn conditions(&self) -> [Value; 5] {
+        let condition = |kind: &str, fine: [&str; 2], problem: [&str; 2], details: &[String]| {
+            let (status, reason, message) = match details {
+                [] => ("False", fine[0], fine[1].to_owned()),
+                _ => (
+                    "True",
+                    problem[0],
+                    format!("{}: {}", problem[1], details.join(", ")),
+                ),
+            };
+            json!({"type": kind, "status": status, "reason": reason, "message": message})
+        };
+        let counted = |counts: &BTreeMap<String, usize>, word: &str| {
+            let line = |(name, count)| format!("{name} {word} {count} resource instances");
+            Vec::from_iter(counts.iter().map(line))
+        };
+        let discovery = format!(
+            "Discovery failed for some groups, {} failing: unable to retrieve the complete list of server APIs",
+            self.undiscovered.len()
+        );
+        let deletion = format!(
+            "Failed to delete all resource types, {} remaining",
+            self.errors.len()
+        );
+        [
+            condition(
+                "NamespaceDeletionDiscoveryFailure",
+                [
+                    "ResourcesDiscovered",
+                    "All resources successfully discovered",
+                ],
+                ["DiscoveryFailed", &discovery],
+                &self.undiscovered,
             ),
-        ));
+            condition(
+                "NamespaceDeletionGroupVersionParsingFailure",
+                [
+                    "ParsedGroupVersions",
+                    "All legacy kube types successfully parsed",
+                ],
+                ["", ""],
+                &[],
+            ),
+            condition(
+                "NamespaceDeletionContentFailure",
+                [
+                    "ContentDeleted",
+                    "All content successfully deleted, may be waiting on finalization",
+                ],
+                ["ContentDeletionFailed", &deletion],
+                &self.errors,
+            ),
+            condition(
+                "NamespaceContentRemaining",
+                ["ContentRemoved", "All content successfully removed"],
+                ["SomeResourcesRemain", "Some resources are remaining"],
+                &counted(&self.objects, "has"),
+            ),
+            condition(
+                "NamespaceFinalizersRemaining",
+                [
+                    "ContentHasNoFinalizers",
+                    "All content-preserving finalizers finished",
+                ],
+                [
+                    "SomeFinalizersRemain",
+                    "Some content in the namespace has finalizers remaining",
+                ],
+                &counted(&self.finalizers, "in"),
+            ),
+        ]
     }
-    let mut changed = false;
-    let mut all = list(&namespace, "status.conditions").to_vec();
-    for (kind, reason, message) in wanted {
-        let same = all
-            .iter()
-            .any(|c| text(c, "type") == kind && text(c, "message") == message);
-        if same {
-            continue;
-        }
-        all.retain(|c| text(c, "type") != kind);
-        all.push(json!({"type": kind, "status": "True", "reason": reason, "message": message, "lastTransitionTime": time}));
-        changed = true;
-    }
-    if changed {
-        set(&mut namespace, "status.conditions", json!(all));
-        shared
-            .client
-            .update(&store.resource, &namespace, "status")
-            .await?;
-    }
-    Ok(())
 }

@@ -1,11 +1,11 @@
-//! The ReplicaSet controller: maintains the desired number of Pods. (`pkg/controller/replicaset`,
-//! 1.32.)
+//! The controllers of ReplicaSets and ReplicationControllers, which differ only in their selectors:
+//! they maintain the desired number of Pods. (`pkg/controller/replicaset`, 1.32.)
 
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use kube_api::object::{self, at, text};
-use kube_api::resources::{PODS, REPLICA_SETS};
+use kube_api::resources::{PODS, REPLICA_SETS, REPLICATION_CONTROLLERS};
 use kube_api::selector::LabelSelector;
 use kube_client::{Error, Phase, Pod, Result};
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use super::views::{ReplicaSet, min_ready_s};
 use super::workload::{self, BURST, Workload, count, set_counts};
 use super::{Shared, template};
 
-/// Starts the controller.
+/// Starts the controller of ReplicaSets.
 pub fn start(shared: &Arc<Shared>) {
     workload::start(
         shared,
@@ -23,6 +23,12 @@ pub fn start(shared: &Arc<Shared>) {
         &[&PODS],
         |set| Box::pin(sync(set)),
     );
+}
+
+/// Starts the controller of ReplicationControllers.
+pub fn start_replication(shared: &Arc<Shared>) {
+    let (name, kind) = ("replication-controller", &REPLICATION_CONTROLLERS);
+    workload::start(shared, name, kind, &[&PODS], |set| Box::pin(sync(set)));
 }
 
 async fn sync(set: &mut Workload) -> Result<()> {
@@ -53,11 +59,7 @@ async fn scale(set: &Workload, pods: &[Arc<Value>]) -> Result<()> {
 /// Creates Pods in batches that double, so that a template or a quota that refuses them all
 /// costs one request.
 async fn create(set: &Workload, count: usize) -> Result<()> {
-    let pod = template::pod(
-        ReplicaSet(&set.object).template(),
-        &set.object,
-        &REPLICA_SETS,
-    );
+    let pod = template::pod(ReplicaSet(&set.object).template(), &set.object, set.kind());
     let mut created = 0;
     while created < count {
         let size = (created + 1).min(count - created);

@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use kube_api::object::{self, at, text};
 use kube_api::resources::{PODS, Resource};
-use kube_api::selector::LabelSelector;
 use kube_client::{Error, Informer, Pod, Queue, Recorder, Result};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -120,8 +119,9 @@ fn wake_owners(queue: &Queue, owners: &Informer, child: &Value) {
         return;
     }
     for owner in owners.in_namespace(namespace) {
-        let (selector, labels) = (at(&owner, "spec.selector"), at(child, "metadata.labels"));
-        if !selector.is_null() && LabelSelector::from_object(selector).matches(labels) {
+        if !at(&owner, "spec.selector").is_null()
+            && adoption::selector(&owners.resource, &owner).matches(at(child, "metadata.labels"))
+        {
             queue.add(object::key(&owner));
         }
     }

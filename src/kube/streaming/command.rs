@@ -1,4 +1,5 @@
-//! The server's side of exec and attach: versions 4 and 5 of `channel.k8s.io`.
+//! The server's side of exec and attach: versions 4 and 5 of `channel.k8s.io`, and over WebSocket
+//! also version 1 and the variants in base64.
 
 use std::time::Duration;
 
@@ -8,10 +9,18 @@ use net::http::{Body, Incoming};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::link::{Framing, Link, QUEUE_LENGTH, Reader, Writer, spawn};
+use crate::link::{Encoding, Framing, Link, QUEUE_LENGTH, Reader, Writer, spawn};
 use crate::{spdy, upgrade};
 
-const PROTOCOLS: [&str; 2] = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
+/// SPDY has only the first two.
+const PROTOCOLS: [upgrade::Protocol; 6] = [
+    ("v5.channel.k8s.io", Encoding::Binary),
+    ("v4.channel.k8s.io", Encoding::Binary),
+    ("v4.base64.channel.k8s.io", Encoding::Base64Channel),
+    ("channel.k8s.io", Encoding::Binary),
+    ("base64.channel.k8s.io", Encoding::Base64Channel),
+    ("", Encoding::Binary),
+];
 const STREAM_CREATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) const STDIN: u8 = 0;
@@ -72,12 +81,12 @@ pub type Outcome = Result<i32, String>;
 /// Upgrades the connection, calls `run` and sends its outcome. If the client disconnects first,
 /// the future is dropped.
 pub fn serve(
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
     options: Options,
     run: Box<dyn FnOnce(Streams) -> BoxFuture<'static, Outcome> + Send>,
 ) -> Response<Body> {
     let is_websocket = upgrade::is_websocket(&request);
-    let session = move |link| async move {
+    let session = move |link, protocol: &'static str| async move {
         let opened = if is_websocket {
             Some(open_channels(link, options).await)
         } else {
@@ -96,13 +105,23 @@ pub fn serve(
         for output in outputs.into_iter().flatten() {
             output.close().await;
         }
-        result.send(status(outcome).to_string().as_bytes()).await;
+        let status = status(outcome);
+        if protocol.starts_with('v') {
+            result.send(status.to_string().as_bytes()).await;
+        } else if let Some(message) = status["message"].as_str() {
+            // Version 1 reports only failures, as text.
+            result.send(message.as_bytes()).await;
+        }
         result.close().await;
     };
     upgrade::accept(
-        request,
-        &PROTOCOLS,
-        Box::new(|link| Box::pin(session(link))),
+        &mut request,
+        if is_websocket {
+            &PROTOCOLS[..]
+        } else {
+            &PROTOCOLS[..2]
+        },
+        Box::new(|link, protocol| Box::pin(session(link, protocol))),
     )
 }
 

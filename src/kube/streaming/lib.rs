@@ -10,8 +10,9 @@ pub mod client;
 pub mod command;
 mod link;
 pub mod port_forward;
+pub mod reader;
 pub mod spdy;
 mod upgrade;
 
 pub use link::{Link, Reader, Role, Writer, copy_and_shut_down};
-pub use upgrade::refuse;
+pub use upgrade::{is_websocket, refuse};

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures_util::{SinkExt as _, StreamExt as _};
 use net::BoxFuture;
@@ -21,6 +23,43 @@ const LINGER: Duration = Duration::from_secs(30);
 
 /// Incoming data. It ends when the peer closes the stream or the connection.
 pub type Reader = mpsc::Receiver<Bytes>;
+
+/// How data travels in the messages of a WebSocket.
+#[derive(Clone, Copy)]
+pub(crate) enum Encoding {
+    Binary,
+    Text,
+    Base64,
+    /// The channel's number as a digit, and the rest in base64.
+    Base64Channel,
+}
+
+impl Encoding {
+    fn encode(self, data: Bytes) -> Message {
+        match (self, &data[..]) {
+            (Self::Binary, _) => Message::Binary(data),
+            (Self::Text, text) => Message::text(String::from_utf8_lossy(text).into_owned()),
+            (Self::Base64Channel, [channel, rest @ ..]) => {
+                Message::text(format!("{channel}{}", STANDARD.encode(rest)))
+            }
+            (_, data) => Message::text(STANDARD.encode(data)),
+        }
+    }
+
+    /// `None` for control messages and those that aren't valid.
+    fn decode(self, message: Message) -> Option<Bytes> {
+        let data = (message.is_binary() || message.is_text()).then(|| message.into_data())?;
+        let Self::Base64Channel = self else {
+            return Some(data);
+        };
+        let (digit, rest) = data.split_first()?;
+        Some(
+            [vec![digit.checked_sub(b'0')?], STANDARD.decode(rest).ok()?]
+                .concat()
+                .into(),
+        )
+    }
+}
 
 /// A connection. It is closed once all senders are dropped and their data is written.
 pub struct Link {
@@ -58,6 +97,15 @@ impl Link {
 
     /// The binary messages of a WebSocket whose handshake is complete.
     pub fn websocket(stream: net::Stream, role: Role) -> BoxFuture<'static, Link> {
+        Link::encoded(stream, role, Encoding::Binary)
+    }
+
+    /// The decoded messages of a WebSocket whose handshake is complete.
+    pub(crate) fn encoded(
+        stream: net::Stream,
+        role: Role,
+        encoding: Encoding,
+    ) -> BoxFuture<'static, Link> {
         Box::pin(async move {
             let (link, received, mut to_send) = Link::new();
             let (mut sink, mut source) = WebSocketStream::from_raw_socket(stream, role, None)
@@ -65,14 +113,14 @@ impl Link {
                 .split();
             let read = async move {
                 while let Some(Ok(message)) = source.next().await {
-                    if let Message::Binary(data) = message {
+                    if let Some(data) = encoding.decode(message) {
                         let _ = received.send(data).await;
                     }
                 }
             };
             let write = async move {
                 while let Some(data) = to_send.recv().await {
-                    if sink.send(Message::Binary(data)).await.is_err() {
+                    if sink.send(encoding.encode(data)).await.is_err() {
                         return;
                     }
                 }
@@ -182,4 +230,19 @@ pub(crate) fn spdy_frame(kind: u32, flags: u8, payload: &[u8]) -> Bytes {
     [&kind.to_be_bytes()[..], &[flags], &length[1..], payload]
         .concat()
         .into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn base64_channels_have_their_number_as_a_digit() {
+        let (data, encoding) = (Bytes::from_static(b"\x01hi"), Encoding::Base64Channel);
+        assert_eq!(encoding.encode(data.clone()), Message::text("1aGk="));
+        assert_eq!(encoding.decode(Message::text("1aGk=")), Some(data));
+        for invalid in ["", " aGk=", "1*"] {
+            assert_eq!(encoding.decode(Message::text(invalid)), None);
+        }
+    }
 }

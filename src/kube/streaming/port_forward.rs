@@ -9,7 +9,7 @@ use http::{Request, Response};
 use net::BoxFuture;
 use net::http::{Body, Incoming};
 
-use crate::link::{Link, Writer, copy_and_shut_down, spawn};
+use crate::link::{Encoding, Link, Writer, copy_and_shut_down, spawn};
 use crate::{spdy, upgrade};
 
 /// How long the Pod may keep sending after the client has finished, as in containerd.
@@ -21,7 +21,7 @@ pub type Connecting = BoxFuture<'static, Result<net::Stream, String>>;
 
 /// Upgrades the connection, and forwards until the client disconnects.
 pub fn serve(
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
     connect: Box<dyn Fn(u16) -> Connecting + Send>,
 ) -> Response<Body> {
     let protocol = if upgrade::is_websocket(&request) {
@@ -30,9 +30,9 @@ pub fn serve(
         "portforward.k8s.io"
     };
     upgrade::accept(
-        request,
-        &[protocol],
-        Box::new(|link| Box::pin(pair_streams(link, connect))),
+        &mut request,
+        &[(protocol, Encoding::Binary)],
+        Box::new(|link, _| Box::pin(pair_streams(link, connect))),
     )
 }
 

@@ -369,3 +369,58 @@ fn jobs_run_on_a_kubelet_and_deleted_pods_never_get_stuck() {
         ],
     );
 }
+
+#[test]
+fn service_ranges_cycles_of_owners_and_namespaces_are_deleted_in_order() {
+    let text = on_cluster(
+        "control_planes = 1\nworkers = 0",
+        r#"
+        kubectl create namespace doomed; kubectl -n doomed create configmap kept
+        until_ok "kubectl -n doomed run held --image=nginx --overrides='{\"metadata\": {\"finalizers\": [\"example.com/held\"]}}'"
+        kubectl delete namespace doomed --wait=false
+
+        range() { echo "{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: more}, spec: {cidrs: [$1]}}" | sed '1i ---' | kubectl apply -f -; }
+        service() { kubectl create service clusterip "$@" --tcp=80; }
+        ready() { kubectl get servicecidr more -o jsonpath='{.status.conditions[0].status}'; }
+        echo "== ranges"
+        service early --clusterip=10.50.0.9; range 10.50.0.1/24; range 10.50.0.0/24; range 10.51.0.0/24
+        until_ok '[ "$(ready)" = True ]'
+        service inside --clusterip=10.50.0.9
+        until_ok 'kubectl get ipaddress 10.50.0.9'
+        kubectl get servicecidrs,ipaddresses | tr -s ' '
+        kubectl delete servicecidr more --wait=false
+        until_ok '[ "$(ready)" = False ]'
+        service late --clusterip=10.50.0.10
+        kubectl delete service inside
+        until_ok 'kubectl get servicecidr more 2>&1 | grep NotFound'
+
+        for name in a b c; do kubectl create configmap $name; done
+        own() {
+          kubectl patch configmap $2 -p "metadata: {ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: $1,
+            uid: $(kubectl get configmap $1 -o jsonpath={.metadata.uid}), blockOwnerDeletion: true}]}"
+        }
+        own a b; own b c; own c a
+        kubectl delete configmap a --cascade=foreground --wait=false
+        until_ok '[ "$(kubectl get configmaps a b c 2>&1 | grep -c NotFound)" = 3 ]'
+
+        until_ok 'kubectl get namespace doomed -o yaml | grep NamespaceDeletionContentFailure'
+        echo "== namespace"; kubectl -n doomed get configmap kept -o name
+        kubectl -n doomed patch pod held -p 'metadata: {finalizers: null}'
+        until_ok 'kubectl get namespace doomed 2>&1 | grep NotFound'
+        "#,
+    );
+    has(
+        &text,
+        "ranges",
+        &[
+            "failed to allocate IP 10.50.0.9",
+            "must not have bits set beyond the prefix length",
+            "spec.cidrs[0]: Invalid value: \"10.51.0.0/24\": field is immutable",
+            "/kubernetes 10.96.0.0/12",
+            "/10.96.0.1 services/default/kubernetes",
+            "/10.50.0.9 services/default/inside",
+            "failed to allocate IP 10.50.0.10",
+        ],
+    );
+    has(&text, "namespace", &["configmap/kept"]);
+}

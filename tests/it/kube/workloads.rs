@@ -1,5 +1,5 @@
-//! Jobs, CronJobs, StatefulSets, DaemonSets, endpoints and volumes, compared with
-//! kube-controller-manager.
+//! Jobs, CronJobs, StatefulSets, DaemonSets, ReplicationControllers, endpoints and volumes,
+//! compared with kube-controller-manager.
 //!
 //! Each scenario in `workloads.rows` is a test of that name; list a new one in `scenarios!` below.
 //! It has a namespace, and an object in it named `w`. Volumes have
@@ -41,7 +41,7 @@ const QUIET: Duration = Duration::from_secs(5);
 /// Early enough for every back-off to have expired.
 const LONG_AGO: &str = "2020-01-01T00:00:00Z";
 const WORKLOAD_CONTROLLERS: &str = "--controllers=job,cronjob,statefulset,daemonset,ttl-after-finished,\
-    garbagecollector,pvc-protection,endpoint,endpointslice,endpointslicemirroring";
+    garbagecollector,pvc-protection,replicationcontroller,endpoint,endpointslice,endpointslicemirroring";
 const VOLUME_CONTROLLERS: &str = "--controllers=persistentvolume-binder,ephemeral-volume,\
     pv-protection,pvc-protection,garbagecollector";
 const TEMPLATE: &str = "metadata: {labels: {app: w}}, \
@@ -148,7 +148,7 @@ impl<'a> Scenario<'a> {
         let mut spec = json!({"template": yaml(TEMPLATE)});
         if kind.ends_with("jobs") {
             spec["template"]["spec"]["restartPolicy"] = json!("Never");
-        } else {
+        } else if kind != "replicationcontrollers" {
             spec["selector"] = yaml("matchLabels: {app: w}");
         }
         if kind == "cronjobs" {
@@ -562,6 +562,7 @@ scenarios! {
     headless
     missing_port
     mirroring
+    replication
 }
 
 #[test]

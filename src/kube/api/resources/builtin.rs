@@ -306,6 +306,11 @@ kinds! {
         .table(rows::ingress, &[
             string("Class"), string("Hosts"), string("Address"), string("Ports"), AGE,
         ]);
+    IP_ADDRESSES = from_type::<api::networking::v1::IPAddress>()
+        .short_names(&["ip"])
+        .name_format(validate::service_cidr::address_name)
+        .rules(validate::service_cidr::address)
+        .table(rows::ip_address, &[string("ParentRef"), AGE]);
     NETWORK_POLICIES = from_type::<api::networking::v1::NetworkPolicy>()
         .short_names(&["netpol"])
         .generation()
@@ -313,6 +318,10 @@ kinds! {
         .rules(validate::network_policy::policy)
         .warning_rules(warnings::network_policy)
         .table(rows::network_policy, &[string("Pod-Selector"), AGE]);
+    SERVICE_CIDRS = from_type::<api::networking::v1::ServiceCIDR>()
+        .subresources(&[STATUS])
+        .rules(validate::service_cidr::range)
+        .table(rows::service_cidr, &[string("CIDRs"), AGE]);
 
     POD_DISRUPTION_BUDGETS = from_type::<api::policy::v1::PodDisruptionBudget>()
         .short_names(&["pdb"])

@@ -374,6 +374,27 @@ pub(crate) fn lease(object: &Value, now: i64) -> Vec<Value> {
     vec![json!(text(object, "spec.holderIdentity")), age(object, now)]
 }
 
+/// The row of a ServiceCIDR.
+pub(crate) fn service_cidr(object: &Value, now: i64) -> Vec<Value> {
+    let blocks = Vec::from_iter(strings(object, "spec.cidrs"));
+    vec![json!(blocks.join(",")), age(object, now)]
+}
+
+/// The row of an IPAddress.
+pub(crate) fn ip_address(object: &Value, now: i64) -> Vec<Value> {
+    let join = |parts: &[&str], separator: &str| {
+        let given = parts.iter().filter(|part| !part.is_empty());
+        Vec::from_iter(given.copied()).join(separator)
+    };
+    let [resource, group, namespace, name] = ["resource", "group", "namespace", "name"]
+        .map(|field| text(at(object, "spec.parentRef"), field));
+    let kind = join(&[resource, group], ".").to_lowercase();
+    vec![
+        json!(join(&[&kind, namespace, name], "/")),
+        age(object, now),
+    ]
+}
+
 pub(crate) fn ingress_class(object: &Value, now: i64) -> Vec<Value> {
     let parameters = match map(object, "spec.parameters") {
         Some(_) => format!(

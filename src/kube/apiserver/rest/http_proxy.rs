@@ -11,8 +11,11 @@ use net::tls::{self, Trust};
 use serde_json::Value;
 
 use super::proxy::{forward, kubelet_address};
-use super::{Body, Context, HandlerResult};
+use super::{Body, Context, HandlerResult, html_links};
 use crate::status::Failure;
+
+/// The largest HTML page that can pass: it is held in memory to rewrite its links.
+const MAX_PAGE_BYTES: usize = 32 << 20;
 
 /// The name in the request's path: `NAME`, `NAME:PORT` or `SCHEME:NAME:PORT`.
 struct Target<'a> {
@@ -147,6 +150,9 @@ pub async fn serve(
     request: &mut Request<Incoming>,
     body: Vec<u8>,
 ) -> HandlerResult {
+    if context.info.verb.is_empty() && request.method() != Method::OPTIONS {
+        return Err(Failure::method_not_allowed());
+    }
     let id = &context.info.name;
     let kind = resource.kind.to_lowercase();
     let target = Target::parse(id)
@@ -178,18 +184,37 @@ pub async fn serve(
     let answer = forward(request, dialer, &url, body).await;
     let answer =
         answer.map_err(|error| unavailable(format!("error trying to reach service: {error}")))?;
-    let mut response = streaming::client::relay(request.extensions_mut(), answer);
+    let relocate = |url: &str| Some(format!("{prefix}{}", same_origin_path(url, &origin)?));
+    let mut response = if is_html(&answer) && request.method() != Method::HEAD {
+        let (mut head, page) = answer.into_parts();
+        let page = net::http::read(page, MAX_PAGE_BYTES).await;
+        let page = page.map_err(|error| unavailable(format!("error reading the page: {error}")))?;
+        head.headers.remove(header::CONTENT_LENGTH);
+        head.headers.remove(header::TRANSFER_ENCODING);
+        let page = match std::str::from_utf8(&page) {
+            Ok(text) => super::body(html_links::rewrite(text, &relocate)),
+            Err(_) => super::body(page),
+        };
+        Response::from_parts(head, page)
+    } else {
+        streaming::client::relay(request.extensions_mut(), answer)
+    };
     let headers = response.headers_mut();
     if let Some(location) = headers.get(header::LOCATION)
-        && let Some(path) = same_origin_path(location.to_str().unwrap_or_default(), &origin)
-        && let Ok(location) = format!("{prefix}{path}").parse()
+        && let Some(location) = relocate(location.to_str().unwrap_or_default())
+        && let Ok(location) = location.parse()
     {
         headers.insert(header::LOCATION, location);
     }
     Ok(response)
 }
 
-/// The path of a redirect that stays on the server at `origin`.
+fn is_html(answer: &Response<Incoming>) -> bool {
+    let media_type = answer.headers().get(header::CONTENT_TYPE);
+    media_type.is_some_and(|value| value.as_bytes().starts_with(b"text/html"))
+}
+
+/// The path of a URL that stays on the server at `origin`.
 fn same_origin_path<'a>(location: &'a str, origin: &str) -> Option<&'a str> {
     let short = origin.trim_end_matches(":80").trim_end_matches(":443");
     [origin, short, ""]

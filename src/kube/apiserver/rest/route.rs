@@ -27,7 +27,8 @@ pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Handle
         }
     });
     if is_stream(&context.info) {
-        return work.await;
+        let response = work.await?;
+        return Ok(upgrade_if_asked(&context.info, request, response));
     }
     let limit = context.app.settings.request_timeout;
     let nanos = context
@@ -49,6 +50,30 @@ pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Handle
             let message = "Timeout: request did not complete within the allotted timeout";
             Err(Failure::new(504, "Timeout", message).with_details(json!({})))
         })
+}
+
+/// Sends a watch or a log through a WebSocket, if the client asks for one.
+fn upgrade_if_asked(
+    info: &RequestInfo,
+    request: &mut Request<Incoming>,
+    response: Response<Body>,
+) -> Response<Body> {
+    if !streaming::is_websocket(request) || response.status() != 200 {
+        response
+    } else if info.verb == "watch" {
+        streaming::reader::watch(request, response.into_body())
+    } else if info.subresource == "log" {
+        streaming::reader::log(request, response.into_body())
+    } else {
+        response
+    }
+}
+
+/// Whether every media type that the client accepts is a table.
+fn accepts_only_tables(request: &Request<Incoming>) -> bool {
+    let accept = request.headers().get(http::header::ACCEPT);
+    let accept = accept.and_then(|value| value.to_str().ok());
+    accept.is_some_and(|types| types.split(',').all(|one| one.contains("as=Table")))
 }
 
 /// The error for an `Accept` header that a resource can't satisfy.
@@ -109,6 +134,7 @@ async fn non_resource_path(context: &Context, request: &Request<Incoming>) -> Ha
         }
         Some("version") => Ok(health::version()),
         Some("openapi") => openapi::openapi(&context.app.kinds.current(), headers, path),
+        Some(".well-known" | "openid") => super::openid::serve(context),
         Some("metrics") => Ok(text_response(200, metrics::metrics(context).await)),
         _ => discovery::discover(context, headers, path).unwrap_or_else(|| unknown_path(context)),
     }
@@ -179,7 +205,8 @@ fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
         return Err(Failure::no_such_path());
     }
     let allowed = match (subresource, info.verb.as_str()) {
-        (Some(found), verb) => found.verbs.contains(&verb),
+        // `OPTIONS` has no verb.
+        (Some(found), verb) => found.name == "proxy" || found.verbs.contains(&verb),
         (None, "watch") if resource.supports("list") && !resource.supports("watch") => {
             return Err(unsupported_verb(resource, "watch"));
         }
@@ -225,6 +252,13 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Handler
             return custom_path_error(info, resource, failure);
         }
         checked => checked?,
+    }
+    if !resource.supports("list") && accepts_only_tables(request) {
+        return Err(Failure::unsupported_media(
+            406,
+            "NotAcceptable",
+            MEDIA_TYPES,
+        ));
     }
     match info.subresource.as_str() {
         "attach" | "exec" | "log" | "portforward" => {

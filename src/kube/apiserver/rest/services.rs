@@ -12,6 +12,7 @@ use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::Context;
+use crate::bootstrap::addresses;
 use crate::status::Failure;
 
 /// Whether an address is in the network, and is neither its first nor its last.
@@ -147,18 +148,22 @@ pub async fn allocate(
     let cache = context.app.synced_cache(&resources::SERVICES).await?;
     let mut others = cache.list("/registry/services/specs/").items;
     others.retain(|other| old.is_null() || object::key(other) != object::key(old));
-    let taken: HashSet<String> = others
+    let mut taken: HashSet<String> = others
         .iter()
         .map(|other| text(other, "spec.clusterIP").to_string())
         .collect();
-    let network = context.app.settings.service_network;
+    taken.extend(addresses::reserved(&context.app).await);
+    let networks = addresses::networks(&context.app).await;
     let refuse = |error: FieldError| Failure::invalid(resource, &name, &[error]);
     match text(service, "spec.clusterIP") {
         "None" => {}
         // An address that has changed is left for validation to refuse.
         given if !given.is_empty() && !text(old, "spec.clusterIP").is_empty() => {}
         "" => {
-            let address = free_address(network, &taken).ok_or_else(|| {
+            let mut free = networks
+                .iter()
+                .filter_map(|network| free_address(*network, &taken));
+            let address = free.next().ok_or_else(|| {
                 Failure::internal("failed to allocate a serviceIP: range is full")
             })?;
             set(service, "spec.clusterIP", json!(address.to_string()));
@@ -166,7 +171,7 @@ pub async fn allocate(
         given => {
             let problem = if given
                 .parse()
-                .is_ok_and(|address| in_network(network, address))
+                .is_ok_and(|address| networks.iter().any(|network| in_network(*network, address)))
             {
                 taken
                     .contains(given)
