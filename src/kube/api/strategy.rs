@@ -72,6 +72,16 @@ pub(crate) fn status_only(new: &mut Value, write: &WriteContext<'_>) {
     }
 }
 
+pub(crate) fn api_service(new: &mut Value, write: &WriteContext<'_>) {
+    status_only(new, write);
+    let is_marked = condition(new, "Available").is_some_and(|found| found["reason"] == "Local");
+    if write.subresource.is_empty() && at(new, "spec.service").is_null() && !is_marked {
+        let available = json!({"type": "Available", "status": "True", "reason": "Local",
+            "message": "Local APIServices are always available", "lastTransitionTime": write.now});
+        object::set_condition(new, available);
+    }
+}
+
 pub(crate) fn deployment(new: &mut Value, write: &WriteContext<'_>) {
     match (write.old, write.subresource) {
         (Some(old), "status") => copy(old, new, "metadata.labels"),

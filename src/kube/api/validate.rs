@@ -11,6 +11,7 @@ use crate::quantity::Quantity;
 
 mod address;
 pub(crate) mod annotation;
+pub(crate) mod api_service;
 pub(crate) mod autoscaler;
 pub(crate) mod budget;
 pub(crate) mod claim;

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use kube_api::resources::Resource;
-use net::tls::ClientConfig;
+use net::tls::{ClientConfig, KeyPair};
 use serde_json::Value;
 
 use crate::audit::Auditor;
@@ -64,12 +64,27 @@ pub struct App {
     pub auditor: Option<Arc<Auditor>>,
     /// The TLS configuration for connections to kubelets.
     pub kubelet_tls: Reloading<ClientConfig>,
+    pub aggregation: Aggregation,
     /// Whether the bootstrap objects are in place.
     pub bootstrapped: AtomicBool,
     /// Held while a cluster IP or node port is chosen and written.
     pub allocation: tokio::sync::Mutex<()>,
     /// Set when the server should close its connections.
     pub stopping: tokio::sync::watch::Sender<bool>,
+}
+
+/// The aggregation layer's settings and state.
+pub struct Aggregation {
+    /// `--proxy-client-cert-file` and its key.
+    pub identity: Reloading<Option<KeyPair>>,
+    /// The headers and prefixes in the `--requestheader-*` flags, in lower case.
+    pub identity_headers: Vec<String>,
+    /// `--enable-aggregator-routing`.
+    pub routes_to_endpoints: bool,
+    /// `--aggregator-reject-forwarding-redirect`.
+    pub rejects_redirects: bool,
+    /// The available APIServices' versions of aggregated discovery, by name.
+    pub discovery: parking_lot::Mutex<std::collections::BTreeMap<String, Arc<Value>>>,
 }
 
 /// The admission plugins' settings and state.

@@ -1,5 +1,5 @@
 //! The objects that every cluster starts with: namespaces, the Service `kubernetes`, RBAC's default
-//! roles, the system priority classes.
+//! roles, the system priority classes, the APIServices of the built-in groups.
 //!
 //! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start hooks of
 //! 1.37. Existing objects are left as they are, except RBAC's and the Service's ports.
@@ -89,6 +89,9 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
             json!({"metadata": {"name": name, "generation": 1},
             "value": value, "description": description}),
         );
+    }
+    for service in crate::api_services::builtin() {
+        add(&resources::API_SERVICES, service);
     }
     for object in crate::authz::policy::all() {
         if let Some(kind) = resources::Registry::builtin().by_kind(

@@ -3,6 +3,8 @@
 #![forbid(unsafe_code)]
 
 mod admission;
+mod aggregator;
+mod api_services;
 mod app;
 mod audit;
 mod authn;

@@ -20,6 +20,7 @@ pub mod delete;
 pub mod discovery;
 pub mod escalation;
 pub mod eviction;
+pub mod extension;
 pub mod health;
 mod html_links;
 pub mod http_proxy;

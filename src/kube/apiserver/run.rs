@@ -18,7 +18,7 @@ use net::http::{Handler, Keepalive, Server, ServerOptions};
 use net::tls::ServerConfig;
 use tokio::net::TcpListener;
 
-use crate::app::{App, Settings};
+use crate::app::{Aggregation, App, Settings};
 use crate::audit::Auditor;
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
@@ -28,7 +28,7 @@ use crate::etcd::Etcd;
 use crate::filters::{self, Peer};
 use crate::kinds::Kinds;
 use crate::reloading::Reloading;
-use crate::{admission, bootstrap, definitions};
+use crate::{admission, aggregator, bootstrap, definitions};
 
 mod certificates;
 mod checks;
@@ -38,6 +38,7 @@ const FLAGS: Table = Table {
     own: &[
         ("admission-control-config-file", Kind::Value),
         ("advertise-address", Kind::Value),
+        ("aggregator-reject-forwarding-redirect", Kind::Switch),
         ("allow-privileged", Kind::Switch),
         ("anonymous-auth", Kind::Switch),
         ("api-audiences", Kind::Value),
@@ -72,6 +73,7 @@ const FLAGS: Table = Table {
         ("default-unreachable-toleration-seconds", Kind::Int),
         ("disable-admission-plugins", Kind::Value),
         ("enable-admission-plugins", Kind::Value),
+        ("enable-aggregator-routing", Kind::Switch),
         ("enable-bootstrap-token-auth", Kind::Switch),
         ("encryption-provider-config", Kind::Value),
         (
@@ -97,14 +99,8 @@ const FLAGS: Table = Table {
         ("kubelet-client-key", Kind::Value),
         ("kubelet-preferred-address-types", Kind::Value),
         ("profiling", Kind::AcceptedSwitch("there is no profiler")),
-        (
-            "proxy-client-cert-file",
-            Kind::Accepted("API aggregation is not implemented"),
-        ),
-        (
-            "proxy-client-key-file",
-            Kind::Accepted("API aggregation is not implemented"),
-        ),
+        ("proxy-client-cert-file", Kind::Value),
+        ("proxy-client-key-file", Kind::Value),
         ("request-timeout", Kind::Duration),
         ("requestheader-allowed-names", Kind::Value),
         ("requestheader-client-ca-file", Kind::Value),
@@ -253,6 +249,24 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
     .map_err(|e| format!("service account keys: {e}"))
 }
 
+fn aggregation(flags: &Flags) -> Result<Aggregation, String> {
+    let lists = [
+        "extra-headers-prefix",
+        "group-headers",
+        "uid-headers",
+        "username-headers",
+    ];
+    let headers = lists.map(|list| flags.all(&format!("requestheader-{list}")));
+    let headers = headers.iter().flatten().filter(|name| !name.is_empty());
+    Ok(Aggregation {
+        identity: certificates::front_proxy(flags)?,
+        identity_headers: headers.map(|name| name.to_lowercase()).collect(),
+        routes_to_endpoints: flags.switch("enable-aggregator-routing", false),
+        rejects_redirects: flags.switch("aggregator-reject-forwarding-redirect", true),
+        discovery: parking_lot::Mutex::default(),
+    })
+}
+
 fn build(flags: &Flags) -> Result<(App, Reloading<ServerConfig>), String> {
     let settings = settings(flags)?;
     let etcd = etcd_client(flags)?;
@@ -275,6 +289,7 @@ fn build(flags: &Flags) -> Result<(App, Reloading<ServerConfig>), String> {
         etcd,
         caches,
         kubelet_tls,
+        aggregation: aggregation(flags)?,
         bootstrapped: false.into(),
         allocation: tokio::sync::Mutex::new(()),
         stopping: tokio::sync::watch::Sender::new(false),
@@ -302,6 +317,7 @@ async fn serve(flags: Flags, mut stop: BoxFuture<'static, ()>) -> Result<(), Str
     })?;
     warm_caches(&app).await;
     definitions::start(&app).await;
+    aggregator::start(&app);
     let interval = Duration::from_millis(flags.duration_ms("etcd-compaction-interval", 300_000));
     tokio::spawn(app.etcd.clone().compact_every(interval));
     // Clients that arrive before the default roles exist would be refused, and back off.
@@ -362,6 +378,7 @@ async fn warm_caches(app: &App) {
         &resources::ROLE_BINDINGS,
         &resources::SERVICE_ACCOUNTS,
         &resources::SERVICES,
+        &resources::API_SERVICES,
         &resources::PODS,
         &resources::NAMESPACES,
         &resources::CUSTOM_RESOURCE_DEFINITIONS,

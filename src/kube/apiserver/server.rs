@@ -8,7 +8,7 @@ use net::http::Incoming;
 use crate::app::App;
 use crate::notes::Notes;
 use crate::request::{Accept, Query, Representation, RequestInfo};
-use crate::rest::{Context, HandlerResult, route};
+use crate::rest::{Context, HandlerResult, extension, route};
 use crate::user::User;
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
@@ -27,6 +27,9 @@ pub async fn respond(
     notes: Arc<Notes>,
     request: &mut Request<Incoming>,
 ) -> HandlerResult {
+    if let Some(service) = extension::find(&app, &info.path) {
+        return Box::pin(extension::serve(&app, &service, &user, &info, request)).await;
+    }
     let headers = request.headers();
     // Discovery forms carry parameters that no object has.
     let special = !info.is_resource;

@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock};
 
 use k8s_openapi::api;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions;
+use k8s_openapi::kube_aggregator::pkg::apis::apiregistration;
 
 use super::builder::from_type;
 use super::{Resource, Subresource, custom};
@@ -183,6 +184,18 @@ kinds! {
             string("Type"), string("Cluster-IP"), string("External-IP"), string("Port(s)"), AGE,
             SELECTOR,
         ]);
+
+    API_SERVICES = from_type::<apiregistration::v1::APIService>()
+        .category("api-extensions")
+        .stored_at("apiregistration.k8s.io/apiservices")
+        .subresources(&[STATUS])
+        .name_format(path_segment)
+        .conditional_updates()
+        .any_finalizers()
+        .strategy(strategy::api_service)
+        .rules(validate::api_service::api_service)
+        .status_rules(validate::api_service::status)
+        .table(rows::api_service, &[string("Service"), string("Available"), AGE]);
 
     CONTROLLER_REVISIONS = from_type::<api::apps::v1::ControllerRevision>()
         .rules(validate::workload::revision)

@@ -370,6 +370,20 @@ pub(crate) fn secret(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
+pub(crate) fn api_service(object: &Value, now: i64) -> Vec<Value> {
+    let service = match &object["spec"]["service"] {
+        Value::Null => "Local".to_owned(),
+        service => format!("{}/{}", text(service, "namespace"), text(service, "name")),
+    };
+    let found = condition(object, "Available");
+    let available = match found.map(|found| (text(found, "status"), text(found, "reason"))) {
+        None => "Unknown".to_owned(),
+        Some((status @ "True", _) | (status, "")) => status.to_owned(),
+        Some((status, reason)) => format!("{status} ({reason})"),
+    };
+    vec![json!(service), json!(available), age(object, now)]
+}
+
 pub(crate) fn lease(object: &Value, now: i64) -> Vec<Value> {
     vec![json!(text(object, "spec.holderIdentity")), age(object, now)]
 }

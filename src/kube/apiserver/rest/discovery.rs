@@ -6,8 +6,10 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::{Body, Context, HandlerResult, json_response};
+use crate::app::App;
 use crate::request::{Accept, MEDIA_TYPES};
 use crate::status::Failure;
+use crate::{aggregator, api_services};
 
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
@@ -21,10 +23,29 @@ fn wants_aggregated(headers: &HeaderMap) -> bool {
     })
 }
 
-fn aggregated_response(registry: &Registry, groups: &[(&str, Vec<&str>)]) -> Response<Body> {
+/// A group in aggregated discovery, with the versions of extension servers as they were last seen.
+fn aggregated_group(app: &App, registry: &Registry, group: &str, versions: &[&str]) -> Value {
+    let mut item = discovery::aggregated_group(registry, group, versions);
+    for (index, version) in versions.iter().enumerate() {
+        if let Some(service) = super::extension::find(app, &format!("/apis/{group}/{version}")) {
+            let known = app.aggregation.discovery.lock();
+            item["versions"][index] = match known.get(kube_api::object::name(&service)) {
+                Some(current) => Value::clone(current),
+                None => api_services::aggregated_version(group, version, None),
+            };
+        }
+    }
+    item
+}
+
+fn aggregated_response(
+    app: &App,
+    registry: &Registry,
+    groups: &[(&str, Vec<&str>)],
+) -> Response<Body> {
     let items: Vec<Value> = groups
         .iter()
-        .map(|(group, versions)| discovery::aggregated_group(registry, group, versions))
+        .map(|(group, versions)| aggregated_group(app, registry, group, versions))
         .collect();
     let document = json!({"kind": "APIGroupDiscoveryList",
         "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items});
@@ -85,13 +106,11 @@ fn root(groups: &[(&str, Vec<&str>)]) -> Value {
 pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<HandlerResult> {
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let registry = context.app.kinds.current();
-    let (core, named): (Vec<_>, Vec<_>) = registry
-        .groups()
-        .into_iter()
-        .partition(|(group, _)| group.is_empty());
+    let (app, remote) = (&context.app, aggregator::remote_services(&context.app));
+    let (core, named) = ([("", vec!["v1"])], api_services::groups(&registry, &remote));
     let document = match (parts.as_slice(), wants_aggregated(headers)) {
-        (["api"], true) => return Some(Ok(aggregated_response(&registry, &core))),
-        (["apis"], true) => return Some(Ok(aggregated_response(&registry, &named))),
+        (["api"], true) => return Some(Ok(aggregated_response(app, &registry, &core))),
+        (["apis"], true) => return Some(Ok(aggregated_response(app, &registry, &named))),
         (["api"], false) => {
             let settings = &context.app.settings;
             let address = format!("{}:{}", settings.advertise, settings.port);

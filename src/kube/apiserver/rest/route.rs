@@ -46,10 +46,13 @@ pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Handle
     };
     tokio::time::timeout(timeout, work)
         .await
-        .unwrap_or_else(|_| {
-            let message = "Timeout: request did not complete within the allotted timeout";
-            Err(Failure::new(504, "Timeout", message).with_details(json!({})))
-        })
+        .unwrap_or_else(|_| Err(timed_out()))
+}
+
+/// The error for a request that took too long.
+pub fn timed_out() -> Failure {
+    let message = "Timeout: request did not complete within the allotted timeout";
+    Failure::new(504, "Timeout", message).with_details(json!({}))
 }
 
 /// Sends a watch or a log through a WebSocket, if the client asks for one.
@@ -85,7 +88,8 @@ pub fn not_acceptable(accept: &str) -> Failure {
     Failure::new(406, "NotAcceptable", message).with_details(json!({}))
 }
 
-fn is_stream(info: &RequestInfo) -> bool {
+/// Whether a request may run for as long as it likes.
+pub fn is_stream(info: &RequestInfo) -> bool {
     info.verb == "watch"
         || matches!(
             info.subresource.as_str(),
@@ -323,7 +327,8 @@ async fn bind(context: &Context, body: &[u8]) -> HandlerResult {
     subresources::bind(&inner, &resources::PODS, body).await
 }
 
-async fn read_body(request: &mut Request<Incoming>) -> Result<Vec<u8>, Failure> {
+/// Reads a request's body, up to the limit.
+pub async fn read_body(request: &mut Request<Incoming>) -> Result<Vec<u8>, Failure> {
     let mut body = Vec::new();
     let broken = |error: net::Error| Failure::bad_request(error.to_string());
     while let Some(chunk) = net::http::chunk(request.body_mut()).await.map_err(broken)? {

@@ -46,6 +46,16 @@ pub(super) fn client(
     })
 }
 
+/// The certificate with which the server speaks to extension servers, if the flags name one.
+pub(super) fn front_proxy(flags: &Flags) -> Result<Reloading<Option<KeyPair>>, String> {
+    // As in Kubernetes, one flag without the other has no effect.
+    let pair = pair(flags, "proxy-client-cert-file", "proxy-client-key-file").unwrap_or(None);
+    let files = pair
+        .iter()
+        .flat_map(|(cert, key)| [cert.clone(), key.clone()]);
+    Reloading::new(files.collect(), move || pair.as_ref().map(read).transpose())
+}
+
 /// The server's own TLS configuration.
 pub(super) fn server(flags: &Flags) -> Result<Reloading<ServerConfig>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?
