@@ -109,7 +109,17 @@ async fn api_resources(cx: &Cx) -> Outcome {
     write_out(&match output {
         "" | "wide" | "name" => resource_table(cx, &all),
         _ => Format::from_flags(cx, false)?.render(cx, &resource_list(&all))?,
-    })
+    })?;
+    let stale = cx.stale_versions.get().into_iter().flatten();
+    let mut problems =
+        Vec::from_iter(stale.map(|one| format!("{one}: stale GroupVersion discovery: {one}")));
+    problems.sort();
+    match problems.join(", ").as_str() {
+        "" => Ok(()),
+        all => fail(format!(
+            "unable to retrieve the complete list of server APIs: {all}"
+        )),
+    }
 }
 
 fn resource_list(all: &[SharedResource]) -> Value {
@@ -182,6 +192,8 @@ async fn api_versions(cx: &Cx) -> Outcome {
         .map(|v| text(v, "groupVersion").to_owned())
         .collect();
     versions.extend(strings(&core, "versions").map(str::to_owned));
+    let stale = cx.stale_versions.get();
+    versions.retain(|version| stale.is_none_or(|stale| !stale.contains(version)));
     versions.sort();
     write_out(&(versions.join("\n") + "\n"))
 }
