@@ -34,6 +34,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "local-path-provisioner" => local_path::run,
         "kernel-features" => network::run_kernel_features,
         "load-balancer" => load_balancer::run,
+        "metrics-server" => metrics_server::run,
         "ip" => network::run_ip,
         "ss" => network::run_ss,
         "nft" => |args| finish(network::run_nft(&words(&args[1..]))),

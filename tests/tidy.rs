@@ -177,6 +177,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "node/kubelet",
         &[
             "base/go",
+            "base/metrics",
             "base/net",
             "kube/api",
             "kube/client",
@@ -246,6 +247,16 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "addons/ingress",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
+    (
+        "addons/metrics_server",
         &[
             "base/go",
             "base/net",

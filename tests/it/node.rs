@@ -6,6 +6,7 @@ mod image_commands;
 mod image_hostile;
 mod image_programs;
 mod kubelet;
+mod metrics;
 mod runtime;
 mod sandbox;
 mod storage;

@@ -154,8 +154,8 @@ impl ClusterPki {
 
     /// The serving certificate of the kubelet on `name`, followed by that of its single-use CA.
     /// Source: `GenerateSelfSignedCertKeyWithFixtures`, `client-go/util/cert/cert.go`, 1.32.
-    pub fn kubelet_server(&self, name: &str, address: Ipv4Addr) -> Result<Pair> {
-        let (now, hosts) = (self.now, [name, &address.to_string()]);
+    pub fn kubelet_server(&self, name: &str) -> Result<Pair> {
+        let (now, hosts) = (self.now, [name]);
         let authority = authority(&format!("{name}-ca@{now}"), now)?;
         let server = subject(&format!("{name}@{now}"), &hosts, &[ServerAuth]);
         let mut pair = self.issue(&authority, server)?;

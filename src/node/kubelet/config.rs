@@ -318,6 +318,31 @@ fn cluster_dns(flags: &Flags, config: &Value) -> Vec<String> {
 }
 
 impl Config {
+    /// The settings that this kubelet implements, as `/configz` shows them.
+    pub fn in_effect(&self) -> Value {
+        let access = &self.access;
+        serde_json::json!({"kubeletconfig": {
+            "authentication": {
+                "anonymous": {"enabled": access.anonymous},
+                "webhook": {"enabled": access.tokens, "cacheTTL": go::duration(access.token_ttl)},
+                "x509": {"clientCAFile": self.client_ca.to_string_lossy()},
+            },
+            "authorization": {
+                "mode": if access.always_allow { "AlwaysAllow" } else { "Webhook" },
+                "webhook": {"cacheAuthorizedTTL": go::duration(access.authorized_ttl)},
+            },
+            "clusterDNS": self.cluster_dns,
+            "clusterDomain": self.cluster_domain,
+            "containerLogMaxFiles": self.rotation.max_files,
+            "containerRuntimeEndpoint": self.runtime_endpoint,
+            "fileCheckFrequency": go::duration(self.file_check),
+            "healthzPort": self.healthz_port,
+            "port": self.port,
+            "resolvConf": self.resolv_conf,
+            "staticPodPath": self.manifests.to_string_lossy(),
+        }})
+    }
+
     /// Reads the flags and the configuration file. `hostname` is the default node name.
     ///
     /// # Errors

@@ -267,7 +267,8 @@ fn os_image() -> String {
         )
 }
 
-fn meminfo_kib() -> u64 {
+/// The node's memory.
+pub fn meminfo_kib() -> u64 {
     let text = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
     text.lines()
         .find_map(|line| line.strip_prefix("MemTotal:"))

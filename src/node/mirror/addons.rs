@@ -3,7 +3,7 @@
 /// One file of an add-on.
 pub struct Manifest {
     /// The add-on's name in `[cluster]`. Every cluster has `kube-proxy` and `coredns`, and only
-    /// students install `tigera-operator` and `local-path-provisioner`.
+    /// students install `tigera-operator`, `local-path-provisioner` and `metrics-server-release`.
     pub addon: &'static str,
     /// Where its project publishes it, without `https://`. `*` stands for the rest of a path
     /// segment, such as a version. Empty if it can't be downloaded.
@@ -111,6 +111,29 @@ pub const MANIFESTS: &[Manifest] = &[
         ],
         text: include_str!("addons/flannel.yaml"),
         ready: "for ip in $NODE_IPS; do ssh $ip test -f /run/flannel/subnet.env || exit; done",
+    },
+    // Metrics. As published, metrics-server rejects the kubelets' self-signed certificates.
+    Manifest {
+        addon: "metrics-server",
+        urls: &[],
+        text: concat!(
+            include_str!("addons/metrics-server.yaml"),
+            "        - --kubelet-insecure-tls\n",
+            include_str!("addons/metrics-api.yaml")
+        ),
+        ready: "kubectl top node >/dev/null",
+    },
+    Manifest {
+        addon: "metrics-server-release",
+        urls: &[
+            "github.com/kubernetes-sigs/metrics-server/releases/latest/download/components.yaml",
+            "github.com/kubernetes-sigs/metrics-server/releases/download/*/components.yaml",
+        ],
+        text: concat!(
+            include_str!("addons/metrics-server.yaml"),
+            include_str!("addons/metrics-api.yaml")
+        ),
+        ready: "",
     },
     // Load balancers
     Manifest {

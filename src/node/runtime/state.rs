@@ -8,7 +8,7 @@ use cri::{Result, Status};
 use net::BoxFuture;
 use parking_lot::{Condvar, Mutex, RwLock};
 use prost::Message as _;
-use sandbox::container::{Container as Task, Launcher, PodNamespaces};
+use sandbox::container::{Container as Task, CpuCounter, Launcher, PodNamespaces};
 use tokio::sync::mpsc;
 
 use crate::cni;
@@ -28,8 +28,8 @@ pub struct Runtime {
     pub images: image::Store,
     /// Shared while an image's tree is in use without a record saying so; exclusive for pruning.
     pub trees: RwLock<()>,
-    /// The time and the CPU time, in nanoseconds, at which each container was last measured.
-    pub cpu_samples: Mutex<BTreeMap<String, (i64, u64)>>,
+    /// The CPU time of each container that has been measured.
+    pub cpu_samples: Mutex<BTreeMap<String, CpuCounter>>,
     subscribers: Mutex<Vec<mpsc::Sender<Vec<u8>>>>,
     locked: Mutex<BTreeSet<String>>,
     unlocked: Condvar,

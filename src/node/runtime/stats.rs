@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use cri::Result;
 use cri::v1::*;
-use sandbox::container::{Processes, Usage};
+use sandbox::container::{CpuCounter, Processes, Usage};
 
 use crate::records::{Container, Pod, has_labels, now_nanos};
 use crate::state::Runtime;
@@ -55,14 +55,12 @@ fn disk_usage(dir: PathBuf) -> (u64, u64) {
 /// Returns the average CPU use since the previous sample, in billionths of a core.
 fn sample_cpu(runtime: &Runtime, container: &Container, usage: &mut Usage) -> u64 {
     let mut samples = runtime.cpu_samples.lock();
-    let sample = samples
+    let counter = samples
         .entry(container.id().to_owned())
-        .or_insert((container.status.started_at, 0));
-    // The time of an exec'd process disappears with it, but clients expect a counter.
-    usage.cpu_nanos = usage.cpu_nanos.max(sample.1);
-    let previous = std::mem::replace(sample, (now_nanos(), usage.cpu_nanos));
-    let elapsed_nanos = sample.0.saturating_sub(previous.0).max(1);
-    ((sample.1 - previous.1) as f64 * 1e9 / elapsed_nanos as f64) as u64
+        .or_insert(CpuCounter::since(container.status.started_at));
+    let nano_cores = counter.sample(now_nanos(), usage.cpu_nanos);
+    usage.cpu_nanos = counter.total_nanos;
+    nano_cores
 }
 
 fn measure(
@@ -105,7 +103,7 @@ fn measure_pod(runtime: &Runtime, processes: &Processes, pod: &Pod) -> PodSandbo
             .cpu_samples
             .lock()
             .get(container.id())
-            .map_or(0, |sample| sample.1);
+            .map_or(0, |counter| counter.total_nanos);
         total.memory_bytes += usage.memory_bytes;
         total.processes += usage.processes;
         let cores = stats

@@ -423,7 +423,7 @@ fn kubelet_files(
     control_plane: bool,
 ) -> Result<Vec<File>, Error> {
     let client = pki.user(&format!("system:node:{name}"), "system:nodes")?;
-    let server = pki.kubelet_server(name, address)?;
+    let server = pki.kubelet_server(name)?;
     let conf = kubeconfig::kubelet(&pki.kubernetes.cert, api, name);
     let register = match control_plane {
         true => {

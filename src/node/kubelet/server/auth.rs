@@ -120,7 +120,8 @@ impl Authorizer {
         };
         // Any one of them is enough.
         let subresources = match request.uri().path().split('/').nth(1) {
-            Some(own @ ("pods" | "healthz")) => vec![own, "proxy"],
+            Some(own @ ("pods" | "healthz" | "configz")) => vec![own, "proxy"],
+            Some(own @ ("metrics" | "stats")) => vec![own],
             _ => vec!["proxy"],
         };
         let what = format!(

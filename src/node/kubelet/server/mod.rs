@@ -1,7 +1,8 @@
-//! The kubelet's HTTP servers: logs and streams for the API server, and `/healthz`.
+//! The kubelet's HTTP servers: logs and streams for the API server, metrics, and `/healthz`.
 
 mod auth;
 mod logs;
+mod stats;
 mod streams;
 
 use std::{net::Ipv4Addr, path::Path, sync::Arc, time::Duration};
@@ -15,6 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::{context::Context, pods::Pods};
 use auth::Authorizer;
+use stats::Meter;
 
 /// A response with a fixed body.
 fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
@@ -23,13 +25,21 @@ fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
     response
 }
 
+fn json(value: &serde_json::Value) -> Response<Body> {
+    let mut response = full(StatusCode::OK, value.to_string());
+    let media_type = http::HeaderValue::from_static("application/json");
+    response.headers_mut().insert("content-type", media_type);
+    response
+}
+
 /// Serves HTTPS on all interfaces and `/healthz` on loopback, forever. If the HTTPS port is in use
 /// or a certificate is unreadable, logs the error and retries.
 pub async fn run(context: Arc<Context>, pods: Pods) {
-    let (config, node) = (&context.config, Arc::new((context.clone(), pods)));
+    let config = &context.config;
+    let node = Arc::new((context.clone(), pods, Meter::new(&context)));
     let handler: Handler = Arc::new(move |request| {
         let node = node.clone();
-        Box::pin(async move { route(request, &node.0, &node.1).await })
+        Box::pin(async move { route(request, &node.0, &node.1, &node.2).await })
     });
     if config.healthz_port != 0 {
         tokio::spawn(health(config.healthz_port));
@@ -159,11 +169,24 @@ impl Query {
     }
 }
 
-async fn route(request: Request<Incoming>, context: &Context, pods: &Pods) -> Response<Body> {
+async fn route(
+    request: Request<Incoming>,
+    context: &Context,
+    pods: &Pods,
+    meter: &Meter,
+) -> Response<Body> {
     let path = request.uri().path().to_owned();
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let (verb, namespace, name, container) = match parts[..] {
         ["healthz"] => return full(StatusCode::OK, "ok"),
+        ["configz"] => return json(&context.config.in_effect()),
+        ["metrics", "resource"] => return full(StatusCode::OK, meter.metrics(context).await),
+        ["stats", "summary"] => {
+            return match meter.summary(context).await {
+                Ok(summary) => json(&summary),
+                Err(error) => full(StatusCode::INTERNAL_SERVER_ERROR, error),
+            };
+        }
         ["pods"] => {
             let list = serde_json::json!({
                 "apiVersion": "v1", "items": pods.list(), "kind": "PodList", "metadata": {},

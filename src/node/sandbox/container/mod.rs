@@ -50,7 +50,7 @@ pub use link::PodLink;
 pub use pod::PodNamespaces;
 pub use spec::{Bind, ContainerSpec, ImageRoot, Propagation};
 pub use tmpfs::{mount_tmpfs, unmount};
-pub use usage::{Processes, Usage};
+pub use usage::{CpuCounter, Processes, Usage};
 
 /// How a container ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -25,6 +25,39 @@ pub struct Usage {
     pub processes: u64,
 }
 
+/// CPU time that only grows, although the time of a process can disappear with it.
+#[derive(Debug, Clone, Copy)]
+pub struct CpuCounter {
+    /// The time used so far.
+    pub total_nanos: u64,
+    measured_nanos: u64,
+    at_unix_nanos: i64,
+}
+
+impl CpuCounter {
+    /// A counter that was zero at that time.
+    pub fn since(at_unix_nanos: i64) -> CpuCounter {
+        CpuCounter {
+            total_nanos: 0,
+            measured_nanos: 0,
+            at_unix_nanos,
+        }
+    }
+
+    /// Takes a new [`Usage::cpu_nanos`], and returns the average use since the previous one, in
+    /// billionths of a core.
+    pub fn sample(&mut self, at_unix_nanos: i64, measured_nanos: u64) -> u64 {
+        let used_nanos = measured_nanos.saturating_sub(self.measured_nanos);
+        let elapsed_nanos = at_unix_nanos.saturating_sub(self.at_unix_nanos).max(1);
+        *self = CpuCounter {
+            total_nanos: self.total_nanos.saturating_add(used_nanos),
+            measured_nanos,
+            at_unix_nanos,
+        };
+        (used_nanos as f64 * 1e9 / elapsed_nanos as f64) as u64
+    }
+}
+
 /// A snapshot of processes: each one's mount namespace and directory in `/proc`.
 pub struct Processes(Vec<(u64, PathBuf)>);
 
@@ -54,12 +87,20 @@ impl Processes {
     /// `None` if the container has exited.
     pub fn usage(&self, container: &Container) -> Option<Usage> {
         let namespace = mount_namespace(Path::new(&format!("/proc/{}", container.pid()?)))?;
-        let members = self.within(namespace);
-        Some(Usage {
-            cpu_nanos: members.iter().filter_map(|dir| cpu_ticks(dir)).sum::<u64>() * TICK_NANOS,
-            memory_bytes: proportional_bytes(&members),
-            processes: members.len() as u64,
-        })
+        Some(measure(&self.within(namespace)))
+    }
+
+    /// What they all use together.
+    pub fn total(self) -> Usage {
+        measure(&Vec::from_iter(self.0.into_iter().map(|process| process.1)))
+    }
+}
+
+fn measure(processes: &[PathBuf]) -> Usage {
+    Usage {
+        cpu_nanos: processes.iter().filter_map(|dir| cpu_nanos(dir)).sum(),
+        memory_bytes: proportional_bytes(processes),
+        processes: processes.len() as u64,
     }
 }
 
@@ -72,11 +113,16 @@ fn read(process: &Path, file: &str) -> String {
     String::from_utf8_lossy(&fs::read(process.join(file)).unwrap_or_default()).into_owned()
 }
 
-fn cpu_ticks(process: &Path) -> Option<u64> {
+/// A process's own time comes from its clock. In ticks, an idle one has none at all, and
+/// metrics-server would leave its Pod out.
+fn cpu_nanos(process: &Path) -> Option<u64> {
+    let pid = nix::unistd::Pid::from_raw(process.file_name()?.to_str()?.parse().ok()?);
+    let own = nix::time::clock_getcpuclockid(pid).ok()?.now().ok()?;
     let stat = read(process, "stat");
-    // Fields 14 to 17 of proc_pid_stat(5); the name is field 2.
-    let fields = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(4);
-    fields.map(|field| field.parse::<u64>().ok()).sum()
+    // Its children's are fields 16 and 17 of proc_pid_stat(5); the name is field 2.
+    let fields = stat.rsplit_once(") ")?.1.split(' ').skip(13).take(2);
+    let ticks: Option<u64> = fields.map(|field| field.parse::<u64>().ok()).sum();
+    Some(Duration::from(own).as_nanos() as u64 + ticks? * TICK_NANOS)
 }
 
 fn proportional_bytes(processes: &[PathBuf]) -> u64 {
