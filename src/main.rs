@@ -18,6 +18,7 @@ static LABS: &str = include_str!(concat!(env!("OUT_DIR"), "/labs.txt"));
 fn entry_point(name: &OsStr) -> Option<EntryPoint> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => |args| packages::run_apt(&words(&args)),
+        "cert-manager" => cert_manager::run,
         "containerd" => |args| finish(runtime::run(&words(&args[1..]))),
         "coredns" | "dig" | "host" | "nslookup" => |args| finish(named(coredns::run, &args)),
         "crictl" => |args| crictl::run(&words(&args[1..])),

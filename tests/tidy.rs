@@ -94,6 +94,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/api", &["base/go", "kube/pki"]),
+    ("kube/kustomize", &["base/go", "kube/api"]),
     ("kube/streaming", &["base/go", "base/net"]),
     (
         "kube/component",
@@ -150,6 +151,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/kustomize",
             "kube/pki",
             "kube/streaming",
         ],
@@ -220,6 +222,10 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/image",
             "node/sandbox",
         ],
+    ),
+    (
+        "addons/cert_manager",
+        &["base/go", "kube/api", "kube/client", "kube/component"],
     ),
     (
         "addons/cni",
@@ -567,7 +573,7 @@ const BANS: &[Ban] = &[
         why: "it knows pages and buckets, not who uses them",
     },
     Ban {
-        crates: &["kube/api", "kube/pki"],
+        crates: &["kube/api", "kube/kustomize", "kube/pki"],
         words: &["std::fs", "fs::read", "fs::write", "std::env", "env::var"],
         why: "it is pure; files and the environment belong to its callers",
     },

@@ -33,9 +33,10 @@ impl Flags {
         self.set.changed(name)
     }
 
-    /// Whether `-f` names any file. `-f ""` names none.
+    /// Whether `-f` names any file, or `-k` a directory. `-f ""` names none.
     pub fn has_files(&self) -> bool {
         self.has("filename") && !self.list("filename").is_empty()
+            || self.has("kustomize") && !self.text("kustomize").is_empty()
     }
 
     /// Whether the flag is the command's own rather than a global one.

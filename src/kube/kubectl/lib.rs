@@ -14,6 +14,7 @@ mod dispatch;
 mod error;
 mod files;
 mod flags;
+mod kustomization;
 mod mapping;
 mod print;
 mod record;

@@ -370,8 +370,7 @@ pub async fn resolve(
     args: &[String],
     wanted: ResolveOptions,
 ) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let from_file =
-        cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.is_given("kustomize");
+    let from_file = cx.flags.has_files();
     // The selector of `expose` is the new Service's.
     let selects = |flag: &str| cx.flags.has(flag) && !cx.text(flag).is_empty();
     let selector = cx.command != "expose" && (selects("selector") || selects("field-selector"));

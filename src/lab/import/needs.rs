@@ -16,11 +16,7 @@ const PROGRAMS: &str = "apparmor_parser argocd cilium ctr docker dpkg falco helm
     k3s kube-bench kubectl-convert kubesec kustomize lsmod modprobe nerdctl podman runsc snap trivy yq";
 
 /// Patterns for other things that labs lack, each with its note.
-const FEATURES: [(&str, &str); 4] = [
-    (
-        r"\b(?:kubectl|k) (?:kustomize|apply -k)\b",
-        "kubectl has no Kustomize",
-    ),
+const FEATURES: [(&str, &str); 3] = [
     (
         r"\bkubeadm (?:init|join|upgrade|reset|token)\b",
         "kubeadm can't create, join, upgrade or reset nodes",

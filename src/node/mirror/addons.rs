@@ -188,6 +188,58 @@ pub const MANIFESTS: &[Manifest] = &[
         text: include_str!("addons/nginx-gateway.yaml"),
         ready: "",
     },
+    // Certificates, which only students and setup steps install
+    Manifest {
+        addon: "cert-manager",
+        urls: &[
+            "github.com/cert-manager/cert-manager/releases/download/*/cert-manager.crds.yaml",
+            "github.com/cert-manager/cert-manager/releases/latest/download/cert-manager.crds.yaml",
+        ],
+        text: include_str!("addons/cert-manager-crds.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "cert-manager",
+        urls: &[
+            "github.com/cert-manager/cert-manager/releases/download/*/cert-manager.yaml",
+            "github.com/cert-manager/cert-manager/releases/latest/download/cert-manager.yaml",
+            "github.com/jetstack/cert-manager/releases/download/*/cert-manager.yaml",
+        ],
+        text: concat!(
+            include_str!("addons/cert-manager-crds.yaml"),
+            "---\n",
+            include_str!("addons/cert-manager.yaml")
+        ),
+        ready: "",
+    },
+    // Remote bases for Kustomize, each of which names one of the manifests above
+    Manifest {
+        addon: "kustomization",
+        urls: &[
+            "raw.githubusercontent.com/kubernetes-sigs/gateway-api/*/config/crd/kustomization.yaml",
+            "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/config/crd/gateway-api/standard/kustomization.yaml",
+            "raw.githubusercontent.com/nginxinc/nginx-gateway-fabric/*/config/crd/gateway-api/standard/kustomization.yaml",
+        ],
+        text: "resources:\n- https://github.com/kubernetes-sigs/gateway-api/releases/latest/download/standard-install.yaml\n",
+        ready: "",
+    },
+    Manifest {
+        addon: "kustomization",
+        urls: &[
+            "raw.githubusercontent.com/kubernetes-sigs/metrics-server/*/manifests/base/kustomization.yaml",
+            "raw.githubusercontent.com/kubernetes-sigs/metrics-server/*/manifests/overlays/release/kustomization.yaml",
+        ],
+        text: "resources:\n- https://github.com/kubernetes-sigs/metrics-server/releases/latest/download/components.yaml\n",
+        ready: "",
+    },
+    Manifest {
+        addon: "kustomization",
+        urls: &[
+            "raw.githubusercontent.com/rancher/local-path-provisioner/*/deploy/kustomization.yaml",
+        ],
+        text: "resources:\n- local-path-storage.yaml\n",
+        ready: "",
+    },
 ];
 
 /// The manifest at a URL without its scheme.

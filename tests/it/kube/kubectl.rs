@@ -290,6 +290,16 @@ fn objects_by_file() {
 }
 
 #[test]
+fn objects_by_kustomization() {
+    compare("kustomize", || {
+        let server = server_with_files();
+        let text = "{resources: [web.yaml], namePrefix: a-, commonLabels: {env: test}}";
+        fs::write(server.dir().join("kustomization.yaml"), text).expect("written");
+        server
+    });
+}
+
+#[test]
 fn completions_match_the_reference() {
     compare("completion", Session::start);
 }

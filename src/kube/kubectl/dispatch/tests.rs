@@ -73,8 +73,8 @@ async fn invalid_command_lines_are_explained() {
             "unknown command \"foo\"\nSee 'kubectl rollout -h' for help and examples",
         ),
         (
-            "kustomize .",
-            "'kubectl kustomize' is not supported by this kubectl: it can't build kustomizations",
+            "alpha .",
+            "'kubectl alpha' is not supported by this kubectl: there are no alpha commands",
         ),
         (
             "create cronjob",

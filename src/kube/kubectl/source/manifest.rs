@@ -1,4 +1,4 @@
-//! Reads the objects of `-f`.
+//! Reads the objects of `-f` and `-k`.
 //!
 //! Reference: `cli-runtime/pkg/resource/visitor.go` of Kubernetes 1.37.
 
@@ -18,13 +18,8 @@ use serde_json::{Value, json};
 /// # Errors
 /// A flag is invalid, a file can't be read, or the server doesn't respond.
 pub async fn read(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    if !cx.text("kustomize").is_empty() {
-        return fail(
-            "-k is not supported: this kubectl can't build kustomizations; render them elsewhere and apply the result with -f",
-        );
-    }
     let validates = validates(cx)?;
-    let manifests = files::read_manifests(&cx.flags.list("filename"), cx.bool("recursive"))?;
+    let manifests = manifests(cx)?;
     let (mut items, mut errors) = (Vec::new(), Vec::new());
     if let Some(first) = manifests.first().filter(|_| !cx.bool("local")) {
         if validates {
@@ -52,6 +47,19 @@ pub async fn read(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
         items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
     }
     Ok((items, errors))
+}
+
+fn manifests(cx: &Cx) -> Outcome<Vec<Manifest>> {
+    let (names, recursive) = (cx.flags.list("filename"), cx.bool("recursive"));
+    match cx.text("kustomize") {
+        "" => files::read_manifests(&names, recursive),
+        _ if !names.is_empty() => fail("only one of -f or -k can be specified"),
+        _ if recursive => fail("the -k flag can't be used with -f or -R"),
+        target => Ok(vec![Manifest {
+            name: target.to_owned(),
+            text: crate::kustomization::build(target, kustomize::Restriction::RootOnly)?,
+        }]),
+    }
 }
 
 /// Whether the command validates manifests.

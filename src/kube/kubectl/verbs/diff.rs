@@ -39,7 +39,7 @@ pub static DIFF: Command = Command {
 /// # Errors
 /// The arguments are invalid, a request fails, or the diff program exits non-zero.
 pub async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {

@@ -143,7 +143,7 @@ async fn queries(cx: &Cx) -> Outcome<(Vec<Query>, Vec<Error>)> {
         namespace: item.namespace.clone(),
         name: item.name.clone(),
     };
-    if cx.flags.has_files() || cx.flags.is_given("kustomize") {
+    if cx.flags.has_files() {
         if !cx.args().is_empty() {
             return fail(
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",

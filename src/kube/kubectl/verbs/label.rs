@@ -107,7 +107,7 @@ async fn run(cx: &Cx) -> Outcome {
     if local && !cx.flags.has_files() {
         return fail("one or more files must be specified as -f pod.yaml or --filename=pod.json");
     }
-    if !local && resources.is_empty() && !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if !local && resources.is_empty() && !cx.flags.has_files() {
         return fail(
             "one or more resources must be specified as <resource> <name> or <resource>/<name>",
         );

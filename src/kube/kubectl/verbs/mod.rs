@@ -22,6 +22,7 @@ mod exec;
 mod explain;
 mod get;
 pub mod kuberc;
+mod kustomize;
 mod label;
 mod logs;
 mod node;
@@ -89,7 +90,7 @@ pub static KUBECTL: Command = Command {
         &patch::PATCH,
         &replace::REPLACE,
         &wait::WAIT,
-        &Command::unsupported("kustomize", "it can't build kustomizations"),
+        &kustomize::KUSTOMIZE,
         &label::LABEL,
         &label::ANNOTATE,
         &completion::COMPLETION,

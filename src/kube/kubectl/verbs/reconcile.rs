@@ -30,7 +30,7 @@ pub static RECONCILE: Command = Command {
 };
 
 async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {

@@ -40,7 +40,7 @@ pub static REPLACE: Command = Command {
 /// # Errors
 /// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
     if !cx.text("raw").is_empty() {

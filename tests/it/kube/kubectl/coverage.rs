@@ -9,9 +9,6 @@ use crate::support::side::Side;
 /// The commands that have subcommands.
 const GROUPS: &str = ",apply,auth,certificate,cluster-info,config,create,create secret,create service,kuberc,plugin,rollout,set,top";
 
-/// The commands that our kubectl refuses.
-const MISSING: [&str; 1] = ["kustomize"];
-
 fn output(side: Side, line: &str) -> String {
     let output = kubectl(side)
         .args(line.split_whitespace())
@@ -42,7 +39,7 @@ fn inventory() -> Transcript {
 #[test]
 fn every_verb_and_format_has_a_row() {
     let inventory = testkit::recorded("kubectl/inventory", inventory);
-    let rows = ["objects", "files", "generators", "verbs"]
+    let rows = ["objects", "files", "generators", "verbs", "kustomize"]
         .map(|name| read(&format!("{name}.rows")))
         .concat()
         + &read("../streams/kubectl.rows").replace("\nk ", "\n");
@@ -55,12 +52,7 @@ fn every_verb_and_format_has_a_row() {
     assert!(commands.len() > 90, "{commands:?}");
     let mut untested = Vec::new();
     for command in commands {
-        if MISSING.contains(&command) {
-            assert!(
-                output(Side::Ours, command).contains("is not supported"),
-                "{command}"
-            );
-        } else if !rows
+        if !rows
             .iter()
             .any(|row| row.starts_with(&format!("{command} ")))
         {

@@ -67,7 +67,7 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let results = ResultPrinter::new(cx)?;
     let dry_run = dry_run(cx)?;
-    if !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
     let allowed = match cx.bool("prune") {

@@ -242,7 +242,7 @@ async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         return raw(cx, Method::POST).await;
     }
-    if cx.args().is_empty() && !cx.flags.has_files() && !cx.flags.is_given("kustomize") {
+    if cx.args().is_empty() && !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {

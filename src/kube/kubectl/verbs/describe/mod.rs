@@ -105,7 +105,7 @@ async fn run(cx: &Cx) -> Outcome {
 
 /// The objects that the command line names, and what went wrong with others.
 async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let from_files = cx.flags.has_files() || cx.flags.is_given("kustomize");
+    let from_files = cx.flags.has_files();
     let named = if from_files {
         if !cx.args().is_empty() {
             return fail(

@@ -53,7 +53,7 @@ fn check_usage(cx: &Cx) -> Outcome {
 
 /// Whether files name the objects.
 fn from_files(cx: &Cx) -> bool {
-    cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.is_given("kustomize")
+    cx.flags.has_files()
 }
 
 /// The objects that the words or the files name.
