@@ -18,6 +18,7 @@ pub const FLAGS: Table = Table {
         ("detect-local-mode", Kind::Value),
         ("healthz-bind-address", Kind::Value),
         ("hostname-override", Kind::Value),
+        ("iptables-localhost-nodeports", Kind::Switch),
         ("kubeconfig", Kind::Value),
         ("masquerade-all", Kind::Switch),
         ("metrics-bind-address", Kind::Value),
@@ -57,6 +58,8 @@ pub struct Config {
     pub cluster_cidr: Option<Ipv4Net>,
     /// CIDRs and keywords. Empty means `primary`.
     pub node_port_addresses: Vec<String>,
+    /// Whether NodePorts may answer on 127.0.0.1, which only the mode `iptables` allows.
+    pub localhost_node_ports: bool,
     pub masquerade_all: bool,
     pub masquerade_mark: u32,
     pub healthz_address: SocketAddr,
@@ -91,6 +94,8 @@ impl Config {
             node_port_addresses: strings(&file, "nodePortAddresses")
                 .map(Into::into)
                 .collect(),
+            localhost_node_ports: matches!(mode, "" | "iptables")
+                && file["iptables"]["localhostNodePorts"] != false,
             masquerade_all: object::flag(section, "masqueradeAll"),
             masquerade_mark: 1 << bit.clamp(0, 31),
             healthz_address: errors.address(
@@ -113,7 +118,10 @@ impl Config {
 }
 
 fn from_flags(flags: &Flags) -> Value {
-    let section = json!({"masqueradeAll": flags.switch("masquerade-all", false)});
+    let section = json!({
+        "localhostNodePorts": flags.switch("iptables-localhost-nodeports", true),
+        "masqueradeAll": flags.switch("masquerade-all", false),
+    });
     json!({
         "clientConnection": {"kubeconfig": flags.get("kubeconfig")},
         "clusterCIDR": flags.get("cluster-cidr"),

@@ -1,10 +1,11 @@
 //! `kube-proxy`. After every change to Services or EndpointSlices it computes the node's whole
-//! nftables table, and the [`Installer`] sends the differences.
+//! nftables table, and the [`Installer`] sends the differences. `iptables-save` shows that table.
 #![forbid(unsafe_code)]
 
 mod config;
 mod conntrack;
 mod health;
+mod iptables;
 mod rules;
 mod services;
 
@@ -32,9 +33,11 @@ use serde_json::Value;
 
 use config::Config;
 use health::Health;
+pub use iptables::run as run_iptables_save;
 
 const NAME: &str = "kube-proxy";
 const RETRY_PERIOD: Duration = Duration::from_secs(30);
+const ROUTE_LOCALNET: &str = "/proc/sys/net/ipv4/conf/all/route_localnet";
 
 /// The `kube-proxy` program.
 pub fn run(args: Vec<OsString>) -> ExitCode {
@@ -187,6 +190,13 @@ impl Proxy {
         let settings = self.settings(&node)?;
         let ports = services::service_ports(&self.services.all(), &self.slices.all(), &node);
         self.installer.apply(rules::table(&ports, &settings))?;
+        // Only now, because the rules must keep other machines away from localhost.
+        if settings.node_port_ips.contains(&Ipv4Addr::LOCALHOST)
+            && let Err(error) = std::fs::write(ROUTE_LOCALNET, "1")
+        {
+            let cause = go::errno(&error);
+            klog::error_s("Failed to set route_localnet", &[("err", &cause)]);
+        }
         if let Err(error) = self.conntrack.clean(&ports, &settings.node_port_ips) {
             klog::error_s(
                 "Failed to clear all conntrack entries",
@@ -203,6 +213,7 @@ impl Proxy {
         let is_selected = |ip| {
             let selects = |range: &String| match range.as_str() {
                 "all" => true,
+                "localhost" => ip == Ipv4Addr::LOCALHOST,
                 "primary" => ip == node_ip,
                 range => parse_cidr(range).is_some_and(|range| range.contains(&ip)),
             };
@@ -213,6 +224,11 @@ impl Proxy {
         };
         let mut node_port_ips = local_addresses()?;
         node_port_ips.retain(|ip| !ip.is_loopback() && is_selected(*ip));
+        if config.localhost_node_ports
+            && (config.node_port_addresses.is_empty() || is_selected(Ipv4Addr::LOCALHOST))
+        {
+            node_port_ips.push(Ipv4Addr::LOCALHOST);
+        }
         Ok(rules::Settings {
             node_ip,
             node_port_ips,

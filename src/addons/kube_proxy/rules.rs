@@ -55,6 +55,9 @@ pub fn table(ports: &[ServicePort], settings: &Settings) -> Table {
     for ip in &settings.node_port_ips {
         builder.node_port_ips.insert(&[Value::Address(*ip)]);
     }
+    if settings.node_port_ips.contains(&Ipv4Addr::LOCALHOST) {
+        builder.chains.push(localnet_filter());
+    }
     for port in ports {
         builder.add_service(port);
     }
@@ -123,6 +126,22 @@ fn base_chains() -> Vec<Chain> {
             "masquerading",
         ),
     ]
+}
+
+/// NodePorts on localhost need `route_localnet`, which would open all of localhost to other machines.
+fn localnet_filter() -> Chain {
+    let loopback = Ipv4Net::new_assert(Ipv4Addr::new(127, 0, 0, 0), 8);
+    let mut chain = Chain::filter("filter-localnet", Hook::Input, 0);
+    for is_wanted in [Statement::Established, Statement::WasDnatted] {
+        chain.rule(vec![is_wanted, Statement::Verdict(Verdict::Accept)]);
+    }
+    let rule = vec![
+        InCidr(Destination, loopback),
+        NotInCidr(Source, loopback),
+        Statement::Verdict(Verdict::Drop),
+    ];
+    chain.commented_rule(rule, "block incoming localnet connections");
+    chain
 }
 
 /// The common end of the names of a port's chains, or of one of its endpoints:

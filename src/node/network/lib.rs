@@ -10,4 +10,4 @@ pub mod nft;
 
 pub use features::run as run_kernel_features;
 pub use iproute::{run_ip, run_ss};
-pub use nft::command::run as run_nft;
+pub use nft::command::{output as nft_output, run as run_nft};

@@ -1,4 +1,4 @@
-# kube-proxy as kubeadm installs it, in nftables mode.
+# kube-proxy as kubeadm installs it.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: kube-proxy, namespace: kube-system}
@@ -33,13 +33,14 @@ data:
     healthzBindAddress: ""
     hostnameOverride: ""
     iptables:
+      localhostNodePorts: null
       masqueradeAll: false
       masqueradeBit: null
       minSyncPeriod: 0s
       syncPeriod: 0s
     kind: KubeProxyConfiguration
     metricsBindAddress: ""
-    mode: nftables
+    mode: ""
     nftables:
       masqueradeAll: false
       masqueradeBit: null
