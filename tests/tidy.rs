@@ -162,9 +162,19 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "node/image_programs",
-        &["base/go", "base/net", "base/posix", "node/mirror"],
+        &["base/go", "base/net", "base/posix"],
     ),
     ("node/mirror", &["base/etcd_version"]),
+    (
+        "node/mirror_server",
+        &[
+            "base/go",
+            "base/net",
+            "kube/pki",
+            "node/mirror",
+            "node/sandbox",
+        ],
+    ),
     (
         "node/packages",
         &["base/etcd_version", "base/posix", "node/mirror"],
@@ -311,6 +321,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "lab/format",
             "lab/grade",
             "node/mirror",
+            "node/mirror_server",
             "node/image",
             "node/sandbox",
         ],

@@ -17,6 +17,7 @@ mod killercoda;
 mod many;
 mod mistakes;
 mod mutation;
+mod outside;
 mod pipelines;
 mod preflight;
 mod progress;

@@ -7,12 +7,6 @@ use serde_json::Value;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
-/// Returns the manifest at a URL, if it is available offline.
-pub type Download = fn(&str) -> Option<&'static str>;
-
-/// Set once, at startup.
-pub static DOWNLOAD: std::sync::OnceLock<Download> = std::sync::OnceLock::new();
-
 /// The loaded kubeconfig files.
 pub struct Kubeconfig {
     /// Where changes are written, and every file that was looked for.
@@ -125,14 +119,9 @@ pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>>
             continue;
         }
         if name.starts_with("http://") || name.starts_with("https://") {
-            let Some(text) = DOWNLOAD.get().and_then(|download| download(name)) else {
-                return fail(format!(
-                    "unable to read URL {name:?}: kubedrill serves only the manifests of its add-ons, and only in a lab"
-                ));
-            };
             manifests.push(Manifest {
                 name: name.to_owned(),
-                text: text.to_owned(),
+                text: crate::download::text(name)?,
             });
             continue;
         }

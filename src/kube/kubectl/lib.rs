@@ -11,6 +11,7 @@ mod complete;
 mod cx;
 mod discovery;
 mod dispatch;
+mod download;
 mod error;
 mod files;
 mod flags;
@@ -25,10 +26,9 @@ mod wrap;
 use error::{Error, Outcome};
 use std::process::ExitCode;
 
-/// Runs `kubectl`. `download` supplies the manifests for `-f URL`.
+/// Runs `kubectl`.
 #[must_use]
-pub fn run(words: &[String], download: files::Download) -> ExitCode {
-    files::DOWNLOAD.get_or_init(|| download);
+pub fn run(words: &[String]) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();

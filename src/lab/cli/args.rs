@@ -6,6 +6,7 @@ mod codes;
 mod grade;
 mod job;
 mod report;
+mod tools;
 
 use std::{fs, num::NonZeroUsize, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -19,6 +20,7 @@ pub use self::codes::{Codes, CodesFormat};
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub use self::report::{Report, ReportFormat};
+pub use self::tools::Tools;
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -83,6 +85,11 @@ pub enum Verb {
     /// Manage real container images, which labs prefer to the built-in ones
     #[command(subcommand)]
     Image(Image),
+    /// List or download the programs that some labs need, such as Helm
+    Tools {
+        #[command(subcommand)]
+        command: Option<Tools>,
+    },
     /// Check whether this machine can run labs
     Doctor,
     /// Measure start, check and verify on this machine

@@ -79,6 +79,12 @@ pub enum Error {
     /// A lab's scripts use programs that aren't installed.
     #[error("{what} requires programs that are not installed: {}", missing.advice())]
     NoTools { what: String, missing: Missing },
+    /// A program in a lab's `tools` is missing.
+    #[error(
+        "the lab {lab} requires {tool}: put the program in your PATH, or download it with \
+         `kubedrill tools fetch {tool}`"
+    )]
+    NoLabTool { lab: String, tool: &'static str },
     #[error("could not {what} {}: {source}", path.display())]
     Io {
         what: &'static str,
@@ -116,6 +122,7 @@ impl Error {
             | Self::NoUsers(_)
             | Self::Host(_)
             | Self::Session(session::Error::Closed { .. })
+            | Self::NoLabTool { .. }
             | Self::NoTools { .. } => status::HOST,
             Self::Grade(_) => status::COULD_NOT_CHECK,
             _ => status::FAILED,

@@ -14,6 +14,7 @@ pub mod exam;
 mod faults;
 pub mod host;
 pub mod isolated_run;
+pub mod lab_tools;
 pub mod limits;
 pub mod mutation;
 mod node_program;

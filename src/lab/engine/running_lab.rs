@@ -149,7 +149,7 @@ impl RunningLab {
             leftover.stop()?;
         }
         let booted_at = SystemTime::now();
-        let sandbox = boot(&spec, &session)?;
+        let sandbox = boot(&lab, &spec, &session)?;
         let nodes = Nodes {
             sandbox: &sandbox,
             session: &session,

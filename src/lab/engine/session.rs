@@ -7,6 +7,7 @@
 //!   lock           held by the kubedrill that runs the lab
 //!   sandbox/       the nodes' trees
 //!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
+//!   images/        the images that the lab ships
 //!   grader/        certificates and facts that no node sees
 //! ```
 //!
@@ -297,6 +298,11 @@ impl Session {
     /// The user's image store, which all sessions share.
     pub fn images_dir(&self) -> PathBuf {
         self.home.join("images")
+    }
+
+    /// The store with the images that the lab ships, if it has any.
+    pub fn lab_images_dir(&self) -> PathBuf {
+        self.dir.join("images")
     }
 
     /// The nodes' file systems.

@@ -10,7 +10,7 @@ use crate::{
     Error, StartStep,
     bootstrap::{Starting, run_setup},
     host::{Home, Requirements},
-    node_program,
+    lab_tools, node_program,
     session::{Lock, Session},
     tools,
 };
@@ -27,6 +27,7 @@ pub fn can_run(lab: &Lab) -> Result<(), Error> {
     if lab.cluster.users && !sandbox::maps_users() {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
+    lab_tools::require(lab)?;
     let missing = tools::missing_for(tools::scripts(lab));
     if !missing.programs.is_empty() {
         let what = format!("the lab {}", lab.id);
@@ -64,8 +65,9 @@ pub fn start_cluster(
 ) -> Result<(Sandbox, Topology), Error> {
     save(&session.spec_path(), spec)?;
     let topology = topology(spec, lab);
+    load_images(lab, session)?;
     reach(StartStep::Nodes);
-    let sandbox = boot(spec, session)?;
+    let sandbox = boot(lab, spec, session)?;
     reach(StartStep::Cluster);
     let starting = Starting {
         sandbox: &sandbox,
@@ -77,6 +79,16 @@ pub fn start_cluster(
         false => starting.initialize()?,
     }
     Ok((sandbox, topology))
+}
+
+/// Fills the session's image store from the lab's archives.
+fn load_images(lab: &Lab, session: &Session) -> Result<(), Error> {
+    let store = image::Store::new(session.lab_images_dir());
+    for image in &lab.images {
+        let loaded = store.load(&lab.dir.join(&image.archive), image.name.as_deref());
+        loaded.map_err(|error| Error::Failed(error.to_string()))?;
+    }
+    Ok(())
 }
 
 pub fn run_setup_steps(
@@ -94,7 +106,9 @@ pub fn run_setup_steps(
 }
 
 /// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
-pub fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
+pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
+    let mut spec = spec.clone();
+    lab_tools::install(lab, &mut spec)?;
     // These paths may come from saved state, and nodes can read what they lead to.
     for (_, path) in spec.nodes.iter().flat_map(|node| &node.binaries) {
         let is_program =
@@ -111,7 +125,7 @@ pub fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
         .create()
         .map_err(std::io::Error::other)
         .map_err(Error::io("create", &path))?;
-    Ok(Sandbox::start(&node_program::substitute(spec, session)?)?)
+    Ok(Sandbox::start(&node_program::substitute(&spec, session)?)?)
 }
 
 pub fn environment(lab: &Lab) -> Vec<(String, String)> {

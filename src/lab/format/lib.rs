@@ -22,6 +22,7 @@ pub mod schema;
 mod scripts;
 mod selectors;
 mod setup;
+mod shipped;
 mod shown;
 pub mod standard;
 pub mod state_file;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Network, Spare};
+pub use crate::shipped::{Download, ImageArchive};
 pub use crate::until::Until;
 use crate::{Name, defaults, fault::Fault, free::Free};
 
@@ -40,6 +41,12 @@ pub struct Lab {
     pub cluster: Cluster,
     /// The minor release of etcd's programs on all nodes.
     pub etcd: etcd_version::Minor,
+    /// The programs of others that its nodes need.
+    pub tools: Vec<Tool>,
+    /// The files that its nodes can download.
+    pub downloads: Vec<Download>,
+    /// The archives whose images its nodes can pull.
+    pub images: Vec<ImageArchive>,
     /// The seed that `vars` were drawn from.
     pub seed: u64,
     /// The values of all variables in this run.
@@ -78,6 +85,26 @@ impl Lab {
     /// The first task's node, where the student's shell opens.
     pub fn home_node(&self) -> &str {
         self.tasks.first().map_or("controlplane", |task| &task.node)
+    }
+}
+
+/// A program that is not part of kubedrill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Tool {
+    /// Helm 3 or 4.
+    Helm,
+}
+
+impl Tool {
+    /// Every tool.
+    pub const ALL: [Self; 1] = [Self::Helm];
+
+    /// The name of its program.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Helm => "helm",
+        }
     }
 }
 

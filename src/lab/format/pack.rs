@@ -18,6 +18,7 @@ use self::items::{Labs, WrittenItem};
 use crate::{
     Name, defaults,
     diagnostic::{LoadError, list, nearest},
+    model::Tool,
     parse::Format,
     read::Document,
     schema, standard,
@@ -139,6 +140,8 @@ pub struct Item {
     pub dir: PathBuf,
     /// The lab's title.
     pub title: String,
+    /// The programs that the lab needs.
+    pub tools: Vec<Tool>,
     /// The ids of the tasks that count. Never empty.
     pub tasks: Vec<String>,
     /// The lab's percentage of the exam.
@@ -169,14 +172,57 @@ impl Pack {
         }
     }
 
-    /// The positions in [`Self::items`] of the labs that `seed` selects.
-    fn draw(&self, seed: u64) -> BTreeSet<usize> {
+    /// For each lab that `seed` selects and that is not `is_usable`, a usable one that it doesn't
+    /// select: from the same pool if possible, else from another. Labs without a replacement are left
+    /// out.
+    pub fn replacements(&self, seed: u64, is_usable: &dyn Fn(&Item) -> bool) -> Replacements {
+        let drawn = self.draw(seed);
+        let (mut spare, mut replacements) = (Vec::new(), Replacements::new());
+        for at in (0..self.items.len()).filter(|at| !drawn.contains(at)) {
+            spare.extend(is_usable(&self.items[at]).then_some(at));
+        }
+        spare.sort_by_cached_key(|at| self.rank(seed, *at));
+        for at in drawn.iter().filter(|at| !is_usable(&self.items[**at])) {
+            let pool = self.pools.iter().find(|pool| pool.members.contains(at));
+            let is_sibling = |other| pool.is_some_and(|pool| pool.members.contains(other));
+            let place = spare.iter().position(is_sibling).unwrap_or(0);
+            if place < spare.len() {
+                let other = &self.items[spare.remove(place)];
+                replacements.insert(self.items[*at].lab.clone(), other.lab.clone());
+            }
+        }
+        replacements
+    }
+
+    /// Like [`Self::drawn`], with some labs replaced. A replacement gets the place and the weight.
+    #[must_use]
+    pub fn drawn_with(&self, seed: u64, replacements: &Replacements) -> Self {
+        let mut exam = self.drawn(seed);
+        for item in &mut exam.items {
+            let wanted = replacements.get(&item.lab);
+            if let Some(other) = self.items.iter().find(|other| Some(&other.lab) == wanted) {
+                *item = Item {
+                    weight: item.weight,
+                    ..other.clone()
+                };
+            }
+        }
+        exam
+    }
+
+    /// The labs of a pool with the lowest ranks are drawn.
+    fn rank(&self, seed: u64, at: usize) -> u64 {
         // No lab has this name, so the draw says nothing about any variable.
         let scope = format!("packs/{}", self.id);
+        stable_hash(seed, &scope, &self.items[at].lab, 0)
+    }
+
+    /// The positions in [`Self::items`] of the labs that `seed` selects.
+    fn draw(&self, seed: u64) -> BTreeSet<usize> {
         let mut drawn: BTreeSet<usize> = (0..self.items.len()).collect();
         for pool in &self.pools {
             let mut members: Vec<usize> = pool.members.clone().collect();
-            members.sort_by_cached_key(|at| stable_hash(seed, &scope, &self.items[*at].lab, 0));
+            members.sort_by_cached_key(|at| self.rank(seed, *at));
             for at in members.iter().skip(pool.draw) {
                 drawn.remove(at);
             }
@@ -270,3 +316,6 @@ fn validate_weights(items: &[WrittenItem], tables: &[Table<'_>]) {
 
 /// Explicitly set variables, by lab and name.
 pub type Overrides = BTreeMap<Name, BTreeMap<String, String>>;
+
+/// Labs of an exam, each with the lab that takes its place.
+pub type Replacements = BTreeMap<Name, Name>;

@@ -15,11 +15,11 @@ use crate::{
     docs,
     fault::{Fault, FaultKind},
     free::Free,
-    model::{Check, Cluster, Lab, Setup, Task},
+    model::{Check, Cluster, Download, ImageArchive, Lab, Setup, Task, Tool},
     read::Document,
     schema::{self, Shape},
     scripts::{self, Solution, WrongTurn},
-    setup, shown, standard,
+    setup, shipped, shown, standard,
     table::Table,
     task_rules, vars,
 };
@@ -36,6 +36,10 @@ struct LabFile {
     #[serde(default)]
     #[schemars(schema_with = "vars::schema")]
     vars: Map<String, Value>,
+    #[serde(default)]
+    download: Vec<Download>,
+    #[serde(default)]
+    image: Vec<ImageArchive>,
     #[serde(default)]
     setup: Vec<Setup>,
     #[serde(default)]
@@ -78,6 +82,9 @@ struct Head {
     /// The minor release of etcd, etcdctl and etcdutl on all nodes.
     #[serde(default)]
     etcd: EtcdMinor,
+    /// Programs to put on every node. They come from the `PATH`, or are downloaded once.
+    #[serde(default)]
+    tools: Vec<Tool>,
 }
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -185,6 +192,7 @@ impl Format {
         let tasks = document.peek("task");
 
         let written_setup = document.peek("setup");
+        let (downloads, images) = (document.peek("download"), document.peek("image"));
         let (file, source) = document.read::<LabFile>(&self.schema, &vars)?;
         let root = source.root();
         vars::validate(&root, &file.vars, given);
@@ -200,6 +208,9 @@ impl Format {
             competencies: file.lab.competencies,
             cluster: file.cluster,
             etcd: file.lab.etcd.into(),
+            tools: file.lab.tools,
+            downloads: file.download,
+            images: file.image,
             seed,
             vars,
             given: given.clone(),
@@ -216,6 +227,8 @@ impl Format {
         self.resolve(&mut lab, &root);
         setup::load_files(&mut lab, &root, &written_setup);
         setup::load_verifiers(&mut lab, &root, &tasks);
+        shipped::load_downloads(&mut lab, &root, &downloads);
+        shipped::load_images(&mut lab, &root, &images);
         shown::classify(&mut lab, &head, &tasks);
         for (solution, table) in file.solution.into_iter().zip(root.children("solution")) {
             let solution = solution.load(&table, &lab);

@@ -188,7 +188,7 @@ pub(crate) fn read_verbatim(table: &Table<'_>, key: &str, dir: &Path, file: &str
 }
 
 /// Calls `read` if `file` is a path inside the lab, and reports its error.
-fn read_with<T: Default>(
+pub(crate) fn read_with<T: Default>(
     table: &Table<'_>,
     key: &str,
     noun: &str,

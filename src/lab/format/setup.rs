@@ -1,5 +1,7 @@
 //! `[[setup]]`: its validation, and the files beside `lab.toml` that its steps and verifiers use.
 
+use std::path::Path;
+
 use serde_json::Value;
 
 use crate::{
@@ -63,23 +65,43 @@ pub(crate) fn load_files(lab: &mut Lab, root: &Table<'_>, written: &Value) {
             table.error(key, "lab::file", &message, label);
             continue;
         }
-        if setup.verbatim {
-            setup.contents = scripts::read_verbatim(&table, key, &lab.dir, file);
-            hashes += &standard::sha256(&setup.contents);
-            continue;
-        }
-        let text = scripts::read(&table, key, "file", &lab.dir, file);
-        hashes += &standard::sha256(text.as_bytes());
-        let mut errors = Diagnostics::new(&lab.dir.join(file).to_string_lossy(), &text);
-        let rendered = templates.render(&text, 0..text.len(), &mut errors);
-        setup.contents = rendered.unwrap_or_default().into();
-        table.include(errors);
+        let templates = (!setup.verbatim).then_some(&mut templates);
+        let (contents, hash) = read_file(&table, key, &lab.dir, file, templates);
+        setup.contents = contents;
+        hashes += &hash;
     }
+    add_hashes(lab, &hashes);
+    lab.setup
+        .retain(|setup| setup.when.eq_ignore_ascii_case("true"));
+}
+
+/// The contents of `file`, which is the value of `key`, and the hash of its source. Without
+/// `templates`, it is taken verbatim.
+pub(crate) fn read_file(
+    table: &Table<'_>,
+    key: &str,
+    dir: &Path,
+    file: &str,
+    templates: Option<&mut Templates>,
+) -> (Vec<u8>, String) {
+    let Some(templates) = templates else {
+        let contents = scripts::read_verbatim(table, key, dir, file);
+        let hash = standard::sha256(&contents);
+        return (contents, hash);
+    };
+    let text = scripts::read(table, key, "file", dir, file);
+    let mut errors = Diagnostics::new(&dir.join(file).to_string_lossy(), &text);
+    let rendered = templates.render(&text, 0..text.len(), &mut errors);
+    table.include(errors);
+    let hash = standard::sha256(text.as_bytes());
+    (rendered.unwrap_or_default().into(), hash)
+}
+
+/// Makes the lab's hash depend on those of files, if there are any.
+pub(crate) fn add_hashes(lab: &mut Lab, hashes: &str) {
     if !hashes.is_empty() {
         lab.sha256 = standard::sha256(format!("{}{hashes}", lab.sha256).as_bytes());
     }
-    lab.setup
-        .retain(|setup| setup.when.eq_ignore_ascii_case("true"));
 }
 
 /// Reads the scripts of all `verifier` checks, and adds them to the lab's hash. `written` is

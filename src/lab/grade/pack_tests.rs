@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
-use lab_format::{LoadError, Pack, Summaries, standard};
+use lab_format::{LoadError, Pack, Summaries, pack::Item, standard};
 
 use crate::load_pack;
 
@@ -93,6 +93,24 @@ fn every_draw_is_a_whole_exam() {
         assert_eq!(seen.len(), pack.items.len());
     }
     assert_eq!(exams.len(), 9, "{exams:?}");
+}
+
+#[test]
+fn unusable_labs_are_replaced_from_their_own_pool_first() {
+    let pack = load(labs().path(), POOLS).unwrap();
+    for (unusable, expected) in [
+        ("", "b c shipped e"),
+        ("c", "b a shipped e"),
+        ("d e", "b c shipped both"),
+        ("d e both", "b c shipped a"),
+        ("a d shipped", "b c both e"),
+        ("a d both shipped", "b c shipped e"),
+    ] {
+        let is_usable = |item: &Item| !unusable.split(' ').any(|name| item.lab == name);
+        let exam = pack.drawn_with(0, &pack.replacements(0, &is_usable));
+        assert_eq!(names(&exam).join(" "), expected, "{unusable}");
+        assert_eq!(exam.items.iter().map(|item| item.weight).sum::<u32>(), 100);
+    }
 }
 
 /// Saved exams and practice codes rely on this.

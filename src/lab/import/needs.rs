@@ -12,8 +12,10 @@ use crate::{
 };
 
 /// Programs that scenarios expect, and that kubedrill doesn't bring.
-const PROGRAMS: &str = "apparmor_parser argocd cilium ctr docker dpkg falco helm iptables istioctl \
+const PROGRAMS: &str = "apparmor_parser argocd cilium ctr docker dpkg falco iptables istioctl \
     k3s kube-bench kubectl-convert kubesec kustomize lsmod modprobe nerdctl podman runsc snap trivy yq";
+
+const NEEDS_HELM: &str = "for `helm`, add `tools = [\"helm\"]` to [lab]";
 
 /// Patterns for other things that labs lack, each with its note.
 const FEATURES: [(&str, &str); 3] = [
@@ -58,6 +60,8 @@ pub fn missing(code: &str) -> BTreeSet<(Kind, String)> {
             fetches |= matches!(program, "curl" | "wget" | "kubectl" | "k" | "helm" | "git");
             if PROGRAMS.split(' ').any(|lacking| lacking == program) {
                 found.insert((Kind::Program, format!("kubedrill has no `{program}`")));
+            } else if program == "helm" {
+                found.insert((Kind::Program, NEEDS_HELM.to_owned()));
             }
         }
         if fetches && line.contains("://") {
@@ -100,7 +104,11 @@ fn is_reachable(host: &str, address: &str) -> bool {
         || [".com", ".io", ".org", ".sh"]
             .iter()
             .any(|end| host.ends_with(end));
+    let index = format!("https://{}/index.yaml", address.trim_end_matches('/'));
+    let tags = format!("https://{}/tags/list", address.replacen('/', "/v2/", 1));
+    let is_found = |url: &String| matches!(mirror::download(url), mirror::Lookup::Found(_));
     !is_site
+        || [index, tags].iter().any(is_found)
         || LOCAL_DOMAINS.iter().any(|end| host.ends_with(end))
         || served.any(|url| Pattern::new(url).is_ok_and(|url| matches(&url, address)))
 }
@@ -111,6 +119,7 @@ fn is_missing(name: &str) -> bool {
         let full = image::full_name(name);
         full.rsplit_once(':').map(|(start, _)| start.to_owned())
     };
+    let name = &image::original_name(name);
     let wanted = repository(name);
     let mut built_in = image::recipes().into_iter().flat_map(|(names, _)| names);
     image::catalog::exists(name) && !built_in.any(|name| repository(name) == wanted)
@@ -123,7 +132,11 @@ mod tests {
     #[test]
     fn only_what_nodes_lack_is_reported() {
         for (code, expected) in [
-            ("a=$(sudo helm list)", "kubedrill has no `helm`"),
+            ("a=$(sudo docker ps)", "kubedrill has no `docker`"),
+            (
+                "helm repo add a https://argoproj.github.io/argo-helm",
+                NEEDS_HELM,
+            ),
             ("# helm list\necho docker", ""),
             ("k top pods", ""),
             (

@@ -23,7 +23,8 @@ pub use error::{Error, ErrorKind, Result};
 pub use oci::{Config, Image};
 pub use pull::Sources;
 pub use recipe::{PROGRAM, recipes};
-pub use reference::full_name;
+pub use reference::{full_name, original_name};
+pub use registry::download;
 pub use store::Store;
 
 #[cfg(test)]

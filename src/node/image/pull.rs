@@ -10,8 +10,8 @@ use crate::{catalog, store::Store};
 /// Where [`Store::pull`] looks, in this order. The default is nowhere.
 #[derive(Clone, Default)]
 pub struct Sources {
-    /// Another store, which is only read.
-    pub shared: Option<Store>,
+    /// Other stores, which are only read.
+    pub shared: Vec<Store>,
     /// The built-in images.
     pub recipes: bool,
     /// The registry in the image's name.
@@ -27,10 +27,15 @@ impl Store {
     pub fn pull(&self, name: &str, sources: &Sources) -> Result<Image> {
         let reference = Reference::parse(name)?;
         let name = reference.to_string();
-        let is_known = catalog::covers(&name) || recipe::for_repository(&reference).is_some();
+        let original = reference.original();
+        let is_missing = || {
+            let name = original.to_string();
+            (catalog::covers(&name) || recipe::for_repository(&original).is_some())
+                && !catalog::exists(&name)
+        };
         match self.write_locked(|| self.search(&reference, sources)) {
             Ok(Some(image)) => Ok(image),
-            Ok(None) if is_known && !catalog::exists(&name) => Err(catalog::not_found_error(&name)),
+            Ok(None) if is_missing() => Err(catalog::not_found_error(&name)),
             Ok(None) => {
                 let cause = "the image is not built into kubedrill, and this node has no registry; \
                              get it on the host with `kubedrill image pull`";
@@ -41,10 +46,10 @@ impl Store {
     }
 
     fn search(&self, reference: &Reference, sources: &Sources) -> Result<Option<Image>> {
-        if let Some(shared) = &sources.shared
-            && let Some(image) = self.copy_from(shared, reference)?
-        {
-            return Ok(Some(image));
+        for shared in &sources.shared {
+            if let Some(image) = self.copy_from(shared, reference)? {
+                return Ok(Some(image));
+            }
         }
         if sources.recipes
             && let Some(recipe) = Recipe::find(reference)

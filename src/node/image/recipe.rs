@@ -90,6 +90,7 @@ pub(crate) struct Recipe {
 impl Recipe {
     /// `None` if there is no recipe or no such tag. A digest names exact contents, so it has none.
     pub fn find(reference: &Reference) -> Option<Self> {
+        let reference = &reference.original();
         let image = reference.to_string();
         if reference.digest.is_some() || !catalog::exists(&image) {
             return None;

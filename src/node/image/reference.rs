@@ -19,7 +19,28 @@ pub fn full_name(image: &str) -> String {
     }
 }
 
+/// Repositories that mirror Docker Hub, and what they stand for.
+const MIRRORS: [(&str, &str); 8] = [
+    ("mirror.gcr.io/", "docker.io/"),
+    ("registry-1.docker.io/", "docker.io/"),
+    ("registry.hub.docker.com/", "docker.io/"),
+    ("public.ecr.aws/docker/library/", "docker.io/"),
+    ("public.ecr.aws/nginx/nginx:", "docker.io/nginx:"),
+    ("public.ecr.aws/nginx/", "docker.io/nginxinc/"),
+    ("quay.io/nginx/", "docker.io/nginxinc/"),
+    (
+        "ghcr.io/nginx/nginx-unprivileged",
+        "docker.io/nginxinc/nginx-unprivileged",
+    ),
+];
+
+/// The name on Docker Hub of an image from one of its mirrors; any other image's own full name.
+pub fn original_name(image: &str) -> String {
+    Reference::parse(image).map_or_else(|_| full_name(image), |name| name.original().to_string())
+}
+
 /// A valid reference in canonical form.
+#[derive(Clone)]
 pub(crate) struct Reference {
     pub registry: String,
     pub path: String,
@@ -56,6 +77,15 @@ impl Reference {
             tag: tag.into(),
             digest: digest.map_err(|error| invalid(error.to_string()))?,
         })
+    }
+
+    /// See [`original_name`].
+    pub fn original(&self) -> Self {
+        let name = self.to_string();
+        let original = MIRRORS.iter().find_map(|(mirror, origin)| {
+            Self::parse(&format!("{origin}{}", name.strip_prefix(mirror)?)).ok()
+        });
+        original.unwrap_or_else(|| self.clone())
     }
 
     /// The name without tag and digest.

@@ -1,4 +1,4 @@
-//! Builds etcd release archives, with the official layout but the lab's own programs.
+//! Builds archives: charts, and etcd's releases with the official layout but the lab's own programs.
 
 use std::io::Write as _;
 
@@ -58,17 +58,28 @@ pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
                 readme.as_bytes(),
             )
         })
-        .and_then(|()| tar.into_inner())
-        .and_then(|tar| {
-            // No name or timestamp in the gzip header, so that the output is reproducible.
-            let mut gzip = GzBuilder::new()
-                .mtime(0)
-                .write(Vec::new(), Compression::default());
-            gzip.write_all(&tar)?;
-            gzip.finish()
-        });
+        .and_then(|()| compress(tar));
     // This can't fail: it writes to memory, and all names fit the format.
     packed.unwrap_or_default()
+}
+
+/// Packs text files, given by path.
+pub(crate) fn pack(files: &[(String, String)]) -> Vec<u8> {
+    let mut tar = tar::Builder::new(Vec::new());
+    let written = files.iter().try_for_each(|(path, text)| {
+        add(&mut tar, EntryType::Regular, path, 0o644, text.as_bytes())
+    });
+    // As above, this can't fail.
+    written.and_then(|()| compress(tar)).unwrap_or_default()
+}
+
+fn compress(tar: tar::Builder<Vec<u8>>) -> std::io::Result<Vec<u8>> {
+    // No name or timestamp in the gzip header, so that the output is reproducible.
+    let mut gzip = GzBuilder::new()
+        .mtime(0)
+        .write(Vec::new(), Compression::default());
+    gzip.write_all(&tar.into_inner()?)?;
+    gzip.finish()
 }
 
 fn header(kind: EntryType, mode: u32, size: u64) -> Header {

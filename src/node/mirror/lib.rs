@@ -1,33 +1,35 @@
 //! The URLs that a node can download without internet access: etcd's release archives, which are
-//! generated on demand, and the manifests of add-ons.
+//! generated on demand, the manifests of add-ons, and Helm charts.
 //!
 //! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
 
 pub mod addons;
 mod archive;
+mod charts;
 mod release;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+pub use archive::sha256;
 pub use release::{Asset, Lookup, architecture};
 
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
 
-/// What `curl` and `wget` get from a URL. Outside a lab, no URL is mirrored.
+/// What is at an `https` URL.
 pub fn download(url: &str) -> Lookup {
-    match is_node() {
-        true => release::look_up(url, release::architecture()),
-        false => Lookup::NotMirrored,
-    }
+    release::look_up(url, release::architecture())
 }
 
-/// The manifest at a URL, for `kubectl -f`. `None` outside a lab, where it would be mistaken for
-/// the real one.
-pub fn manifest(url: &str) -> Option<&'static str> {
-    let found = addons::find(url.split_once("://")?.1)?;
-    is_node().then_some(found.text)
+/// The hosts of all URLs that are served.
+pub fn hosts() -> BTreeSet<&'static str> {
+    let manifests = addons::MANIFESTS.iter();
+    let urls = manifests.flat_map(|manifest| manifest.urls.iter().copied());
+    let releases = release::BASE_URLS.map(|(url, _)| url.trim_start_matches("https://"));
+    let urls = urls.chain(releases).chain(charts::addresses());
+    urls.filter_map(|url| url.split('/').next()).collect()
 }
 
 /// Whether this process runs on a node of a lab.

@@ -1,6 +1,6 @@
 //! The URLs that the mirror serves.
 
-use crate::{addons, archive};
+use crate::{addons, archive, charts};
 
 /// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
 const MINORS: [(u32, u32, &[&str]); 4] = [
@@ -12,15 +12,19 @@ const MINORS: [(u32, u32, &[&str]); 4] = [
 
 /// Where etcd publishes its releases (etcd-io/etcd, "Installation"). The first answers with a
 /// redirect, which a client has to follow.
-const BASE_URLS: [(&str, bool); 2] = [
+pub(crate) const BASE_URLS: [(&str, bool); 2] = [
     ("https://github.com/etcd-io/etcd/releases/download/", true),
     ("https://storage.googleapis.com/etcd/", false),
 ];
+
+pub(crate) const BINARY: &str = "application/octet-stream";
+pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
 
 /// A downloadable file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asset {
     pub bytes: Vec<u8>,
+    pub media_type: &'static str,
     /// A client that does not follow redirects gets nothing.
     pub redirected: bool,
     /// A note to show the user after the download.
@@ -50,8 +54,17 @@ pub fn look_up(url: &str, machine: &str) -> Lookup {
     if let Some(manifest) = addons::find(url.trim_start_matches("https://")) {
         return Lookup::Found(Asset {
             bytes: manifest.text.into(),
+            media_type: TEXT,
             redirected: url.starts_with("https://github.com/"),
             note: "this manifest is served by the lab, and is the same for every version".into(),
+        });
+    }
+    if let Some((media_type, bytes)) = charts::find(url.trim_start_matches("https://")) {
+        return Lookup::Found(Asset {
+            bytes,
+            media_type,
+            redirected: false,
+            note: "the lab's charts are small stand-ins for the real ones".into(),
         });
     }
     if url.starts_with("https://raw.githubusercontent.com/projectcalico/calico/") {
@@ -78,6 +91,7 @@ pub fn look_up(url: &str, machine: &str) -> Lookup {
     if file == format!("{own}.tar.gz") {
         return Lookup::Found(Asset {
             bytes: archive(),
+            media_type: BINARY,
             redirected,
             note: format!(
                 "etcd {tag} is served by the lab; it contains the lab's own programs, whose \
@@ -89,6 +103,7 @@ pub fn look_up(url: &str, machine: &str) -> Lookup {
         let sum = archive::sha256(&archive());
         return Lookup::Found(Asset {
             bytes: format!("{sum}  {own}.tar.gz\n").into_bytes(),
+            media_type: BINARY,
             redirected,
             note: "these checksums are for the archives that the lab serves".into(),
         });

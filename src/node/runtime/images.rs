@@ -13,8 +13,8 @@ use crate::log::Context as _;
 use crate::records::now_nanos;
 use crate::state::Runtime;
 
-/// Where a node may have the user's own image store mounted.
-const SHARED_STORE: &str = "/run/kubedrill/images";
+/// Where a node may have other image stores mounted: the lab's, and the user's.
+const SHARED_STORES: [&str; 2] = ["/run/kubedrill/lab-images", "/run/kubedrill/images"];
 
 fn to_status(error: image::Error) -> Status {
     let code = if matches!(error.kind, ErrorKind::NotFound) {
@@ -31,9 +31,10 @@ fn name(spec: Option<&ImageSpec>) -> &str {
 
 fn sources(runtime: &Runtime, credentials: Option<(String, String)>) -> Sources {
     Sources {
-        shared: Path::new(SHARED_STORE)
-            .exists()
-            .then(|| Store::new(SHARED_STORE)),
+        shared: (SHARED_STORES.into_iter())
+            .filter(|path| Path::new(path).exists())
+            .map(Store::new)
+            .collect(),
         // A mirror has the real images.
         recipes: runtime.config.mirror.is_none(),
         // Nodes have no way out.

@@ -17,3 +17,6 @@ pub(crate) const LINKED_MARKER: &str = "local/lib/.linked";
 
 /// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
 pub(crate) const STAGING_DIR: &str = "/tmp";
+
+/// The trusted CAs, where most programs look first.
+pub(crate) const CA_BUNDLE: &str = "/etc/ssl/certs/ca-certificates.crt";

@@ -70,6 +70,21 @@ pub struct SandboxSpec {
     /// The limit on processes and threads across all users of all nodes.
     #[serde(default = "max_processes")]
     pub max_processes: u64,
+    /// The public sites that nodes can reach, if any.
+    #[serde(default)]
+    pub sites: Option<Sites>,
+}
+
+/// Web sites that a server in the sandbox's network stands in for.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Sites {
+    /// The names that resolve to the server.
+    pub hosts: Vec<String>,
+    /// A CA certificate in PEM, which the nodes trust.
+    pub ca: String,
+    /// The server is `kubedrill mirror-server FILE`, and this is the text of the file. It starts at
+    /// the first connection. Its standard input listens on port 443, and its standard output on 80.
+    pub settings: String,
 }
 
 /// More than any lab needs even with many cores, and half of the kernel's default `pid_max`.
@@ -86,6 +101,7 @@ impl SandboxSpec {
             nodes: Vec::new(),
             program: PathBuf::from("/proc/self/exe"),
             max_processes: max_processes(),
+            sites: None,
         }
     }
 

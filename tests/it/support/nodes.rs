@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::process::Stdio;
+use std::time::UNIX_EPOCH;
 
 use sandbox::{Account, Directory, Exec, NodeSpec, Sandbox, SandboxSpec};
 
@@ -11,6 +12,9 @@ use crate::support::SHELL_WAITS;
 pub fn sandbox(session: &Path) -> Sandbox {
     let mut spec = SandboxSpec::new(session);
     spec.program = crate::support::program();
+    let now = UNIX_EPOCH.elapsed().expect("a date").as_secs();
+    let sites = mirror_server::sites(&mirror_server::Files::new(), now.cast_signed());
+    spec.sites = Some(sites.expect("certificates"));
     for (name, number) in [("etcd1", 171), ("etcd2", 172)] {
         let mut node = NodeSpec::new(name, spec.subnet.host(number));
         node.programs = [

@@ -82,12 +82,11 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         Some(state) => ExamRun::resume(&pack, state)?,
         None => {
             let given = variable_overrides(args, &pack)?;
-            ExamRun::begin(
-                &pack,
-                seed_or_random(args.assignment.map(Code::text_seed).or(args.seed))?,
-                given,
-                args.binaries.overrides(),
-            )?
+            let seed = seed_or_random(args.assignment.map(Code::text_seed).or(args.seed))?;
+            super::tools::offer(pack.drawn(seed).items.iter().flat_map(|item| &item.tools));
+            // An assignment must have the labs that `grade` uses.
+            let may_replace = args.assignment.is_none();
+            ExamRun::begin(&pack, seed, given, args.binaries.overrides(), may_replace)?
         }
     };
     let goes_on = format!(
@@ -170,6 +169,13 @@ impl Candidate {
             self.exam.seed()
         );
         eprintln!("{}", Page::for_stdout().wrap_hanging("", "", &heading));
+        for (lab, other) in self.exam.replacements() {
+            let words = format!(
+                "`{other}` takes the place of `{lab}`, which needs a program that is missing: see \
+                 `kubedrill tools`."
+            );
+            eprintln!("\n{}", Page::for_stdout().wrap_hanging("", "", &words));
+        }
         if !pack.intro.trim().is_empty() {
             eprintln!("\n{}", Page::for_stdout().text("", &pack.intro));
         }

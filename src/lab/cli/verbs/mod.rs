@@ -19,6 +19,7 @@ mod shell;
 mod start;
 mod stop;
 mod submissions;
+mod tools;
 mod verify;
 mod which;
 
@@ -58,6 +59,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::New(args) => new::run(&args),
         Verb::Import(command) => import::run(&command),
         Verb::Image(command) => images::run(command),
+        Verb::Tools { command } => tools::run(command),
         Verb::Doctor => doctor::run(),
         Verb::Bench(args) => bench::run(&args),
     }

@@ -49,6 +49,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
             session.name
         )));
     }
+    super::tools::offer(&lab.tools);
     // A demonstration is never resumed.
     interrupt::install_handlers(&session, || None)?;
     let running_lab = with_progress("starting", |on_event| {

@@ -66,6 +66,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         if !args.only_task.is_empty() {
             lab.tasks.retain(|task| args.only_task.contains(&task.id));
         }
+        super::tools::offer(&lab.tools);
         let overrides = args.binaries.overrides();
         if args.make_template {
             println!("{}", template::make(&lab, &session, overrides)?);

@@ -12,12 +12,16 @@ use grade::{ExamReport, Provenance, Report};
 pub use handle::{
     CommandOutcome, ExamCommand, ExamHandle, ExamView, LabEntry, LabState, Leave, minutes,
 };
-use lab_format::{Name, Pack, pack::Overrides};
+use lab_format::{
+    Name, Pack,
+    pack::{Item, Overrides, Replacements},
+};
 pub use state::{ExamState, saved_report};
 
 use crate::{
     Error, OnEvent, RunningLab,
     host::{Home, Requirements},
+    lab_tools,
     progress::{Attempt, Best, Kind},
     running_lab::record_attempt,
     session::{BinaryOverrides, Lock, Session},
@@ -34,7 +38,8 @@ pub struct ExamRun {
 }
 
 impl ExamRun {
-    /// Draws the labs and starts the clock, deleting any unfinished attempt.
+    /// Draws the labs and starts the clock, deleting any unfinished attempt. If `may_replace`, labs
+    /// whose tools are missing are replaced with others of the pack.
     ///
     /// # Errors
     /// A lab can't run on this machine, which the student must learn before the clock starts.
@@ -43,8 +48,14 @@ impl ExamRun {
         seed: u64,
         given: Overrides,
         overrides: BinaryOverrides,
+        may_replace: bool,
     ) -> Result<Self, Error> {
-        let pack = pack.drawn(seed);
+        let has_tools = |item: &Item| lab_tools::missing(&item.tools).is_empty();
+        let replacements = match may_replace {
+            true => pack.replacements(seed, &has_tools),
+            false => Replacements::new(),
+        };
+        let pack = pack.drawn_with(seed, &replacements);
         let is_drawn = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
         if let Some(lab) = given.keys().find(|lab| !is_drawn(lab)) {
             return Err(Error::Usage(format!(
@@ -57,7 +68,10 @@ impl ExamRun {
         let needs = requirements(&pack)?;
         session.clear()?;
         needs.into_iter().try_for_each(|one| home.check_room(one))?;
-        let state = ExamState::new(&pack, seed, given, overrides);
+        let state = ExamState {
+            replacements,
+            ..ExamState::new(&pack, seed, given, overrides)
+        };
         state.save(&session)?;
         Ok(Self {
             pack,
@@ -72,7 +86,7 @@ impl ExamRun {
     /// # Errors
     /// It was started from another pack, or another version of it or of its labs.
     pub fn resume(pack: &Pack, state: ExamState) -> Result<Self, Error> {
-        let pack = pack.drawn(state.seed);
+        let pack = pack.drawn_with(state.seed, &state.replacements);
         let (then, now) = (&state.provenance, Provenance::new(&pack.file, &pack.sha256));
         let is_known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
         let is_same = then.source == now.source && then.sha256 == now.sha256;
@@ -93,6 +107,11 @@ impl ExamRun {
 
     pub fn seed(&self) -> u64 {
         self.state.seed
+    }
+
+    /// The labs that were replaced because their tools are missing.
+    pub fn replacements(&self) -> &Replacements {
+        &self.state.replacements
     }
 
     fn time_limit(&self) -> Duration {

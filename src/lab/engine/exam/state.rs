@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Durati
 use grade::{ExamReport, Provenance, Report};
 use lab_format::{
     Name, Pack,
-    pack::{Item, Overrides},
+    pack::{Item, Overrides, Replacements},
     state_file,
 };
 use serde::{Deserialize, Serialize};
@@ -38,6 +38,9 @@ pub struct ExamState {
     pub given: Overrides,
     #[serde(alias = "engine")]
     pub overrides: BinaryOverrides,
+    /// The drawn labs whose tools were missing.
+    #[serde(default)]
+    pub replacements: Replacements,
     /// The unfinished labs, the current one first.
     pub queue: Vec<Name>,
     /// The lab that has been entered but not graded since. Stays set after an interruption.
@@ -101,6 +104,7 @@ impl ExamState {
             started_at: jiff::Timestamp::now().to_string(),
             given,
             overrides,
+            replacements: Replacements::new(),
             queue: pack.items.iter().map(|item| item.lab.clone()).collect(),
             open: None,
             warned: false,

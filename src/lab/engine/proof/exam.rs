@@ -9,6 +9,7 @@ use super::result::{CaseResult, seconds, verdicts};
 use crate::{
     Error,
     isolated_run::{self, Run},
+    lab_tools,
     session::BinaryOverrides,
 };
 
@@ -32,8 +33,13 @@ pub(super) fn load(file: &Path, seed: u64) -> Result<Vec<Exam>, Error> {
     for (number, &seed) in (1..).zip(&seeds) {
         let pack = whole.drawn(seed);
         let labs = pack.items.iter().map(|item| grade::load(&item.dir, seed));
+        let labs: Vec<Lab> = labs.collect::<Result<_, _>>()?;
+        // Otherwise the exam would replace the lab, and the proof would be of another.
+        for lab in &labs {
+            lab_tools::require(lab)?;
+        }
         exams.push(Exam {
-            labs: labs.collect::<Result<_, _>>()?,
+            labs,
             pack,
             seed,
             suffix: match seeds.len() {

@@ -26,7 +26,7 @@ pub use result::CaseResult;
 use crate::{
     Error,
     host::{Home, Requirements},
-    isolated_run,
+    isolated_run, lab_tools,
     limits::Limits,
     session::BinaryOverrides,
     template::{MIN_RUNS, Template},
@@ -121,6 +121,9 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
     if !missing.programs.is_empty() {
         let what = "a script in these labs".to_owned();
         return Err(Error::NoTools { what, missing });
+    }
+    for job in &work {
+        lab_tools::require(&job.lab)?;
     }
     let with_users = work.iter().find(|job| job.lab.cluster.users);
     if let Some(Job { lab, .. }) = with_users.filter(|_| !sandbox::maps_users()) {

@@ -86,8 +86,14 @@ const PROGRAMS: &[&str] = &[
 ];
 
 /// The additional commands on Kubernetes nodes.
-const KUBERNETES_PROGRAMS: [&str; 6] = [
-    "etcdctl", "etcdutl", "kubectl", "kubelet", "kubeadm", "crictl",
+const KUBERNETES_PROGRAMS: [&str; 7] = [
+    "iptables-save",
+    "etcdctl",
+    "etcdutl",
+    "kubectl",
+    "kubelet",
+    "kubeadm",
+    "crictl",
 ];
 
 /// A script that kubedrill runs on a node while a lab starts.
@@ -182,6 +188,11 @@ pub fn nodes(
         sandbox.nodes.push(node);
     }
     runtime::install(&mut sandbox.nodes, session, cluster.network);
+    if !lab.images.is_empty() {
+        for node in &mut sandbox.nodes {
+            node.binds.push(runtime::lab_images_bind(session));
+        }
+    }
     let has_users = sandbox::maps_users();
     let etcd_uid = match has_users {
         true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),
@@ -204,6 +215,12 @@ pub fn nodes(
             format!("{}\n", lab.etcd.name()),
         ));
     }
+    let downloads = lab.downloads.iter();
+    let files = downloads.filter_map(|file| Some((file.address()?.into(), file.contents.clone())));
+    sandbox.sites = Some(mirror_server::sites(
+        &files.collect(),
+        now.unix_timestamp(),
+    )?);
     Ok(sandbox)
 }
 
@@ -245,7 +262,11 @@ pub fn rebind(spec: &mut SandboxSpec, session: &Session) {
     let fresh = SandboxSpec::new(session.sandbox_dir());
     (spec.session_dir, spec.program) = (fresh.session_dir, fresh.program);
     for node in &mut spec.nodes {
-        let mut binds = vec![socket_bind(session), runtime::images_bind(session)];
+        let mut binds = vec![
+            socket_bind(session),
+            runtime::images_bind(session),
+            runtime::lab_images_bind(session),
+        ];
         binds.retain(|bind| node.binds.iter().any(|saved| saved.node == bind.node));
         node.binds = binds;
     }

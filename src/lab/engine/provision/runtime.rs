@@ -27,6 +27,15 @@ pub(super) fn images_bind(session: &Session) -> HostBind {
     }
 }
 
+/// The store with the lab's own images, as nodes see it.
+pub(super) fn lab_images_bind(session: &Session) -> HostBind {
+    HostBind {
+        host: session.lab_images_dir(),
+        node: "/run/kubedrill/lab-images".into(),
+        read_only: true,
+    }
+}
+
 /// Gives each node containerd, the user's images, the CNI plugins and a Pod CIDR. With `ptp`, it
 /// also gets a network configuration and routes to the others' Pods.
 pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {

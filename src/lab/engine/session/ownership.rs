@@ -38,7 +38,12 @@ impl Session {
     /// # Errors
     /// One has.
     pub fn require_no_links(&self) -> Result<(), Error> {
-        let dirs = [self.sandbox_dir(), self.lab_dir(), self.grader_dir()];
+        let dirs = [
+            self.sandbox_dir(),
+            self.lab_dir(),
+            self.grader_dir(),
+            self.lab_images_dir(),
+        ];
         let link = dirs.into_iter().find(|dir| dir.is_symlink());
         link.map_or(Ok(()), |link| Err(Error::Foreign(link)))
     }

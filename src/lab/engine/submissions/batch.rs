@@ -24,7 +24,7 @@ use super::{
 use crate::{
     error::{Error, status},
     host::{Home, Requirements},
-    isolated_run,
+    isolated_run, lab_tools,
     limits::Limits,
     session::BinaryOverrides,
     template::{MIN_RUNS, Template},
@@ -136,7 +136,11 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<BatchRe
         unsaved: AtomicUsize::new(0),
         on_event,
     };
-    for (name, path) in &request.overrides.binaries {
+    let mut programs = request.overrides.binaries.clone();
+    for part in &request.assignment.parts {
+        programs.extend(lab_tools::require(&part.lab)?);
+    }
+    for (name, path) in &programs {
         let program = fs::read(path).map_err(Error::io("read", path))?;
         let sha256 = standard::sha256(&program);
         batch.programs.insert(name.clone(), sha256);

@@ -154,6 +154,7 @@ impl Member {
             lab: self.lab,
             dir: lab.dir,
             title: lab.title,
+            tools: lab.tools,
             tasks: self.tasks,
             weight,
         })

@@ -14,6 +14,22 @@ use crate::import::Blobs;
 use crate::oci::{self, Descriptor, Digest};
 use crate::reference::Reference;
 
+/// Downloads any file, following redirects. Only `http` URLs and this machine are exempt from TLS.
+pub fn download(url: &str, max_bytes: u64) -> Result<Vec<u8>> {
+    let transport = Transport::new(&parse_url(url)?)?;
+    let response = transport.send(&Method::GET, url, None)?;
+    let status = response.inner.status();
+    if !status.is_success() {
+        return Err(Error::other(format!("{url}: {status}")));
+    }
+    let mut bytes = Vec::new();
+    (response.take(max_bytes.saturating_add(1))).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > max_bytes {
+        return Err(Error::other(format!("{url}: more than {max_bytes} bytes")));
+    }
+    Ok(bytes)
+}
+
 /// A client for one image.
 pub(crate) struct Registry<'a> {
     reference: &'a Reference,

@@ -79,3 +79,24 @@ fn the_tag_selects_version_and_base() {
         assert_fails(pull(&store, name), error);
     }
 }
+
+#[test]
+fn mirrors_have_the_same_images() {
+    let (_dir, store) = new_store();
+    for (mirrored, original) in [
+        ("mirror.gcr.io/library/nginx:1.27", "nginx:1.27"),
+        ("mirror.gcr.io/busybox", "busybox"),
+        ("public.ecr.aws/docker/library/redis:7", "redis:7"),
+        ("public.ecr.aws/nginx/nginx:alpine", "nginx:alpine"),
+        (
+            "quay.io/nginx/nginx-unprivileged",
+            "nginxinc/nginx-unprivileged",
+        ),
+    ] {
+        let image = pull(&store, mirrored).unwrap();
+        assert!(image.repo_tags.contains(&crate::full_name(mirrored)));
+        assert_eq!(image.id, pull(&store, original).unwrap().id);
+    }
+    let missing = "mirror.gcr.io/library/nginx:1.999";
+    assert_fails(pull(&store, missing), &format!("{missing}: not found"));
+}

@@ -108,7 +108,7 @@ fn the_users_images_come_before_recipes() {
         .unwrap();
     let _hostile = hold_lock(&user.dir);
     let sources = Sources {
-        shared: Some(user),
+        shared: vec![user],
         recipes: true,
         ..Sources::default()
     };

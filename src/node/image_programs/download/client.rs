@@ -1,11 +1,9 @@
 //! One request, with the time limits and the distinct failures that curl and wget report.
 
-use std::io::{self, Cursor, Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
-
-use mirror::Lookup;
 
 use super::tls::{self, Tls};
 use crate::web::client::{self, Url};
@@ -20,8 +18,6 @@ pub enum Failure {
     Connect(io::Error),
     Tls(tls::Failure),
     Transfer(io::Error),
-    /// The mirror knows the URL, but can't serve it for this reason.
-    Unavailable(String),
 }
 
 /// A step of a request, for verbose output.
@@ -32,8 +28,6 @@ pub enum Step<'a> {
     Connected(SocketAddr),
     Secured(&'a rustls::ClientConnection),
     Sending,
-    /// A remark on a file from the mirror.
-    Note(&'a str),
 }
 
 pub struct Request {
@@ -87,7 +81,6 @@ pub struct Client<'a> {
     pub connect_timeout: Option<Duration>,
     pub read_timeout: Option<Duration>,
     pub deadline: Option<Instant>,
-    pub follows_redirects: bool,
 }
 
 impl Client<'_> {
@@ -96,29 +89,7 @@ impl Client<'_> {
         request: &Request,
         report: &mut dyn FnMut(Step<'_>),
     ) -> Result<Response, Failure> {
-        let mut response = match mirror::download(&request.url.to_string()) {
-            Lookup::NotMirrored => self.exchange(request, report)?,
-            Lookup::Refused(reason) => return Err(Failure::Unavailable(reason)),
-            Lookup::NotFound => {
-                report(Step::Sending);
-                Response::text(404, "text/plain", "Not Found".into())
-            }
-            Lookup::Found(asset) if asset.redirected && !self.follows_redirects => {
-                report(Step::Note("this URL redirects; use -L to follow it"));
-                Response::empty(302)
-            }
-            Lookup::Found(asset) => {
-                report(Step::Note(&asset.note));
-                report(Step::Sending);
-                let head = Response::empty(200)
-                    .with("Content-Type", "application/octet-stream")
-                    .with("Content-Length", &asset.bytes.len().to_string());
-                Response {
-                    body: Box::new(Cursor::new(asset.bytes)),
-                    ..head
-                }
-            }
-        };
+        let mut response = self.exchange(request, report)?;
         if request.method == "HEAD" || matches!(response.status, 204 | 304) {
             response.body = Box::new(io::empty());
         }

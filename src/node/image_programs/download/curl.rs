@@ -123,7 +123,6 @@ fn client(options: &Options) -> Result<Client<'_>, Error> {
     let mut client = Client {
         connect_timeout: seconds(options, "connect-timeout")?,
         deadline: seconds(options, "m")?.map(|limit| Instant::now() + limit),
-        follows_redirects: options.has("L"),
         ..Client::default()
     };
     for entry in options.all("resolve") {
@@ -347,7 +346,7 @@ impl Transfer<'_> {
             let next = super::join(&request.url, response.headers.get("Location"));
             let next = next.filter(|_| status / 100 == 3);
             self.summary.redirect_url = next.iter().map(|url| url.to_string()).collect();
-            if let Some(url) = next.filter(|_| self.client.follows_redirects) {
+            if let Some(url) = next.filter(|_| self.options.has("L")) {
                 if self.summary.redirects == self.max_redirects {
                     return Err((
                         47,
@@ -358,6 +357,9 @@ impl Transfer<'_> {
                 request.redirect(status, url);
                 request.method = self.options.get("X").unwrap_or(&request.method).into();
                 continue;
+            }
+            if let Some(note) = super::note(&response).filter(|_| !self.options.has("s")) {
+                eprint!("{note}");
             }
             if status < 400 || !self.options.has("f") {
                 self.save(&request, &mut response)?;
@@ -378,7 +380,6 @@ impl Transfer<'_> {
                 Step::Connected(address) => {
                     (summary.remote, summary.connected) = (Some(address), started.elapsed())
                 }
-                Step::Note(note) if !options.has("s") => eprintln!("Note: {note}."),
                 _ => {}
             }
             if options.has("v") {

@@ -48,7 +48,6 @@ pub fn explain(failure: Failure, url: &Url, elapsed: Duration, received_bytes: u
             )
         }
         Failure::Tls(failure) => explain_tls(failure, host),
-        Failure::Unavailable(reason) => (22, reason),
         Failure::Transfer(error) => match (tls::describe(&error), error.kind()) {
             _ if is_timeout(&error) => (
                 28,
@@ -121,7 +120,7 @@ pub fn trace(step: &Step<'_>, request: &Request) {
         }
         Step::Secured(session) => eprint!("{}", describe_session(session).unwrap_or_default()),
         Step::Sending => eprint!("{}", head("> ", &request.line(), &request.headers)),
-        Step::Resolved(_) | Step::Note(_) => {}
+        Step::Resolved(_) => {}
     }
 }
 

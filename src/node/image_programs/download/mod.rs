@@ -1,4 +1,4 @@
-//! `curl` and GNU `wget`, for HTTP/1.1 with or without TLS. They also serve the mirror's URLs.
+//! `curl` and GNU `wget`, for HTTP/1.1 with or without TLS.
 
 mod client;
 pub mod curl;
@@ -12,7 +12,7 @@ use std::{env, fs::File, path::Path, process::Command, time::Duration};
 
 use crate::getopt::Options;
 use crate::process::{Outcome, unsupported};
-use crate::web::client::Url;
+use crate::web::{Response, client::Url};
 
 /// Fails for options and protocols that aren't implemented.
 fn parse(program: &'static str, spec: &'static str, args: &[String]) -> Result<Options, String> {
@@ -34,14 +34,17 @@ fn parse(program: &'static str, spec: &'static str, args: &[String]) -> Result<O
 /// Executes the host's program instead. If there is none, it fails with `reason`.
 fn defer_to_host(program: &str, args: &[String], reason: &str) -> Outcome {
     let path = Path::new("/usr/bin").join(program);
-    let needs_mirror = args
-        .iter()
-        .any(|url| mirror::download(url) != mirror::Lookup::NotMirrored);
-    if !needs_mirror && path.canonicalize().ok() != env::current_exe().ok() {
+    if path.canonicalize().ok() != env::current_exe().ok() {
         let _ = Command::new(path).arg0(program).args(args).exec();
     }
     eprintln!("{reason}");
     Ok(2)
+}
+
+/// What the lab's mirror has to say about a response.
+fn note(response: &Response) -> Option<String> {
+    let note = response.headers.get("Kubedrill-Note");
+    (!note.is_empty()).then(|| format!("Note: {note}.\n"))
 }
 
 fn scheme(url: &str) -> Option<&str> {

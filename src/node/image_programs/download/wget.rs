@@ -61,7 +61,6 @@ pub fn run(args: &[String]) -> Outcome {
     let mut client = Client {
         connect_timeout: seconds("connect-timeout")?.or(seconds("T")?),
         read_timeout: seconds("T")?,
-        follows_redirects: true,
         ..Client::default()
     };
     let tls = &mut client.tls;
@@ -107,6 +106,9 @@ impl Wget<'_> {
             let mut response = self.send(&request)?;
             let (status, location) = (response.status, response.headers.get("Location"));
             self.show_head(&response);
+            if let Some(note) = super::note(&response).filter(|_| location.is_empty()) {
+                self.log(&note);
+            }
             match (status, super::join(&request.url, location)) {
                 (200..=299, _) => return self.save(&request.url, &mut response, &path, appends),
                 (300..=399, Some(url)) => {
@@ -224,9 +226,6 @@ impl Wget<'_> {
                         NETWORK,
                         &format!("wget: unable to resolve host address '{host}'"),
                     ));
-                }
-                Err(Failure::Unavailable(reason)) => {
-                    return Err(self.fail(SERVER, &format!("wget: {reason}")));
                 }
                 Err(Failure::Tls(failure)) => return Err(self.fail_tls(failure, host)),
             }
@@ -367,7 +366,6 @@ fn describe(step: &Step<'_>, host: &str) -> String {
         Step::NotConnected(_, error) => failure_message(error) + "\n",
         Step::Connected(_) => "connected.\n".into(),
         Step::Sending => "HTTP request sent, awaiting response... ".into(),
-        Step::Note(note) => format!("Note: {note}.\n"),
         Step::Resolved(_) | Step::Secured(_) => String::new(),
     }
 }

@@ -11,12 +11,15 @@ use super::root::{BASE_FLAGS, bind_in, new, top_level_links};
 use super::{Bind, ContainerSpec, ImageRoot};
 use crate::error::{Context as _, Result};
 use crate::node::{ensure_dir, ensure_target, open_path, overlay_with, path_of};
-use crate::paths::LIBRARY;
+use crate::paths::{CA_BUNDLE, LIBRARY};
 use crate::sys;
 
 /// The parts of the node's `/usr` that an image can borrow. `/usr` as a whole can't be a lower
 /// layer, because it has locked mounts below it.
 const BORROWED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
+
+/// An image that hides the node's bash, but needs it as its shell, has an empty file here.
+const SHELL: &str = "/usr/local/lib/shell";
 
 /// Reads up to 1 MiB of a text file in an unpacked image. Symlinks stay within the image.
 pub fn read_in_image(tree: &Path, path: &str) -> io::Result<String> {
@@ -63,8 +66,11 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
         }
         borrow_missing(root, &path)?;
     }
-    for path in ["/etc/alternatives", "/etc/ld.so.cache"] {
+    for path in ["/etc/alternatives", "/etc/ld.so.cache", CA_BUNDLE] {
         borrow_missing(root, Path::new(path))?;
+    }
+    if fs::symlink_metadata(image.tree.join(SHELL.trim_start_matches('/'))).is_ok() {
+        borrow_as(root, Path::new("/bin/bash"), Path::new(SHELL))?;
     }
     // Its files can't be mounted one by one after they were replaced on the host.
     borrow(root, Path::new(LIBRARY))?;
@@ -109,8 +115,12 @@ fn overlay(lowers: &[&Path], layers: &Path, target: &Path) -> Result<()> {
 
 /// Mounts a path of the node at the same place in the container, read-only.
 fn borrow(root: &Path, path: &Path) -> Result<()> {
+    borrow_as(root, path, path)
+}
+
+fn borrow_as(root: &Path, path: &Path, target: &Path) -> Result<()> {
     let bind = Bind {
-        mount_path: path.to_owned(),
+        mount_path: target.to_owned(),
         read_only: true,
         ..Bind::default()
     };

@@ -4,6 +4,7 @@
 //! and libraries are the host's and kubedrill's, and its PID namespace lies beside the node's, so no
 //! process there can see, signal or trace it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::os::unix::fs::symlink;
@@ -190,8 +191,13 @@ fn mirror(from: &Path, to: &Path) -> Result<bool> {
     }
 }
 
+/// Links `names`, and the other binaries that the node was given.
 fn link_programs(names: &[String]) -> Result<()> {
-    names.iter().try_for_each(|name| {
+    let given = fs::read_dir(Path::new(LIBRARY).join("bin"));
+    let given = given.into_iter().flatten().flatten();
+    let mut all: BTreeSet<String> = names.iter().cloned().collect();
+    all.extend(given.filter_map(|entry| entry.file_name().into_string().ok()));
+    all.iter().try_for_each(|name| {
         symlink(node::program_target(name), Path::new(BIN).join(name))
             .with_context(|| format!("link {name}"))
     })

@@ -8,6 +8,7 @@ mod pid1;
 mod preflight;
 mod processes;
 mod protocol;
+mod sites;
 mod state;
 mod supervisor;
 

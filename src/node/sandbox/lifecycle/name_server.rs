@@ -1,5 +1,5 @@
-//! The name server at the nodes' gateway, which stands in for a site's resolver. It knows the nodes
-//! and a few public names, and never asks anyone else.
+//! The name server at the nodes' gateway, which stands in for a site's resolver. It knows the nodes,
+//! the sandbox's sites and a few other public names, and never asks anyone else.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
@@ -11,6 +11,7 @@ use nix::sched::CloneFlags;
 use simple_dns::rdata::RData;
 use simple_dns::{CLASS, Name, Packet, PacketFlag, RCODE, ResourceRecord};
 
+use super::sites::{self, Launcher};
 use crate::{spec::SandboxSpec, sys};
 
 /// Their addresses are reserved for documentation (RFC 5737), and have no route.
@@ -23,12 +24,16 @@ const TTL_SECS: u32 = 300;
 /// How long a silent TCP client holds up the others.
 const TCP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves in a child process, because the sandbox's own blocks while a node reboots.
+/// Serves in a child process, because the sandbox's own blocks while a node reboots. That process
+/// also starts the sites' server.
 pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
     let address = (spec.subnet.gateway(), 53);
     let (socket, listener) = (UdpSocket::bind(address)?, TcpListener::bind(address)?);
     socket.set_nonblocking(true)?;
     listener.set_nonblocking(true)?;
+    let mut launcher = (spec.sites.as_ref().zip(spec.nodes.first()))
+        .map(|(sites, node)| Launcher::listen(sites, node))
+        .transpose()?;
     if sys::fork_into(CloneFlags::empty())?.is_some() {
         return Ok(());
     }
@@ -36,11 +41,18 @@ pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
         .nodes
         .iter()
         .map(|node| (node.name.as_str(), node.address));
-    let hosts: Vec<_> = nodes.chain(PUBLIC_HOSTS).collect();
+    let served = spec.sites.iter().flat_map(|sites| &sites.hosts);
+    let served = served.map(|host| (host.as_str(), sites::ADDRESS));
+    let hosts: Vec<_> = nodes.chain(served).chain(PUBLIC_HOSTS).collect();
     loop {
-        let mut fds =
-            [socket.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        let mut fds = Vec::from(
+            [socket.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN)),
+        );
+        fds.extend(launcher.iter().flat_map(Launcher::events));
         let _ = poll(&mut fds, PollTimeout::NONE);
+        if let Some(launcher) = &mut launcher {
+            launcher.advance();
+        }
         let mut buffer = [0; 1500];
         if let Ok((size, client)) = socket.recv_from(&mut buffer)
             && let Some(reply) = respond(&hosts, &buffer[..size])

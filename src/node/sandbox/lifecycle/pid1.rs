@@ -286,6 +286,7 @@ impl Pid1<'_> {
                 has_users: self.ids.has_users(),
                 max_processes: self.spec.max_processes,
                 ssh_key: &self.ssh_key,
+                ca: self.spec.sites.as_ref().map(|sites| sites.ca.as_str()),
                 enable_unit: self.enable_unit,
             };
             let channel = OwnedFd::from(theirs);

@@ -4,6 +4,7 @@
 mod etc;
 mod files;
 mod mounts;
+mod trust;
 
 use std::ffi::CString;
 use std::fs;
@@ -58,6 +59,8 @@ pub(crate) struct Plan<'a> {
     pub(crate) max_processes: u64,
     /// The same on all nodes; see [`crate::paths::SSH_KEY`].
     pub(crate) ssh_key: &'a str,
+    /// A certificate to add to the trust store.
+    pub(crate) ca: Option<&'a str>,
     pub(crate) enable_unit: EnableUnit,
 }
 
@@ -126,6 +129,9 @@ fn build(plan: &Plan<'_>) -> Result<()> {
     let marker = host.dir.try_clone().context("duplicate a descriptor")?;
     drop(host);
     files::write_all(plan, first_boot)?;
+    if let Some(ca) = plan.ca {
+        trust::add(ca, first_boot);
+    }
     if first_boot {
         let path = format!("/proc/self/fd/{}/booted", marker.as_raw_fd());
         fs::write(path, "").context("record the node's first boot")?;

@@ -146,6 +146,12 @@ fn commands_end_with_their_message() {
                 "Completed 0",
                 "42",
             ),
+            (
+                "mirror.gcr.io/library/busybox",
+                &["sh", "-c", "[[ -e /usr/bin/bash ]] || echo no bash"],
+                "Completed 0",
+                "no bash",
+            ),
             ("bash:5", &["-c", "echo {1..3}"], "Completed 0", "1 2 3"),
             (
                 "registry.k8s.io/e2e-test-images/agnhost:2.39",

@@ -1,0 +1,180 @@
+//! The programs of others that a lab declares in `tools`. They come from the `PATH`, or from a cache
+//! that [`fetch`] fills. Nothing else downloads them.
+
+use std::{
+    env,
+    fs::{self, File},
+    io::{self, Read as _},
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+};
+
+use lab_format::{Lab, model::Tool, standard};
+use sandbox::SandboxSpec;
+
+use crate::Error;
+
+/// Replaces the scheme and host of the official releases.
+const MIRROR_VARIABLE: &str = "KUBEDRILL_TOOLS_MIRROR";
+const MAX_CHECKSUM_BYTES: u64 = 4096;
+const MAX_ARCHIVE_BYTES: u64 = 128 << 20;
+const MAX_UNPACKED_BYTES: u64 = 512 << 20;
+
+/// The official release that [`fetch`] downloads.
+#[derive(Debug, Clone)]
+pub struct Release {
+    pub version: &'static str,
+    /// Of a gzipped tar archive. Its checksum is published at the same URL plus `.sha256`.
+    pub url: String,
+    /// The program's path in the archive.
+    member: String,
+}
+
+impl Release {
+    /// The release of `tool` for this machine.
+    pub fn of(tool: Tool) -> Self {
+        let site = |official: &str| match env::var(MIRROR_VARIABLE) {
+            Ok(mirror) if !mirror.is_empty() => mirror.trim_end_matches('/').to_owned(),
+            _ => official.to_owned(),
+        };
+        let platform = format!("linux-{}", mirror::architecture());
+        match tool {
+            Tool::Helm => {
+                let (version, site) = ("v4.2.0", site("https://get.helm.sh"));
+                Self {
+                    version,
+                    url: format!("{site}/helm-{version}-{platform}.tar.gz"),
+                    member: format!("{platform}/helm"),
+                }
+            }
+        }
+    }
+}
+
+/// Where a download of `tool` is kept. That is not in kubedrill's home directory, which each run of
+/// `verify` and `grade` has for itself.
+fn cache_path(tool: Tool) -> Option<PathBuf> {
+    let dir = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|dir| dir.is_absolute());
+    let cache = dir("XDG_CACHE_HOME").or_else(|| Some(dir("HOME")?.join(".cache")))?;
+    let release = format!("{}-{}", tool.name(), Release::of(tool).version);
+    Some(
+        cache
+            .join("kubedrill/tools")
+            .join(release)
+            .join(tool.name()),
+    )
+}
+
+/// The program's file: the first usable one in the `PATH`, or else the one in the cache.
+pub fn find(tool: Tool) -> Option<PathBuf> {
+    let search = env::var_os("PATH").unwrap_or_default();
+    let dirs = env::split_paths(&search).filter(|dir| dir.is_absolute());
+    let paths = dirs
+        .map(|dir| dir.join(tool.name()))
+        .chain(cache_path(tool));
+    paths
+        .filter_map(|path| path.canonicalize().ok())
+        .find(|path| is_usable(tool, path))
+}
+
+/// Nodes get only this one file. So it can't be a script, or a link to a launcher such as `snap`.
+fn is_usable(tool: Tool, path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_for_all = |found: fs::Metadata| found.is_file() && found.permissions().mode() & 5 == 5;
+    let mut magic = [0; 4];
+    name.starts_with(tool.name())
+        && fs::metadata(path).is_ok_and(is_for_all)
+        && File::open(path).is_ok_and(|mut file| file.read_exact(&mut magic).is_ok())
+        && magic == *b"\x7fELF"
+}
+
+/// Those of `tools` that this machine lacks, each once.
+pub fn missing<'a>(tools: impl IntoIterator<Item = &'a Tool>) -> Vec<Tool> {
+    let wanted = Vec::from_iter(tools);
+    let is_missing = |tool: &Tool| wanted.contains(&tool) && find(*tool).is_none();
+    Tool::ALL.into_iter().filter(is_missing).collect()
+}
+
+/// The files of the lab's tools, by name.
+///
+/// # Errors
+/// One is missing.
+pub fn require(lab: &Lab) -> Result<Vec<(String, PathBuf)>, Error> {
+    let file = |tool: Tool| match find(tool) {
+        Some(path) => Ok((tool.name().to_owned(), path)),
+        None => Err(Error::NoLabTool {
+            lab: lab.id.to_string(),
+            tool: tool.name(),
+        }),
+    };
+    lab.tools.iter().copied().map(file).collect()
+}
+
+/// Gives every node the lab's tools, from where they are now.
+pub(crate) fn install(lab: &Lab, spec: &mut SandboxSpec) -> Result<(), Error> {
+    for (name, path) in require(lab)? {
+        for node in &mut spec.nodes {
+            node.binaries.retain(|(other, _)| *other != name);
+            node.binaries.push((name.clone(), path.clone()));
+            node.programs.retain(|other| *other != name);
+            node.programs.push(name.clone());
+        }
+    }
+    Ok(())
+}
+
+/// Downloads the official release into the cache, and returns the program's path.
+///
+/// # Errors
+/// The download fails, or doesn't match its checksum. The cache is then unchanged.
+pub fn fetch(tool: Tool) -> Result<PathBuf, Error> {
+    let path = cache_path(tool).ok_or_else(|| {
+        Error::Usage("neither XDG_CACHE_HOME nor HOME is set; set one of them".into())
+    })?;
+    let (name, release) = (tool.name(), Release::of(tool));
+    let archive = download(&release).map_err(|cause| {
+        Error::Failed(format!(
+            "could not download {name}: {cause}. You can also install it yourself, in your PATH"
+        ))
+    })?;
+    unpack(&archive, &release.member, &path).map_err(Error::io("unpack the download to", &path))?;
+    Ok(path)
+}
+
+fn download(release: &Release) -> Result<Vec<u8>, String> {
+    let get = |url: &str, limit| image::download(url, limit).map_err(|error| error.to_string());
+    let published = get(&format!("{}.sha256", release.url), MAX_CHECKSUM_BYTES)?;
+    let published = String::from_utf8_lossy(&published);
+    let published = published.split_whitespace().next().unwrap_or_default();
+    let archive = get(&release.url, MAX_ARCHIVE_BYTES)?;
+    let found = standard::sha256(&archive);
+    if !found.eq_ignore_ascii_case(published) {
+        let url = &release.url;
+        return Err(format!(
+            "{url} has the SHA-256 {found}, not the published {published:?}"
+        ));
+    }
+    Ok(archive)
+}
+
+/// Creates `path` atomically from the file `member` of the archive.
+fn unpack(archive: &[u8], member: &str, path: &Path) -> io::Result<()> {
+    let unpacked = flate2::read::GzDecoder::new(archive).take(MAX_UNPACKED_BYTES);
+    let mut archive = tar::Archive::new(unpacked);
+    for entry in archive.entries()? {
+        let mut entry = entry?;
+        if !entry.header().entry_type().is_file() || *entry.path_bytes() != *member.as_bytes() {
+            continue;
+        }
+        let dir = path.parent().unwrap_or(path);
+        fs::create_dir_all(dir)?;
+        let mut file = tempfile::NamedTempFile::new_in(dir)?;
+        if io::copy(&mut entry, &mut file)? != entry.size() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        (file.as_file()).set_permissions(fs::Permissions::from_mode(0o755))?;
+        file.as_file().sync_all()?;
+        return file.persist(path).map(drop).map_err(|error| error.error);
+    }
+    Err(io::Error::other(format!("the archive has no {member}")))
+}

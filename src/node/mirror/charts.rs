@@ -1,0 +1,315 @@
+//! Helm charts of our own, at the addresses of well-known ones: in classic repositories, and in OCI
+//! registries.
+
+use serde_json::{Value, json};
+
+use crate::archive::{pack, sha256};
+use crate::release::{BINARY, TEXT};
+
+/// The date of all charts.
+const CREATED: &str = "2026-01-01T00:00:00Z";
+const JSON: &str = "application/json";
+const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
+
+/// A publisher's charts. Addresses have no scheme.
+struct Repository {
+    classic: &'static str,
+    oci: &'static str,
+    charts: &'static [Chart],
+}
+
+struct Chart {
+    name: &'static str,
+    /// What it installs.
+    installs: &'static str,
+    /// Each with its application's version, the newest first.
+    versions: &'static [(&'static str, &'static str)],
+    /// Paths and texts.
+    files: &'static [(&'static str, &'static str)],
+    /// What the placeholders in the files stand for.
+    words: &'static [(&'static str, &'static str)],
+}
+
+macro_rules! files {
+    ($($dir:literal / $path:literal),* $(,)?) => {
+        &[$(($path, include_str!(concat!("charts/", $dir, "/", $path)))),*]
+    };
+}
+
+const WEB_SERVER: &[(&str, &str)] = files![
+    "common" / "templates/_helpers.tpl",
+    "web" / "values.yaml",
+    "web" / "templates/NOTES.txt",
+    "web" / "templates/deployment.yaml",
+    "web" / "templates/page.yaml",
+    "web" / "templates/service.yaml",
+];
+
+const WITH_CRDS: &[(&str, &str)] = files![
+    "common" / "templates/_helpers.tpl",
+    "argo" / "values.yaml",
+    "argo" / "templates/NOTES.txt",
+    "argo" / "templates/crds.yaml",
+    "argo" / "templates/server.yaml",
+];
+
+const ONLY_CRDS: &str = "its main CRDs and a placeholder server, but no controller";
+
+const REPOSITORIES: &[Repository] = &[
+    Repository {
+        classic: "charts.bitnami.com/bitnami",
+        oci: "registry-1.docker.io/bitnamicharts",
+        charts: &[
+            Chart {
+                name: "apache",
+                installs: "the built-in httpd",
+                versions: &[("11.4.0", "2.4.65"), ("11.3.0", "2.4.63")],
+                files: WEB_SERVER,
+                words: &[
+                    ("@IMAGE@", "httpd"),
+                    ("@ROOT@", "/usr/local/apache2/htdocs"),
+                ],
+            },
+            Chart {
+                name: "nginx",
+                installs: "the built-in nginx",
+                versions: &[
+                    ("22.3.0", "1.29.3"),
+                    ("20.0.0", "1.28.0"),
+                    ("19.1.0", "1.27.5"),
+                ],
+                files: WEB_SERVER,
+                words: &[("@IMAGE@", "nginx"), ("@ROOT@", "/usr/share/nginx/html")],
+            },
+        ],
+    },
+    Repository {
+        classic: "argoproj.github.io/argo-helm",
+        oci: "ghcr.io/argoproj/argo-helm",
+        charts: &[
+            Chart {
+                name: "argo-cd",
+                installs: ONLY_CRDS,
+                versions: &[
+                    ("9.1.0", "v3.2.0"),
+                    ("8.0.0", "v3.0.0"),
+                    ("7.7.3", "v2.13.0"),
+                ],
+                files: WITH_CRDS,
+                words: &[("@KINDS@", r#""Application" "ApplicationSet" "AppProject""#)],
+            },
+            Chart {
+                name: "argo-workflows",
+                installs: ONLY_CRDS,
+                versions: &[
+                    ("0.46.0", "v3.7.4"),
+                    ("0.45.0", "v3.6.0"),
+                    ("0.42.0", "v3.5.10"),
+                ],
+                files: WITH_CRDS,
+                words: &[("@KINDS@", r#""Workflow" "WorkflowTemplate" "CronWorkflow""#)],
+            },
+        ],
+    },
+];
+
+/// The addresses of all repositories and registries.
+pub(crate) fn addresses() -> impl Iterator<Item = &'static str> {
+    REPOSITORIES.iter().flat_map(|one| [one.classic, one.oci])
+}
+
+/// One version of a chart.
+struct Package {
+    chart: &'static Chart,
+    version: &'static str,
+    app_version: &'static str,
+}
+
+impl Chart {
+    fn packages(&'static self) -> impl Iterator<Item = Package> {
+        self.versions
+            .iter()
+            .map(move |&(version, app_version)| Package {
+                chart: self,
+                version,
+                app_version,
+            })
+    }
+}
+
+impl Package {
+    fn file_name(&self) -> String {
+        format!("{}-{}.tgz", self.chart.name, self.version)
+    }
+
+    /// The contents of `Chart.yaml`.
+    fn metadata(&self) -> Value {
+        json!({
+            "apiVersion": "v2",
+            "name": self.chart.name,
+            "description": format!("kubedrill's stand-in for this chart. It installs {}.", self.chart.installs),
+            "type": "application",
+            "version": self.version,
+            "appVersion": self.app_version,
+        })
+    }
+
+    fn archive(&self) -> Vec<u8> {
+        let path = |path: &str| format!("{}/{path}", self.chart.name);
+        let mut files = vec![(path("Chart.yaml"), yaml_lines(&self.metadata()).concat())];
+        for (name, text) in self.chart.files {
+            let words = self.chart.words.iter();
+            let text = words.fold(text.to_string(), |text, (from, to)| text.replace(from, to));
+            files.push((path(name), text));
+        }
+        pack(&files)
+    }
+
+    /// The OCI manifest, and the two blobs that it names.
+    fn artifact(&self) -> (Vec<u8>, [Vec<u8>; 2]) {
+        let (config, content) = (self.metadata().to_string().into_bytes(), self.archive());
+        let describe = |kind: &str, blob: &[u8]| {
+            let kind = format!("application/vnd.cncf.helm.{kind}");
+            json!({"mediaType": kind, "digest": digest(blob), "size": blob.len()})
+        };
+        let manifest = json!({
+            "schemaVersion": 2,
+            "mediaType": OCI_MANIFEST,
+            "config": describe("config.v1+json", &config),
+            "layers": [describe("chart.content.v1.tar+gzip", &content)],
+        });
+        (manifest.to_string().into_bytes(), [config, content])
+    }
+}
+
+fn digest(blob: &[u8]) -> String {
+    format!("sha256:{}", sha256(blob))
+}
+
+/// A line of YAML for each field of an object.
+fn yaml_lines(object: &Value) -> Vec<String> {
+    let fields = object.as_object().into_iter().flatten();
+    fields
+        .map(|(key, value)| format!("{key}: {value}\n"))
+        .collect()
+}
+
+/// The media type and the contents of what is at a URL without its scheme.
+pub(crate) fn find(url: &str) -> Option<(&'static str, Vec<u8>)> {
+    REPOSITORIES.iter().find_map(|repository| {
+        (repository.classic_file(url)).or_else(|| repository.registry_file(url))
+    })
+}
+
+impl Repository {
+    fn classic_file(&self, url: &str) -> Option<(&'static str, Vec<u8>)> {
+        let file = url.strip_prefix(self.classic)?.strip_prefix('/')?;
+        if file == "index.yaml" {
+            return Some((TEXT, self.index().into_bytes()));
+        }
+        let mut packages = self.charts.iter().flat_map(Chart::packages);
+        let package = packages.find(|package| package.file_name() == file)?;
+        Some((BINARY, package.archive()))
+    }
+
+    fn index(&self) -> String {
+        let mut index = String::from("apiVersion: v1\nentries:\n");
+        for chart in self.charts {
+            index += &format!("  {}:\n", chart.name);
+            for package in chart.packages() {
+                let mut entry = package.metadata();
+                entry["created"] = json!(CREATED);
+                entry["digest"] = json!(sha256(&package.archive()));
+                entry["urls"] =
+                    json!([format!("https://{}/{}", self.classic, package.file_name())]);
+                index += &format!("  - {}", yaml_lines(&entry).join("    "));
+            }
+        }
+        index + &format!("generated: \"{CREATED}\"\n")
+    }
+
+    /// The pull side of the OCI distribution protocol.
+    fn registry_file(&self, url: &str) -> Option<(&'static str, Vec<u8>)> {
+        let (host, owner) = self.oci.split_once('/')?;
+        let path = url.strip_prefix(host)?.strip_prefix("/v2/")?;
+        if path.is_empty() {
+            return Some((JSON, b"{}".to_vec()));
+        }
+        let (name, path) = path
+            .strip_prefix(owner)?
+            .strip_prefix('/')?
+            .split_once('/')?;
+        let chart = self.charts.iter().find(|chart| chart.name == name)?;
+        match path.split_once('/')? {
+            ("tags", "list") => {
+                let tags = Vec::from_iter(chart.versions.iter().map(|(version, _)| version));
+                let list = json!({"name": format!("{owner}/{name}"), "tags": tags});
+                Some((JSON, list.to_string().into_bytes()))
+            }
+            ("manifests", wanted) => chart.packages().find_map(|package| {
+                let (manifest, _) = package.artifact();
+                (package.version == wanted || digest(&manifest) == wanted)
+                    .then_some((OCI_MANIFEST, manifest))
+            }),
+            ("blobs", wanted) => {
+                let mut blobs = chart.packages().flat_map(|package| package.artifact().1);
+                Some((BINARY, blobs.find(|blob| digest(blob) == wanted)?))
+            }
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use super::*;
+
+    fn get(url: &str) -> Vec<u8> {
+        find(url).unwrap_or_else(|| panic!("{url}")).1
+    }
+
+    #[test]
+    fn index_and_registry_lead_to_the_same_complete_archive() {
+        for repository in REPOSITORIES {
+            let index = get(&format!("{}/index.yaml", repository.classic));
+            let index = String::from_utf8(index).unwrap();
+            for package in repository.charts.iter().flat_map(Chart::packages) {
+                let url = format!("{}/{}", repository.classic, package.file_name());
+                let archive = get(&url);
+                assert!(index.contains(&url) && index.contains(&sha256(&archive)));
+
+                let registry = repository.oci.replacen('/', "/v2/", 1);
+                let base = format!("{registry}/{}", package.chart.name);
+                let manifest = get(&format!("{base}/manifests/{}", package.version));
+                assert_eq!(
+                    get(&format!("{base}/manifests/{}", digest(&manifest))),
+                    manifest
+                );
+                let manifest: Value = serde_json::from_slice(&manifest).unwrap();
+                let layer = manifest["layers"][0]["digest"].as_str().unwrap();
+                assert_eq!(get(&format!("{base}/blobs/{layer}")), archive);
+
+                let mut text = String::new();
+                let mut unpacked = flate2::read::GzDecoder::new(&archive[..]);
+                unpacked.read_to_string(&mut text).unwrap();
+                assert!(text.contains("stand-in") && !text.contains('@'), "{url}");
+            }
+        }
+    }
+
+    #[test]
+    fn nothing_else_is_found() {
+        for url in [
+            "charts.bitnami.com/bitnami",
+            "charts.bitnami.com/bitnami2/index.yaml",
+            "charts.bitnami.com/bitnami/nginx-1.0.0.tgz",
+            "ghcr.io/v2/bitnamicharts/nginx/tags/list",
+            "registry-1.docker.io/v2/bitnamicharts/nginx/manifests/latest",
+            "registry-1.docker.io/v2/bitnamicharts/nginx/blobs/",
+        ] {
+            assert!(find(url).is_none(), "{url}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Answers requests.
+
+use http::header::{ALLOW, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION};
+use http::response::Builder;
+use http::{Method, Response, StatusCode, request::Parts};
+use mirror::Lookup;
+
+use crate::Files;
+
+const GITHUB: &str = "github.com";
+/// Where GitHub redirects the downloads of releases.
+pub const GITHUB_ASSETS: &str = "release-assets.githubusercontent.com";
+/// A remark that the nodes' `curl` and `wget` show.
+const NOTE: &str = "kubedrill-note";
+const NOT_FOUND: &str = "the lab has no internet access, and serves only some files of this site";
+
+pub fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<Vec<u8>> {
+    let (head, mut body) = match request.method {
+        Method::GET | Method::HEAD => get(files, request, is_tls),
+        _ => {
+            let (head, body) = refusal(StatusCode::METHOD_NOT_ALLOWED, "this site is read-only");
+            (head.header(ALLOW, "GET, HEAD"), body)
+        }
+    };
+    let head = head.header(CONTENT_LENGTH, body.len());
+    if request.method == Method::HEAD {
+        body.clear();
+    }
+    head.body(body).unwrap_or_else(|_| {
+        let mut response = Response::default();
+        *response.status_mut() = StatusCode::BAD_REQUEST;
+        response
+    })
+}
+
+fn get(files: &Files, request: &Parts, is_tls: bool) -> (Builder, Vec<u8>) {
+    let header = request
+        .headers
+        .get(HOST)
+        .and_then(|host| host.to_str().ok());
+    let host = request.uri.host().or(header).unwrap_or_default();
+    let host = host.split(':').next().unwrap_or(host).to_lowercase();
+    let (path, head) = (request.uri.path(), Response::builder());
+    if let Some(bytes) = files.get(&format!("{host}{path}")) {
+        let head = head.header(CONTENT_TYPE, "application/octet-stream");
+        return (head, bytes.clone());
+    }
+    if !is_tls {
+        let target = request.uri.path_and_query().map_or("/", |all| all.as_str());
+        let head = head.header(LOCATION, format!("https://{host}{target}"));
+        return (head.status(StatusCode::MOVED_PERMANENTLY), Vec::new());
+    }
+    let origin = if host == GITHUB_ASSETS { GITHUB } else { &host };
+    match mirror::download(&format!("https://{origin}{path}")) {
+        Lookup::Found(asset) if asset.redirected && host == GITHUB => {
+            let head = head
+                .header(LOCATION, format!("https://{GITHUB_ASSETS}{path}"))
+                .header(NOTE, "this URL redirects; use -L to follow it");
+            (head.status(StatusCode::FOUND), Vec::new())
+        }
+        Lookup::Found(asset) => {
+            let mut head = head
+                .header(CONTENT_TYPE, asset.media_type)
+                .header(NOTE, asset.note);
+            if path.starts_with("/v2/") {
+                let digest = format!("sha256:{}", mirror::sha256(&asset.bytes));
+                head = head.header("docker-content-digest", digest);
+            }
+            (head, asset.bytes)
+        }
+        Lookup::Refused(reason) => refusal(StatusCode::NOT_FOUND, &reason),
+        Lookup::NotFound | Lookup::NotMirrored => refusal(StatusCode::NOT_FOUND, NOT_FOUND),
+    }
+}
+
+fn refusal(status: StatusCode, reason: &str) -> (Builder, Vec<u8>) {
+    let head = Response::builder()
+        .status(status)
+        .header(CONTENT_TYPE, "text/plain; charset=utf-8")
+        .header(NOTE, reason);
+    (head, format!("{status}: {reason}\n").into_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SUMS: &str = "/etcd-io/etcd/releases/download/v3.5.16/SHA256SUMS";
+
+    /// The status, followed by the redirect's target or the body.
+    fn ask(method: &str, url: &str) -> String {
+        let files = Files::from([("github.com/own.txt".into(), b"ours".to_vec())]);
+        let request = http::Request::builder().method(method).uri(url).body(());
+        let request = request.unwrap().into_parts().0;
+        let response = respond(&files, &request, url.starts_with("https"));
+        let target = response.headers().get(LOCATION);
+        let rest = target.map_or(&response.body()[..], |target| target.as_bytes());
+        format!(
+            "{} {}",
+            response.status().as_u16(),
+            String::from_utf8_lossy(rest)
+        )
+    }
+
+    #[test]
+    fn files_redirects_and_refusals() {
+        for (method, url, start) in [
+            ("GET", "https://GitHub.com:443/own.txt?a=b", "200 ours"),
+            ("GET", "http://github.com/own.txt", "200 ours"),
+            ("GET", "http://ghcr.io/v2/?a", "301 https://ghcr.io/v2/?a"),
+            ("GET", "https://ghcr.io/v2/", "200 {}"),
+            (
+                "GET",
+                "https://ghcr.io/own.txt",
+                "404 404 Not Found: the lab",
+            ),
+            ("PUT", "https://github.com/own.txt", "405 "),
+        ] {
+            assert!(ask(method, url).starts_with(start), "{method} {url}");
+        }
+        assert_eq!(ask("HEAD", "https://github.com/own.txt"), "200 ");
+        let target = format!("https://{GITHUB_ASSETS}{SUMS}");
+        assert_eq!(
+            ask("GET", &format!("https://github.com{SUMS}")),
+            format!("302 {target}")
+        );
+        assert!(ask("GET", &target).ends_with(".tar.gz\n"));
+    }
+}
