@@ -1,6 +1,8 @@
 //! Helm charts of our own, at the addresses of well-known ones: in classic repositories, and in OCI
 //! registries.
 
+mod addons;
+
 use serde_json::{Value, json};
 
 use crate::archive::{pack, sha256};
@@ -13,8 +15,8 @@ const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 
 /// A publisher's charts. Addresses have no scheme.
 struct Repository {
-    classic: &'static str,
-    oci: &'static str,
+    classic: Option<&'static str>,
+    oci: Option<&'static str>,
     charts: &'static [Chart],
 }
 
@@ -26,7 +28,7 @@ struct Chart {
     versions: &'static [(&'static str, &'static str)],
     /// Paths and texts.
     files: &'static [(&'static str, &'static str)],
-    /// What the placeholders in the files stand for.
+    /// Replacements to make in the files, in order.
     words: &'static [(&'static str, &'static str)],
 }
 
@@ -57,8 +59,8 @@ const ONLY_CRDS: &str = "its main CRDs and a placeholder server, but no controll
 
 const REPOSITORIES: &[Repository] = &[
     Repository {
-        classic: "charts.bitnami.com/bitnami",
-        oci: "registry-1.docker.io/bitnamicharts",
+        classic: Some("charts.bitnami.com/bitnami"),
+        oci: Some("registry-1.docker.io/bitnamicharts"),
         charts: &[
             Chart {
                 name: "apache",
@@ -84,8 +86,8 @@ const REPOSITORIES: &[Repository] = &[
         ],
     },
     Repository {
-        classic: "argoproj.github.io/argo-helm",
-        oci: "ghcr.io/argoproj/argo-helm",
+        classic: Some("argoproj.github.io/argo-helm"),
+        oci: Some("ghcr.io/argoproj/argo-helm"),
         charts: &[
             Chart {
                 name: "argo-cd",
@@ -111,11 +113,18 @@ const REPOSITORIES: &[Repository] = &[
             },
         ],
     },
+    addons::CERT_MANAGER,
+    addons::INGRESS_NGINX,
+    addons::METRICS_SERVER,
+    addons::NGINX_GATEWAY,
 ];
 
 /// The addresses of all repositories and registries.
 pub(crate) fn addresses() -> impl Iterator<Item = &'static str> {
-    REPOSITORIES.iter().flat_map(|one| [one.classic, one.oci])
+    REPOSITORIES
+        .iter()
+        .flat_map(|one| [one.classic, one.oci])
+        .flatten()
 }
 
 /// One version of a chart.
@@ -203,16 +212,17 @@ pub(crate) fn find(url: &str) -> Option<(&'static str, Vec<u8>)> {
 
 impl Repository {
     fn classic_file(&self, url: &str) -> Option<(&'static str, Vec<u8>)> {
-        let file = url.strip_prefix(self.classic)?.strip_prefix('/')?;
+        let base = self.classic?;
+        let file = url.strip_prefix(base)?.strip_prefix('/')?;
         if file == "index.yaml" {
-            return Some((TEXT, self.index().into_bytes()));
+            return Some((TEXT, self.index(base).into_bytes()));
         }
         let mut packages = self.charts.iter().flat_map(Chart::packages);
         let package = packages.find(|package| package.file_name() == file)?;
         Some((BINARY, package.archive()))
     }
 
-    fn index(&self) -> String {
+    fn index(&self, base: &str) -> String {
         let mut index = String::from("apiVersion: v1\nentries:\n");
         for chart in self.charts {
             index += &format!("  {}:\n", chart.name);
@@ -220,8 +230,7 @@ impl Repository {
                 let mut entry = package.metadata();
                 entry["created"] = json!(CREATED);
                 entry["digest"] = json!(sha256(&package.archive()));
-                entry["urls"] =
-                    json!([format!("https://{}/{}", self.classic, package.file_name())]);
+                entry["urls"] = json!([format!("https://{base}/{}", package.file_name())]);
                 index += &format!("  - {}", yaml_lines(&entry).join("    "));
             }
         }
@@ -230,7 +239,7 @@ impl Repository {
 
     /// The pull side of the OCI distribution protocol.
     fn registry_file(&self, url: &str) -> Option<(&'static str, Vec<u8>)> {
-        let (host, owner) = self.oci.split_once('/')?;
+        let (host, owner) = self.oci?.split_once('/')?;
         let path = url.strip_prefix(host)?.strip_prefix("/v2/")?;
         if path.is_empty() {
             return Some((JSON, b"{}".to_vec()));
@@ -262,8 +271,6 @@ impl Repository {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read as _;
-
     use super::*;
 
     fn get(url: &str) -> Vec<u8> {
@@ -271,30 +278,37 @@ mod tests {
     }
 
     #[test]
-    fn index_and_registry_lead_to_the_same_complete_archive() {
+    fn indexes_and_registries_lead_to_the_archives() {
         for repository in REPOSITORIES {
-            let index = get(&format!("{}/index.yaml", repository.classic));
-            let index = String::from_utf8(index).unwrap();
             for package in repository.charts.iter().flat_map(Chart::packages) {
-                let url = format!("{}/{}", repository.classic, package.file_name());
-                let archive = get(&url);
-                assert!(index.contains(&url) && index.contains(&sha256(&archive)));
+                let archive = package.archive();
+                if let Some(base) = repository.classic {
+                    let index = String::from_utf8(get(&format!("{base}/index.yaml"))).unwrap();
+                    let url = format!("{base}/{}", package.file_name());
+                    assert!(index.contains(&url) && index.contains(&sha256(&archive)));
+                    assert_eq!(get(&url), archive);
+                }
+                if let Some(registry) = repository.oci {
+                    let registry = registry.replacen('/', "/v2/", 1);
+                    let get =
+                        |path: &str| get(&format!("{registry}/{}/{path}", package.chart.name));
+                    let manifest = get(&format!("manifests/{}", package.version));
+                    assert_eq!(get(&format!("manifests/{}", digest(&manifest))), manifest);
+                    let manifest: Value = serde_json::from_slice(&manifest).unwrap();
+                    let layer = manifest["layers"][0]["digest"].as_str().unwrap();
+                    assert_eq!(get(&format!("blobs/{layer}")), archive);
+                }
+            }
+        }
+    }
 
-                let registry = repository.oci.replacen('/', "/v2/", 1);
-                let base = format!("{registry}/{}", package.chart.name);
-                let manifest = get(&format!("{base}/manifests/{}", package.version));
-                assert_eq!(
-                    get(&format!("{base}/manifests/{}", digest(&manifest))),
-                    manifest
-                );
-                let manifest: Value = serde_json::from_slice(&manifest).unwrap();
-                let layer = manifest["layers"][0]["digest"].as_str().unwrap();
-                assert_eq!(get(&format!("{base}/blobs/{layer}")), archive);
-
-                let mut text = String::new();
-                let mut unpacked = flate2::read::GzDecoder::new(&archive[..]);
-                unpacked.read_to_string(&mut text).unwrap();
-                assert!(text.contains("stand-in") && !text.contains('@'), "{url}");
+    /// The add-ons' manifests may change.
+    #[test]
+    fn every_replacement_applies() {
+        for chart in REPOSITORIES.iter().flat_map(|one| one.charts) {
+            for (from, _) in chart.words {
+                let is_used = chart.files.iter().any(|(_, text)| text.contains(from));
+                assert!(is_used, "{}: {from}", chart.name);
             }
         }
     }
