@@ -9,20 +9,21 @@ export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 \
 etcdctl get /registry/configmaps/ --prefix --keys-only > /root/keys.txt
 
 # task: read
-# Here, values are JSON. The Pod's has the name of its node.
-etcdctl get /registry/pods/$space/$web | grep -o '"nodeName":"[^"]*"' | tee /tmp/node
+# Values are protobuf: binary, but with strings as plain text. The Pod's has the name of its node.
+etcdctl get /registry/pods/$space/$web -w fields
+etcdctl get /registry/pods/$space/$web | grep -aoE 'controlplane|node01' | tee /tmp/node
 
 # Services are one level deeper, next to their endpoints.
 etcdctl get /registry/services/ --prefix --keys-only
-etcdctl get /registry/services/specs/$space/$web | grep -o '"clusterIP":"[^"]*"' | tee /tmp/ip
+etcdctl get /registry/services/specs/$space/$web | grep -aoE '10(\.[0-9]+){3}' | uniq | tee /tmp/ip
 
 # Revisions belong to the key, not to its value. `-w fields` shows them.
 etcdctl get /registry/services/specs/$space/$web -w fields | grep CreateRevision | tee /tmp/created
 
 # Copy the values into the file.
 cat >> /root/answers.txt <<END
-node: $(cut -d: -f2 /tmp/node)
-clusterIP: $(cut -d: -f2 /tmp/ip)
+node: $(cat /tmp/node)
+clusterIP: $(cat /tmp/ip)
 created: $(cut -d: -f2 /tmp/created)
 END
 

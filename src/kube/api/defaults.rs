@@ -183,6 +183,11 @@ pub(crate) fn stateful_set(object: &mut Value) {
             }
         }
     }
+    claim_template_types(object);
+}
+
+/// Names the type of a StatefulSet's claim templates, for which protobuf has no place.
+pub(crate) fn claim_template_types(object: &mut Value) {
     for claim in items_mut(object, "spec.volumeClaimTemplates") {
         set(claim, "apiVersion", json!("v1"));
         set(claim, "kind", json!("PersistentVolumeClaim"));

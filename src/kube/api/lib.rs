@@ -30,6 +30,7 @@ pub mod request;
 pub mod resources;
 pub mod schema;
 pub mod selector;
+pub mod storage;
 mod strategy;
 pub mod struct_order;
 pub mod table;

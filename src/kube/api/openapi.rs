@@ -44,6 +44,11 @@ pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
 }
 
 fn rewrite_custom_refs(resource: &Resource, definition: &mut Value, base: &str) {
+    if base == "#/definitions/" && crate::object::flag(definition, structural::PRESERVE_UNKNOWN) {
+        // With any properties, kubectl would refuse all others.
+        *definition =
+            json!({"type": "object", "x-kubernetes-group-version-kind": [kind_of(resource)]});
+    }
     structural::rewrite(definition, &|schema| {
         if schema.get("$ref").is_some() {
             rewrite_refs(schema, base);

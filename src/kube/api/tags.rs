@@ -10,6 +10,8 @@ pub(crate) struct Tag {
     pub(crate) name: &'static str,
     /// Its protobuf field number.
     pub(crate) number: u64,
+    /// Its protobuf type; empty for an embedded struct.
+    pub(crate) proto_type: &'static str,
     /// Whether zero and unset are different values.
     pub(crate) pointer: bool,
     pub(crate) omit_empty: bool,
@@ -20,6 +22,7 @@ pub(crate) struct Tag {
 
 fn parse(word: &'static str) -> Option<Tag> {
     let (name, rest) = word.split_once('=')?;
+    let (rest, proto_type) = rest.split_once('@').unwrap_or((rest, ""));
     let mut parts = rest.split(':');
     Some(Tag {
         name,
@@ -28,6 +31,7 @@ fn parse(word: &'static str) -> Option<Tag> {
             .trim_end_matches(['*', '!', '?'])
             .parse()
             .ok()?,
+        proto_type,
         pointer: rest.contains('*'),
         omit_empty: !rest.contains('!'),
         omit_zero: rest.contains('?'),
@@ -35,16 +39,23 @@ fn parse(word: &'static str) -> Option<Tag> {
     })
 }
 
+static STRUCTS: LazyLock<HashMap<&str, Vec<Tag>>> = LazyLock::new(|| {
+    let lines = include_str!("protobuf/fields.txt").lines();
+    lines
+        .filter(|line| !line.starts_with('#'))
+        .map(|line| line.split_once(' ').unwrap_or((line, "")))
+        .map(|(name, fields)| (name, fields.split(' ').filter_map(parse).collect()))
+        .collect()
+});
+
+/// Every struct, with a name such as `core.v1.Pod`.
+pub(crate) fn all() -> impl Iterator<Item = (&'static str, &'static [Tag])> {
+    STRUCTS.iter().map(|(name, tags)| (*name, tags.as_slice()))
+}
+
 /// The fields of a definition such as `io.k8s.api.core.v1.Pod` or `core.v1.Pod`, in Go's order;
 /// empty if it isn't built in.
 pub(crate) fn for_definition(definition: &str) -> &'static [Tag] {
-    static STRUCTS: LazyLock<HashMap<&str, Vec<Tag>>> = LazyLock::new(|| {
-        let lines = include_str!("protobuf/fields.txt").lines();
-        lines
-            .filter_map(|line| line.split_once(' '))
-            .map(|(name, fields)| (name, fields.split(' ').filter_map(parse).collect()))
-            .collect()
-    });
     let name = (definition.strip_prefix("io.k8s.api."))
         .or_else(|| definition.strip_prefix("io.k8s.apiextensions-apiserver.pkg.apis."))
         .or_else(|| definition.strip_prefix("io.k8s.apimachinery.pkg.apis."))

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use kube_api::resources::Resource;
+use kube_api::storage::{self, MediaType};
 use net::tls::{ClientConfig, KeyPair};
 use serde_json::Value;
 
@@ -33,6 +34,8 @@ pub struct Settings {
     pub node_ports: (u16, u16),
     /// `--request-timeout`. Clients can only shorten it.
     pub request_timeout: Duration,
+    /// `--storage-media-type`.
+    pub storage: MediaType,
     /// `--event-ttl` in seconds.
     pub event_ttl: i64,
     /// `--kubelet-preferred-address-types`.
@@ -139,6 +142,11 @@ impl App {
         }
     }
 
+    /// The bytes that an object is stored as, before encryption.
+    pub fn encode(&self, resource: &Resource, object: &Value) -> Vec<u8> {
+        storage::encode(resource, object, self.settings.storage)
+    }
+
     /// Stores an object and updates its resource version. False if the stored one is no longer at
     /// `revision` (0: absent).
     pub async fn write(
@@ -162,7 +170,7 @@ impl App {
         loop {
             match self
                 .etcd
-                .put(&key, encode_for_storage(object), revision, lease)
+                .put(&key, self.encode(resource, object), revision, lease)
                 .await
             {
                 Ok(WriteResult::Done(revision)) => {
@@ -195,7 +203,7 @@ impl App {
             Some(kv) => match crate::cache::decode(&kv) {
                 Some(value) => Ok(Some((value, kv.mod_revision))),
                 None => Err(Failure::internal(format!(
-                    "unable to decode the object stored at {}: it is not JSON, or a number is out of range",
+                    "unable to decode the object stored at {}: it is neither protobuf nor JSON, or a number is out of range",
                     String::from_utf8_lossy(&kv.key)
                 ))),
             },
@@ -216,13 +224,4 @@ impl App {
         let found = self.read(resource, namespace, name).await?;
         Ok(found.map(|(value, _)| Arc::new(value)))
     }
-}
-
-/// The bytes an object is stored as: JSON without its revision, with a final newline.
-pub fn encode_for_storage(object: &Value) -> Vec<u8> {
-    let mut object = object.clone();
-    kube_api::object::remove(&mut object, "metadata.resourceVersion");
-    let mut bytes = object.to_string().into_bytes();
-    bytes.push(b'\n');
-    bytes
 }

@@ -257,6 +257,9 @@ impl Drop for RequestAudit {
 fn decode(headers: &HeaderMap, bytes: &[u8]) -> Option<Value> {
     match headers.get("content-type")?.as_bytes() {
         b"application/yaml" => config_file::parse(std::str::from_utf8(bytes).ok()?).ok(),
+        b"application/vnd.kubernetes.protobuf" => {
+            kube_api::protobuf::decode(bytes, usize::MAX).ok()
+        }
         _ => serde_json::from_slice(bytes).ok(),
     }
 }

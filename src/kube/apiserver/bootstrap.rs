@@ -15,7 +15,7 @@ use kube_api::rbac::reconcile;
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
-use crate::app::{App, encode_for_storage};
+use crate::app::App;
 use crate::etcd::{EtcdError, WriteResult};
 
 pub mod addresses;
@@ -161,7 +161,9 @@ async fn ensure_cached(
     let done = match app.cache(resource).get(&key) {
         Some(current) => repair(&current, object).is_none(),
         None => matches!(
-            app.etcd.put(&key, encode_for_storage(object), 0, 0).await?,
+            app.etcd
+                .put(&key, app.encode(resource, object), 0, 0)
+                .await?,
             WriteResult::Done(_)
         ),
     };
@@ -191,7 +193,7 @@ pub async fn ensure(
         let Some(new) = new else { return Ok(()) };
         if let WriteResult::Done(_) = app
             .etcd
-            .put(&key, encode_for_storage(&new), revision, 0)
+            .put(&key, app.encode(resource, &new), revision, 0)
             .await?
         {
             return Ok(());

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use kube_api::{object, resources::Registry};
+use kube_api::{object, resources::Registry, storage};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{mpsc, watch};
@@ -66,10 +66,10 @@ pub struct Listing {
 }
 
 /// The object of a key, with its revision written into it; `None` if someone put a value there by
-/// hand that is not JSON, or has a number too large for its field.
+/// hand that is neither protobuf nor JSON, or has a number too large for its field.
 pub fn decode(kv: &KeyValue) -> Option<Value> {
-    let mut value: Value = serde_json::from_slice(&kv.value).ok()?;
-    if !value.is_object() || has_large_number(&value) && !numbers_fit_schema(&value) {
+    let mut value = storage::decode(&kv.value)?;
+    if !storage::is_protobuf(&kv.value) && has_large_number(&value) && !numbers_fit_schema(&value) {
         return None;
     }
     object::set(

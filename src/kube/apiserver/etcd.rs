@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http::Uri;
+use kube_api::storage::is_protobuf;
 use net::Dialer;
 use net::http::{Channel, Keepalive};
 use net::tls::ClientConfig;
@@ -183,15 +184,19 @@ impl Etcd {
         Ok(pair)
     }
 
-    /// Whether a key's value needs re-encrypting with the current provider and key.
-    pub async fn is_stale(&self, key: &str) -> Result<bool, EtcdError> {
+    /// Whether a key's value needs re-encrypting with the current provider and key, or has another
+    /// media type than `wanted`, which would replace it.
+    pub async fn is_stale(&self, key: &str, wanted: &[u8]) -> Result<bool, EtcdError> {
         let request = pb::RangeRequest {
             key: bytes(key),
             ..Default::default()
         };
         let page = self.stored_range(request).await?;
-        let pair = page.items.first();
-        Ok(pair.is_some_and(|pair| self.encryption.is_stale(key, &pair.value)))
+        let Some(pair) = page.items.into_iter().next() else {
+            return Ok(false);
+        };
+        Ok(self.encryption.is_stale(key, &pair.value)
+            || is_protobuf(&self.decrypt(pair)?.value) != is_protobuf(wanted))
     }
 
     /// The address and last connection error of each failing endpoint.

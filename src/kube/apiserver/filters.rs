@@ -14,7 +14,7 @@ use crate::audit::{Origin, RequestAudit};
 use crate::authn::impersonation::impersonate;
 use crate::authz::Attributes;
 use crate::notes::Notes;
-use crate::request::{Accept, Query, RequestInfo};
+use crate::request::{Accept, Protobuf, Query, RequestInfo};
 use crate::status::Failure;
 use crate::user::User;
 use crate::{rest, server};
@@ -33,7 +33,7 @@ pub async fn handle(
     mut request: Request<Incoming>,
 ) -> Response<Body> {
     let (uri, headers) = (request.uri(), request.headers());
-    let yaml = Accept::parse(headers).is_some_and(|accept| accept.yaml);
+    let accept = Accept::negotiate(headers, Protobuf::Objects).unwrap_or(Accept::DEFAULT);
     let pretty = rest::route::wants_pretty(&request);
     let query = Query::parse(uri.query().unwrap_or(""));
     let info = RequestInfo::parse(request.method(), uri.path(), &query);
@@ -71,7 +71,8 @@ pub async fn handle(
     if request.version() < Version::HTTP_2 {
         discard_body(request.into_body()).await;
     }
-    let mut response = answer.unwrap_or_else(|failure| rest::error_response(&failure, yaml));
+    let mut response =
+        answer.unwrap_or_else(|failure| rest::error_response(&failure, accept.format));
     if pretty {
         response = rest::route::indent(response).await;
     }

@@ -176,8 +176,26 @@ pub enum Representation {
 pub struct Accept {
     /// Its shape.
     pub shape: Representation,
-    /// YAML instead of JSON.
-    pub yaml: bool,
+    /// Its encoding.
+    pub format: Format,
+}
+
+/// The encoding of a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Format {
+    Json,
+    Yaml,
+    Protobuf,
+}
+
+/// What an endpoint can write in protobuf.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protobuf {
+    Nothing,
+    /// The metadata of objects, as for custom kinds.
+    Metadata,
+    /// Whole objects, too.
+    Objects,
 }
 
 /// The media types every endpoint can produce.
@@ -185,18 +203,29 @@ pub const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/vnd.kubernetes.protobuf";
 
 impl Accept {
-    /// Picks the preferred supported media type; `None` if there is none.
+    /// What a client gets that has no preference.
+    pub const DEFAULT: Accept = Accept {
+        shape: Representation::Plain,
+        format: Format::Json,
+    };
+
+    /// Like [`Accept::negotiate`], for an endpoint without protobuf.
     pub fn parse(headers: &HeaderMap) -> Option<Accept> {
-        let plain = Accept {
-            shape: Representation::Plain,
-            yaml: false,
-        };
+        Accept::negotiate(headers, Protobuf::Nothing)
+    }
+
+    /// Picks the preferred supported media type; `None` if there is none.
+    pub fn negotiate(headers: &HeaderMap, mut protobuf: Protobuf) -> Option<Accept> {
+        // Messages on an upgraded connection are text.
+        if headers.contains_key(http::header::UPGRADE) {
+            protobuf = Protobuf::Nothing;
+        }
         let header = headers
             .get(http::header::ACCEPT)
             .and_then(|value| value.to_str().ok())
             .unwrap_or("");
         if header.trim().is_empty() {
-            return Some(plain);
+            return Some(Accept::DEFAULT);
         }
         let mut ranges: Vec<&str> = header.split(',').collect();
         ranges.sort_by_cached_key(|range| {
@@ -217,9 +246,10 @@ impl Accept {
                     .find(|(key, _)| *key == name)
                     .map_or("", |(_, value)| *value)
             };
-            let yaml = match media {
-                "application/json" | "*/*" | "application/*" => false,
-                "application/yaml" => true,
+            let format = match media {
+                "application/json" | "*/*" | "application/*" => Format::Json,
+                "application/yaml" => Format::Yaml,
+                kube_api::protobuf::MEDIA_TYPE => Format::Protobuf,
                 _ => return None,
             };
             let version = parameter("v").to_string();
@@ -232,7 +262,14 @@ impl Accept {
                 "" => Representation::Plain,
                 _ => return None,
             };
-            Some(Accept { shape, yaml })
+            let has_protobuf = match &shape {
+                Representation::Plain => protobuf == Protobuf::Objects,
+                Representation::Metadata(version) | Representation::MetadataList(version) => {
+                    protobuf != Protobuf::Nothing && version == "v1"
+                }
+                Representation::Table(_) => false,
+            };
+            (format != Format::Protobuf || has_protobuf).then_some(Accept { shape, format })
         })
     }
 }
@@ -313,5 +350,28 @@ mod tests {
             Some(Representation::Plain)
         );
         assert_eq!(accept("application/vnd.kubernetes.protobuf"), None);
+    }
+
+    #[test]
+    fn protobuf_is_chosen_where_the_endpoint_has_it() {
+        use Format::{Json, Protobuf as Binary};
+        let (metadata, table) = (
+            ";as=PartialObjectMetadata;g=meta.k8s.io",
+            ";as=Table;g=meta.k8s.io",
+        );
+        for (shape, version, offer, format) in [
+            ("", "", Protobuf::Objects, Binary),
+            ("", "", Protobuf::Metadata, Json),
+            (metadata, ";v=v1", Protobuf::Metadata, Binary),
+            (metadata, ";v=v1", Protobuf::Nothing, Json),
+            (metadata, ";v=v1beta1", Protobuf::Objects, Json),
+            (table, ";v=v1", Protobuf::Objects, Json),
+        ] {
+            let text = format!("application/vnd.kubernetes.protobuf{shape}{version}, */*");
+            let mut headers = HeaderMap::new();
+            headers.insert("accept", text.parse().expect("a header"));
+            let chosen = Accept::negotiate(&headers, offer).map(|accept| accept.format);
+            assert_eq!(chosen, Some(format), "{text}");
+        }
     }
 }

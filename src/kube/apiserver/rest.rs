@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
+use kube_api::protobuf;
 use serde_json::Value;
 
 use crate::app::App;
 use crate::notes::Notes;
-use crate::request::{Accept, Query, RequestInfo};
+use crate::request::{Accept, Format, Query, RequestInfo};
 use crate::status::Failure;
 use crate::user::User;
 
@@ -112,9 +113,9 @@ pub fn json_response(code: u16, value: &Value) -> Response<Body> {
     response(code, text, &headers)
 }
 
-/// An error response in JSON or YAML.
-pub fn error_response(failure: &Failure, yaml: bool) -> Response<Body> {
-    let mut response = formatted_response(failure.code, &failure.to_value(), yaml);
+/// An error response with a `Status`.
+pub fn error_response(failure: &Failure, format: Format) -> Response<Body> {
+    let mut response = formatted_response(failure.code, &failure.to_value(), format);
     if let Some(seconds) = failure
         .details
         .get("retryAfterSeconds")
@@ -126,13 +127,27 @@ pub fn error_response(failure: &Failure, yaml: bool) -> Response<Body> {
     response
 }
 
-/// A value as JSON or YAML.
-pub fn formatted_response(code: u16, value: &Value, yaml: bool) -> Response<Body> {
-    if !yaml {
-        return json_response(code, value);
+/// A value in the negotiated format. One without a protobuf form is sent as JSON.
+pub fn formatted_response(code: u16, value: &Value, format: Format) -> Response<Body> {
+    match format {
+        Format::Json => json_response(code, value),
+        Format::Yaml => {
+            let text = go::yaml::to_string(value);
+            response(code, text, &[("content-type", "application/yaml")])
+        }
+        Format::Protobuf => match protobuf::encode(value) {
+            Some(encoded) => protobuf_response(code, encoded.bytes),
+            None => json_response(code, value),
+        },
     }
-    let text = go::yaml::to_string(value);
-    response(code, text, &[("content-type", "application/yaml")])
+}
+
+fn protobuf_response(code: u16, bytes: Vec<u8>) -> Response<Body> {
+    let headers = [
+        ("content-type", protobuf::MEDIA_TYPE),
+        ("cache-control", "no-cache, private"),
+    ];
+    response(code, bytes, &headers)
 }
 
 /// Adds `Warning` headers. If they exceed 4 KiB, they are shortened, as in Kubernetes.

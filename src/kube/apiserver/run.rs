@@ -13,6 +13,7 @@ use go::klog;
 use ipnet::Ipv4Net;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::resources;
+use kube_api::storage::MediaType;
 use net::BoxFuture;
 use net::http::{Handler, Keepalive, Server, ServerOptions};
 use net::tls::ServerConfig;
@@ -131,10 +132,7 @@ const FLAGS: Table = Table {
             "storage-backend",
             Kind::Accepted("the backend is always etcd3"),
         ),
-        (
-            "storage-media-type",
-            Kind::Accepted("objects are stored as application/json"),
-        ),
+        ("storage-media-type", Kind::Value),
         ("tls-cert-file", Kind::Value),
         (
             "tls-cipher-suites",
@@ -208,6 +206,7 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
                 .unwrap_or("10.0.0.0/24"),
         )?,
         node_ports,
+        storage: storage_media_type(flags)?,
         request_timeout: Duration::from_millis(flags.duration_ms("request-timeout", 60_000)),
         event_ttl: i64::try_from(flags.duration_ms("event-ttl", 3_600_000) / 1000).unwrap_or(3600),
         address_types: types,
@@ -216,6 +215,21 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
         )
         .unwrap_or(0),
     })
+}
+
+fn storage_media_type(flags: &Flags) -> Result<MediaType, String> {
+    match flags.get("storage-media-type") {
+        None | Some(kube_api::protobuf::MEDIA_TYPE) => Ok(MediaType::Protobuf),
+        Some("application/json") => Ok(MediaType::Json),
+        Some("application/yaml") => {
+            Err("--storage-media-type=application/yaml is not supported by kubedrill".to_owned())
+        }
+        Some(other) => Err(format!(
+            "--storage-media-type {} invalid, allowed values: application/json, \
+             application/vnd.kubernetes.protobuf, application/yaml",
+            go::quote(other)
+        )),
+    }
 }
 
 fn etcd_client(flags: &Flags) -> Result<Etcd, String> {

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use http::{HeaderMap, Request};
+use kube_api::resources::Registry;
 use net::http::Incoming;
 
 use crate::app::App;
 use crate::notes::Notes;
-use crate::request::{Accept, Query, Representation, RequestInfo};
+use crate::request::{Accept, Protobuf, Query, RequestInfo};
 use crate::rest::{Context, HandlerResult, extension, route};
 use crate::user::User;
 
@@ -16,6 +17,14 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
         .get(name)
         .and_then(|v| v.to_str().ok())
         .unwrap_or("")
+}
+
+/// A kind without a protobuf form is served as JSON, which Go's clients accept too.
+fn protobuf_support(info: &RequestInfo) -> Protobuf {
+    match Registry::builtin().by_path(&info.group, &info.version, &info.resource) {
+        Some(kind) if kube_api::protobuf::describes(kind) => Protobuf::Objects,
+        _ => Protobuf::Metadata,
+    }
 }
 
 /// Answers a request that `user` may make.
@@ -33,7 +42,7 @@ pub async fn respond(
     let headers = request.headers();
     // Discovery forms carry parameters that no object has.
     let special = !info.is_resource;
-    let accept = match Accept::parse(headers) {
+    let accept = match Accept::negotiate(headers, protobuf_support(&info)) {
         Some(accept) => accept,
         None if special
             || matches!(
@@ -41,10 +50,7 @@ pub async fn respond(
                 "log" | "exec" | "attach" | "portforward" | "proxy"
             ) =>
         {
-            Accept {
-                shape: Representation::Plain,
-                yaml: false,
-            }
+            Accept::DEFAULT
         }
         None => return Err(route::not_acceptable(header(headers, "accept"))),
     };

@@ -97,18 +97,9 @@ pub fn uid(object: &Value) -> String {
         .to_owned()
 }
 
-/// Whether a stored object carries `uid`. An API server may store JSON or, with
-/// upstream's binary in its place, protobuf, where the UID appears as plain text.
+/// Whether a stored object has the UID `wanted`.
 pub fn has_uid(stored: &[u8], wanted: &str) -> bool {
-    match serde_json::from_slice::<Value>(stored) {
-        Ok(object) => uid(&object) == wanted,
-        Err(_) => {
-            !wanted.is_empty()
-                && stored
-                    .windows(wanted.len())
-                    .any(|window| window == wanted.as_bytes())
-        }
-    }
+    kube_api::storage::decode(stored).is_some_and(|object| uid(&object) == wanted)
 }
 
 /// Fails unless the keyspace contains all of `holds` and none of `lacks`.

@@ -4,6 +4,7 @@
 mod access;
 mod custom;
 mod hostile;
+mod protobuf;
 mod requests;
 mod rows;
 mod running;

@@ -140,19 +140,23 @@ impl Server {
             certificates: Certificates::for_kubernetes(directory.path()),
             directory,
         };
-        Self::join(Arc::new(shared), side, setup)
+        Self::join(Arc::new(shared), side, command(side), setup)
     }
 
     /// Starts another API server on the same etcd.
     pub fn another(&self, setup: &Setup<'_>) -> Self {
-        Self::join(Arc::clone(&self.shared), self.side, setup)
+        self.beside(command(self.side), setup)
     }
 
-    fn join(shared: Arc<Shared>, side: Side, setup: &Setup<'_>) -> Self {
+    /// Like [`Self::another`], with a choice of program.
+    pub fn beside(&self, program: Command, setup: &Setup<'_>) -> Self {
+        Self::join(Arc::clone(&self.shared), self.side, program, setup)
+    }
+
+    fn join(shared: Arc<Shared>, side: Side, mut command: Command, setup: &Setup<'_>) -> Self {
         for (name, text) in setup.files {
             fs::write(shared.directory.path().join(name), text).expect("a file");
         }
-        let mut command = command(side);
         let replaced = |default: &str| {
             let name = default.split('=').next();
             setup

@@ -1,5 +1,9 @@
 //! What a structural schema does to an object: pruning and defaulting. Also its published form.
 
+use std::sync::LazyLock;
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use super::{DecodeError, decode_as, object_meta};
@@ -166,24 +170,18 @@ pub(crate) fn rewrite(schema: &mut Value, change: &dyn Fn(&mut Value)) {
 
 /// Spells out what a kind's schema implies. `metadata` refers to the schema of `ObjectMeta`.
 pub(crate) fn add_implicit_fields(schema: &mut Value, metadata: &Value) {
+    /// A built-in kind, which has the usual descriptions of these fields.
+    static MODEL: LazyLock<Value> =
+        LazyLock::new(|| ConfigMap::json_schema(&mut SchemaGenerator::default()).to_value());
     let add_implied = |schema: &mut Value| {
-        let string = |description| json!({"type": "string", "description": description});
-        set(
-            schema,
-            "properties.apiVersion",
-            string("The API group and version of this object."),
-        );
-        set(
-            schema,
-            "properties.kind",
-            string("The kind of this object, in CamelCase."),
-        );
-        set(schema, "properties.metadata", metadata.clone());
-        set(
-            schema,
-            "properties.metadata.description",
-            "The name, labels and other standard metadata.".into(),
-        );
+        for name in IMPLICIT_FIELDS {
+            let mut property = match name {
+                "metadata" => metadata.clone(),
+                _ => json!({"type": "string"}),
+            };
+            property["description"] = MODEL["properties"][name]["description"].clone();
+            set(schema, &format!("properties.{name}"), property);
+        }
     };
     add_implied(schema);
     rewrite(schema, &|schema| {

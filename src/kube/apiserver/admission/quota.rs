@@ -11,7 +11,6 @@ use kube_api::resources::{PODS, RESOURCE_QUOTAS};
 use serde_json::Value;
 
 use super::{Request, Verdict};
-use crate::app::encode_for_storage;
 use crate::etcd::WriteResult;
 use crate::status::Failure;
 
@@ -59,12 +58,9 @@ pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
         }
         for (own, current, revision) in writes {
             let key = RESOURCE_QUOTAS.key(request.namespace, object::name(&own));
+            let stored = request.app.encode(&RESOURCE_QUOTAS, &current);
             if matches!(
-                request
-                    .app
-                    .etcd
-                    .put(&key, encode_for_storage(&current), revision, 0)
-                    .await?,
+                request.app.etcd.put(&key, stored, revision, 0).await?,
                 WriteResult::Conflict
             ) {
                 quotas.push(own);

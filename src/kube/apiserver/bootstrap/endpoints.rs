@@ -7,7 +7,7 @@ use kube_api::resources::{ENDPOINT_SLICES, ENDPOINTS};
 use serde_json::{Value, json};
 
 use super::{Repair, ensure, replace_paths, with_server_fields};
-use crate::app::{App, encode_for_storage};
+use crate::app::App;
 use crate::etcd::EtcdError;
 
 const PREFIX: &str = "/registry/masterleases/";
@@ -28,7 +28,7 @@ async fn try_reconcile(app: &App) -> Result<(), EtcdError> {
     let revision = etcd.get(&key).await?.0.map_or(0, |kv| kv.mod_revision);
     etcd.put(
         &key,
-        encode_for_storage(&ENDPOINTS.with_type_meta(&own)),
+        app.encode(&ENDPOINTS, &ENDPOINTS.with_type_meta(&own)),
         revision,
         lease,
     )

@@ -102,7 +102,7 @@ fn read(
     let mut document = match context.content_type.to_ascii_lowercase().as_str() {
         "" | "application/json" => Document::json(bytes, &[]).map_err(no_kind)?,
         "application/yaml" => Document::yaml(bytes).map_err(broken)?,
-        "application/vnd.kubernetes.protobuf" => Document {
+        kube_api::protobuf::MEDIA_TYPE => Document {
             value: kube_api::protobuf::decode(bytes, MAX_VALUES)
                 .map_err(|error| broken(error.to_string()))?,
             field_errors: Vec::new(),

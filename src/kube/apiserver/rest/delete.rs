@@ -20,7 +20,7 @@ pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
     let (object, gone) = delete_one(context, resource, namespace, name, &options).await?;
     if gone && !returns_deleted_object(resource) {
         let status = status::deleted(resource, name, object::uid(&object));
-        return Ok(formatted_response(200, &status, context.accept.yaml));
+        return Ok(formatted_response(200, &status, context.accept.format));
     }
     let accepted = !gone && options["orphanDependents"] == false;
     context.object(resource, if accepted { 202 } else { 200 }, &object)

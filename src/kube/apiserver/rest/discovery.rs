@@ -134,7 +134,7 @@ pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<Ha
         _ => return None,
     };
     Some(match Accept::parse(headers) {
-        Some(accept) => Ok(super::formatted_response(200, &document, accept.yaml)),
+        Some(accept) => Ok(super::formatted_response(200, &document, accept.format)),
         None => Err(Failure::unsupported_media(
             406,
             "NotAcceptable",

@@ -10,7 +10,6 @@ use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
 
 use super::Context;
-use crate::app::encode_for_storage;
 use crate::etcd::WriteResult;
 use crate::status::Failure;
 
@@ -75,7 +74,7 @@ async fn take_disruption(
         let written = context
             .app
             .etcd
-            .put(&key, encode_for_storage(&less), revision, 0)
+            .put(&key, context.app.encode(budgets, &less), revision, 0)
             .await?;
         if let WriteResult::Done(_) = written {
             return Ok(());

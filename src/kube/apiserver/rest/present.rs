@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use kube_api::protobuf::encode_list;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Context, HandlerResult, formatted_response, view};
-use crate::request::Representation;
+use super::{Context, HandlerResult, formatted_response, protobuf_response, view};
+use crate::request::{Format, Representation};
 use crate::status::Failure;
 
 impl Context {
@@ -15,7 +16,7 @@ impl Context {
         Ok(formatted_response(
             code,
             &self.present(resource, object)?,
-            self.accept.yaml,
+            self.accept.format,
         ))
     }
 
@@ -39,6 +40,14 @@ impl Context {
         items: &[Arc<Value>],
         metadata: Value,
     ) -> HandlerResult {
+        // Objects that need no conversion aren't copied.
+        if self.accept.format == Format::Protobuf
+            && self.accept.shape == Representation::Plain
+            && resource.stored_version() == resource
+            && let Some(list) = encode_list(resource, &metadata, &mut items.iter().map(Arc::as_ref))
+        {
+            return Ok(protobuf_response(200, list.bytes));
+        }
         let shown = items.iter().map(|object| resource.to_served(object));
         let list = |api_version: String, kind: &str, items: Value| {
             let mut list = json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": metadata});
@@ -82,7 +91,7 @@ impl Context {
                 self.table(resource, version, &Vec::from_iter(shown), Some(metadata))?
             }
         };
-        Ok(formatted_response(200, &value, self.accept.yaml))
+        Ok(formatted_response(200, &value, self.accept.format))
     }
 
     fn table(

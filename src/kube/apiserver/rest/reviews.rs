@@ -47,7 +47,7 @@ pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
         "TokenReview" => token(context, spec).await?,
         _ => return Err(Failure::method_not_allowed()),
     };
-    Ok(formatted_response(201, &object, context.accept.yaml))
+    Ok(formatted_response(201, &object, context.accept.format))
 }
 
 /// `namespace` is that of a local review, and empty for the others.

@@ -50,7 +50,7 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Handl
     Ok(formatted_response(
         201,
         &status::success(201),
-        context.accept.yaml,
+        context.accept.format,
     ))
 }
 
@@ -150,7 +150,7 @@ pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Hand
     Ok(formatted_response(
         201,
         &status::success(201),
-        context.accept.yaml,
+        context.accept.format,
     ))
 }
 

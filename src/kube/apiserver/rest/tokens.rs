@@ -42,7 +42,7 @@ pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> Hand
     request["status"] = json!({"token": token, "expirationTimestamp": rfc3339(issued + seconds)});
     set(&mut request, "spec.expirationSeconds", json!(seconds));
     set_default(&mut request, "spec.boundObjectRef", Value::Null);
-    Ok(formatted_response(201, &request, context.accept.yaml))
+    Ok(formatted_response(201, &request, context.accept.format))
 }
 
 /// A request may name the account that it expects.

@@ -66,8 +66,9 @@ pub async fn read_modify_write(
         view::put_managed_fields(&mut new, managed_fields);
         resource.encode(&mut new);
         let key = resource.key(&info.namespace, &info.name);
-        // Even an unchanged object is rewritten if its encryption is stale.
-        if is_unchanged(&old, &new) && !app.etcd.is_stale(&key).await? {
+        // Even an unchanged object is rewritten if its encryption or its media type is stale.
+        if is_unchanged(&old, &new) && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await?
+        {
             return context.object(resource, 200, &old);
         }
         let done = if context.query.dry_run() {

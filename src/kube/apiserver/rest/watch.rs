@@ -1,4 +1,4 @@
-//! Watches: a stream of events, one JSON document per line.
+//! Watches: a stream of events, one JSON document per line or one protobuf message per frame.
 //!
 //! Each watch reads the cache's history at its own pace, so it either gets every event or is told
 //! that its resource version has expired.
@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kube_api::object;
 use kube_api::resources::Resource;
+use kube_api::{object, protobuf};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
@@ -18,7 +18,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use super::list_options::ListOptions;
 use super::{Body, Context, HandlerResult, json_response};
 use crate::cache::Event;
-use crate::request::Representation;
+use crate::request::{Format, Representation};
 use crate::status::Failure;
 
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(60);
@@ -38,7 +38,7 @@ struct Watcher {
 
 pub async fn watch(context: &Context, resource: &Arc<Resource>) -> HandlerResult {
     let options = ListOptions::parse(context, resource)?;
-    if context.accept.yaml {
+    if context.accept.format == Format::Yaml {
         let streams =
             "application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch";
         return Err(Failure::unsupported_media(406, "NotAcceptable", streams));
@@ -84,7 +84,13 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> HandlerResult
         }
     });
     let lines = ReceiverStream::new(lines).map(Ok::<_, std::convert::Infallible>);
-    Ok(json_response(200, &Value::Null).map(|_| Body::from_stream(lines)))
+    let mut response = json_response(200, &Value::Null).map(|_| Body::from_stream(lines));
+    if context.accept.format == Format::Protobuf {
+        let media = "application/vnd.kubernetes.protobuf;stream=watch";
+        let media = http::HeaderValue::from_static(media);
+        response.headers_mut().insert("content-type", media);
+    }
+    Ok(response)
 }
 
 impl Watcher {
@@ -132,9 +138,16 @@ impl Watcher {
     }
 
     async fn send(&self, kind: &str, object: &Value) {
-        let line = format!("{{\"type\":\"{kind}\",\"object\":{object}}}\n");
+        let event = match self.context.accept.format {
+            Format::Protobuf => match protobuf::encode(object) {
+                Some(encoded) => protobuf::watch_frame(kind, &encoded.bytes),
+                // Someone put an object of another kind into etcd.
+                None => return,
+            },
+            _ => format!("{{\"type\":\"{kind}\",\"object\":{object}}}\n").into_bytes(),
+        };
         // If the client is gone, the task notices and ends.
-        let _ = self.out.send(line.into()).await;
+        let _ = self.out.send(event.into()).await;
     }
 
     async fn emit(&mut self, kind: &str, object: &Value) -> Result<(), Failure> {

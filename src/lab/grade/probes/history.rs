@@ -41,8 +41,11 @@ impl HistoryProbe {
             return Ok(Outcome::passed(""));
         };
         let stored = keyspace.last_value(key);
-        let Some(object) = stored.and_then(|stored| serde_json::from_slice(stored).ok()) else {
-            let reason = format!("{} is not stored as JSON", stored_at(key));
+        let Some(object) = stored.and_then(|stored| kube_api::storage::decode(stored)) else {
+            let reason = format!(
+                "{} is stored neither as protobuf nor as JSON",
+                stored_at(key)
+            );
             return Err(Outcome::error(location, reason));
         };
         let location = format!("{} in {location}", stored_at(key));

@@ -290,8 +290,9 @@ async fn check_since_start(
             let found = "it was created after the lab started";
             return Err(Outcome::failed(location, found, "the original object"));
         };
-        let object = serde_json::from_slice(&stored.value)
-            .map_err(|_| cannot_check("its earlier versions are not stored as JSON".into()))?;
+        let object = kube_api::storage::decode(&stored.value).ok_or_else(|| {
+            cannot_check("its earlier versions are stored neither as protobuf nor as JSON".into())
+        })?;
         let object = history.without_breaks(stored.mod_revision, object);
         let then = format!("{location}, earlier in this lab");
         probe.fields.check(&then, &object, &probe.container)?;

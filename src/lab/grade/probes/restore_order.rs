@@ -221,7 +221,7 @@ fn logged_at(line: &Value) -> Option<SystemTime> {
 
 /// When a stored Lease was renewed.
 fn renewed_at(stored: &[u8]) -> Option<SystemTime> {
-    let lease: Value = serde_json::from_slice(stored).ok()?;
+    let lease = kube_api::storage::decode(stored)?;
     parse_time(kube_api::object::text(&lease, "spec.renewTime"))
 }
 
