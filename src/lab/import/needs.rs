@@ -43,7 +43,7 @@ const LOCAL_DOMAINS: [&str; 6] = [
     ".default",
 ];
 
-static FEATURE_PATTERNS: LazyLock<[Regex; 4]> =
+static FEATURE_PATTERNS: LazyLock<[Regex; FEATURES.len()]> =
     LazyLock::new(|| FEATURES.map(|(pattern, _)| regex(pattern)));
 static URL: LazyLock<Regex> =
     LazyLock::new(|| regex(r#"(?:https?|oci)://(([\w.-]+\.[a-z]+)\b[^\s"'`)|;<>]*)"#));
