@@ -4,6 +4,7 @@
 mod crictl;
 mod pods;
 mod probes;
+mod resize;
 mod settings;
 mod versions;
 
