@@ -95,6 +95,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("kube/api", &["base/go", "kube/pki"]),
     ("kube/kustomize", &["base/go", "kube/api"]),
+    ("kube/cel", &["base/go", "kube/api"]),
     ("kube/streaming", &["base/go", "base/net"]),
     (
         "kube/component",
@@ -109,6 +110,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "base/go",
             "kube/api",
+            "kube/cel",
             "kube/client",
             "kube/component",
             "kube/pki",
@@ -127,6 +129,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "etcd/wire",
             "kube/api",
+            "kube/cel",
             "kube/client",
             "kube/component",
             "kube/pki",

@@ -55,6 +55,25 @@ pub fn check(resource: &Resource, applied: &Value) -> Result<(), String> {
     }
 }
 
+/// Merges the apply configuration of a MutatingAdmissionPolicy into an object.
+///
+/// # Errors
+/// It doesn't fit the kind's schema, or sets a list, map or struct that is replaced as a whole.
+pub fn merge(resource: &Resource, live: &Value, applied: &Value) -> Result<Value, String> {
+    check(resource, applied)
+        .map_err(|why| format!("failed to convert patch object to typed object: {why}"))?;
+    let (shape, mut atomic) = (resource.shape(), Vec::new());
+    let layout = Layout::root(resource, shape.as_deref());
+    layout.find_atomic(applied, "", &mut atomic);
+    if !atomic.is_empty() {
+        return Err(format!(
+            "invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs: {}",
+            atomic.join(", ")
+        ));
+    }
+    Ok(layout.merge(live, applied))
+}
+
 /// Who writes an object, and through which endpoint. Its methods take and return objects in the
 /// version of `resource`; `old` is null for a new object.
 pub struct Writer<'a> {

@@ -90,6 +90,11 @@ impl Quantity {
         saturate(ceil_div(self.nano, NANO))
     }
 
+    /// The nearest floating-point number.
+    pub fn approximate(self) -> f64 {
+        self.nano as f64 / NANO as f64
+    }
+
     /// The sum; it keeps the form of `self` unless that is zero.
     pub fn plus(self, other: Quantity) -> Quantity {
         Quantity {

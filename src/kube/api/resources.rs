@@ -15,6 +15,7 @@ use crate::schema::{self, DecodeError, Schema, Struct, structural};
 use crate::table::Printer;
 use crate::validate::Validation;
 
+mod admission;
 mod builder;
 mod builtin;
 pub mod custom;
@@ -232,7 +233,7 @@ impl Resource {
     }
 
     /// The OpenAPI schema of a custom kind.
-    pub(crate) fn structural(&self) -> Option<&Value> {
+    pub fn structural(&self) -> Option<&Value> {
         self.schema.as_ref()?.structural()
     }
 

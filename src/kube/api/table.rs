@@ -12,6 +12,7 @@ use crate::object::{self, at, int, list, set_nonempty, text};
 pub(crate) mod autoscaler;
 pub(crate) mod flow_control;
 pub(crate) mod pod;
+pub(crate) mod policy;
 pub(crate) mod rows;
 pub(crate) mod storage;
 pub(crate) mod workload;

@@ -39,6 +39,7 @@ pub(crate) mod persistent_volume;
 pub(crate) mod pod;
 pub(crate) mod pod_status;
 pub(crate) mod pod_update;
+pub(crate) mod policy;
 mod probe;
 mod projection;
 pub(crate) mod quota;

@@ -32,6 +32,7 @@ pub mod openapi;
 mod openid;
 pub mod options;
 pub mod patch;
+mod policy_params;
 mod present;
 pub mod proxy;
 pub mod reviews;

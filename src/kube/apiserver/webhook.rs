@@ -1,12 +1,17 @@
-//! Calls to the webhooks of authentication, authorization and admission.
+//! Calls to the webhooks of authentication, authorization, admission and conversion.
 
 use std::collections::HashMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use kube_api::kubeconfig::ResolvedContext;
+use kube_api::object::{at, int, text};
+use kube_api::resources::SERVICES;
 use kube_client::{Client, Config};
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::app::App;
 
 /// The cache is emptied when it reaches this many answers.
 const MAX_CACHED: usize = 1024;
@@ -18,7 +23,7 @@ pub struct Webhook {
     client: Client,
     path: String,
     /// The URL that errors name instead of the address that was dialled.
-    pub alias: Option<String>,
+    alias: Option<String>,
     /// How long to cache positive and negative answers.
     ttls: [Duration; 2],
     answers: Mutex<HashMap<String, (Instant, Value)>>,
@@ -56,15 +61,56 @@ impl Webhook {
         Ok(Self::new(config, timeout, ttls))
     }
 
+    /// The webhook that a `clientConfig` describes.
+    pub async fn from_client_config(
+        app: &App,
+        client: &Value,
+        timeout: Duration,
+    ) -> Result<Self, String> {
+        let mut context = ResolvedContext::default();
+        let mut set = |key: &str, value: &str| context.cluster.insert(key.to_owned(), json!(value));
+        set("server", text(client, "url"));
+        set("certificate-authority-data", text(client, "caBundle"));
+        let mut alias = None;
+        if client["service"].is_object() {
+            let [namespace, name, path] =
+                ["namespace", "name", "path"].map(|field| text(&client["service"], field));
+            let host = format!("{name}.{namespace}.svc");
+            let port = int(client, "service.port").unwrap_or(443);
+            let Some(service) = app.caches.find(&SERVICES, namespace, name).await else {
+                let (path, seconds) = (path.trim_start_matches('/'), timeout.as_secs());
+                let url = format!("https://{host}:{port}/{path}?timeout={seconds}s");
+                return Err(format!("Post {url:?}: service {name:?} not found"));
+            };
+            let address = at(&service, "spec.externalName")
+                .as_str()
+                .unwrap_or(text(&service, "spec.clusterIP"));
+            set("server", &format!("https://{address}:{port}{path}"));
+            set("tls-server-name", &host);
+            alias = Some(format!("https://{host}:{port}"));
+        }
+        let config = Config::from_context(&context, "kube-apiserver-admission")
+            .map_err(|e| format!("could not get REST client: {e}"))?;
+        Ok(Self {
+            alias,
+            ..Self::new(config, timeout, [Duration::ZERO; 2])
+        })
+    }
+
     /// Sends an object and returns the response.
     pub async fn post(&self, object: &Value) -> Result<Value, String> {
-        self.client
-            .post_path(&self.path, object)
-            .await
-            .map_err(|error| match &self.alias {
-                Some(alias) => error.to_string().replacen(&self.client.url(), alias, 1),
-                None => error.to_string(),
-            })
+        const TIMED_OUT: &str =
+            "net/http: request canceled (Client.Timeout exceeded while awaiting headers)";
+        let answer = self.client.post_path(&self.path, object).await;
+        answer.map_err(|error| {
+            let error = error
+                .to_string()
+                .replace(TIMED_OUT, "context deadline exceeded");
+            match &self.alias {
+                Some(alias) => error.replacen(&self.client.url(), alias, 1),
+                None => error,
+            }
+        })
     }
 
     /// The `status` of the answer to a review, possibly cached. `verdict` names the field that is

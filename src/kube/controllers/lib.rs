@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
+mod admission_policy;
 mod adoption;
 mod aggregation;
 mod autoscaler;
@@ -149,6 +150,11 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         "ttl-after-finished",
         "ttl-after-finished-controller",
         job::start_ttl,
+    ),
+    (
+        "validatingadmissionpolicy-status",
+        "validatingadmissionpolicy-status-controller",
+        admission_policy::start,
     ),
 ];
 

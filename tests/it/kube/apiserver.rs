@@ -2,6 +2,7 @@
 //! tables of requests in `apiserver/*.rows`.
 
 mod access;
+mod cel;
 mod custom;
 mod hostile;
 mod protobuf;

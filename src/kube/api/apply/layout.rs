@@ -141,6 +141,22 @@ impl<'a> Layout<'a> {
         set
     }
 
+    /// Collects the paths of the lists, maps and structs in `value` that aren't divided. The
+    /// entries of maps are not searched.
+    pub fn find_atomic(self, value: &Value, path: &str, found: &mut Vec<String>) {
+        if (value.is_object() || value.is_array()) && !self.is_granular(value) {
+            found.push(path.to_owned());
+        }
+        for (index, (step, part)) in self.parts(value).into_iter().enumerate() {
+            let path = match step.strip_prefix("f:") {
+                Some(name) if self.declares(&step) => format!("{path}.{name}"),
+                Some(_) => continue,
+                None => format!("{path}[{index}]"),
+            };
+            self.part(&step).find_atomic(part, &path, found);
+        }
+    }
+
     pub fn compare(self, old: Option<&Value>, new: Option<&Value>) -> Diff {
         let mut found = Diff::default();
         if old == new {

@@ -11,7 +11,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions;
 use k8s_openapi::kube_aggregator::pkg::apis::apiregistration;
 
 use super::builder::from_type;
-use super::{Resource, Subresource, custom};
+use super::{Resource, Subresource, admission, custom};
 use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
 use crate::validate::{self, dns_label, path_segment, status, warnings};
 use crate::{autoscaling, defaults, events, strategy};
@@ -403,10 +403,12 @@ kinds! {
         .rules(validate::storage::attributes_class)
         .columns(&[string("DriverName").at(".driverName"), AGE]);
 
-    MUTATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(from_type::<api::admissionregistration::v1::MutatingWebhookConfiguration>());
-    VALIDATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(from_type::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
+    MUTATING_ADMISSION_POLICIES = admission::mutating_policies();
+    MUTATING_ADMISSION_POLICY_BINDINGS = admission::mutating_bindings();
+    MUTATING_WEBHOOK_CONFIGURATIONS = admission::mutating_webhooks();
+    VALIDATING_ADMISSION_POLICIES = admission::validating_policies();
+    VALIDATING_ADMISSION_POLICY_BINDINGS = admission::validating_bindings();
+    VALIDATING_WEBHOOK_CONFIGURATIONS = admission::validating_webhooks();
 
     CUSTOM_RESOURCE_DEFINITIONS = from_type::<apiextensions::v1::CustomResourceDefinition>()
         .short_names(&["crd", "crds"])
@@ -583,13 +585,4 @@ fn role_binding(kind: Resource) -> Resource {
         .defaults(defaults::binding)
         .create_on_update()
         .table(rows::binding, &columns)
-}
-
-fn webhooks(kind: Resource) -> Resource {
-    kind.category("api-extensions")
-        .generation()
-        .rules(validate::webhook::configuration)
-        .conditional_updates()
-        .any_finalizers()
-        .table(rows::webhooks, &[integer("Webhooks"), AGE])
 }

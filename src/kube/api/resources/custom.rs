@@ -30,6 +30,8 @@ pub struct Custom {
     scale: Value,
     /// The warning for every request, if the version is deprecated.
     pub deprecation: Option<String>,
+    /// `spec.conversion.webhook`, if versions are converted by a webhook.
+    pub conversion_webhook: Option<Value>,
 }
 
 impl Custom {
@@ -44,7 +46,7 @@ impl Custom {
     }
 
     /// Applies the current defaults of the version that `object` was stored in.
-    pub(crate) fn load(&self, object: &mut Value) {
+    pub fn load(&self, object: &mut Value) {
         if let Some(schema) = self.schemas.get(text(object, "apiVersion")) {
             structural::prune(schema, object);
             structural::apply_defaults(schema, object);
@@ -110,6 +112,7 @@ pub fn served_versions(definition: &Value) -> Vec<Resource> {
             list_kind: text(names, "listKind").to_owned(),
             scale: at(version, "subresources.scale").clone(),
             deprecation,
+            conversion_webhook: definition.pointer("/spec/conversion/webhook").cloned(),
         });
         resources.push(with_features(resource, version));
     }

@@ -20,6 +20,8 @@ pub fn list_rule(definition: &str, field: &str) -> Option<ListRule> {
         | ("ContainerStatus", "allocatedResourcesStatus")
         | ("ServiceAccount", "secrets")
         | ("CSINodeSpec", "drivers")
+        | ("MutatingAdmissionPolicySpec", "matchConditions")
+        | ("ValidatingAdmissionPolicySpec", "matchConditions" | "variables")
         | ("MutatingWebhook" | "ValidatingWebhook", "matchConditions")
         | ("MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration", "webhooks") => "name",
         ("PodSpec", "hostAliases") | ("PodStatus", "podIPs" | "hostIPs") => "ip",
@@ -62,6 +64,7 @@ pub fn apply_keys(definition: &str, field: &str) -> Option<&'static [&'static st
         ("JobStatus", "conditions") | ("PodStatus", "hostIPs") => return None,
         ("CertificateSigningRequestStatus", "conditions") => "type",
         ("ResourceRequirements", "claims") => "name",
+        ("ValidatingAdmissionPolicyBindingSpec", "validationActions") => "",
         ("CSIDriverSpec", "volumeLifecycleModes") | ("UncountedTerminatedPods", _) => "",
         _ => list_rule(definition, field)?.merge_key,
     };
@@ -75,15 +78,18 @@ pub fn apply_keys(definition: &str, field: &str) -> Option<&'static [&'static st
 
 /// Whether a struct is owned and replaced as a whole in server-side apply.
 pub fn is_atomic(definition: &str) -> bool {
-    const ATOMIC: [&str; 15] = [
+    const ATOMIC: [&str; 19] = [
         "ConfigMapKeySelector",
         "FileKeySelector",
         "LabelSelector",
         "LocalObjectReference",
+        "MatchResources",
         "NodeSelector",
         "ObjectFieldSelector",
         "ObjectReference",
         "OwnerReference",
+        "ParamKind",
+        "ParamRef",
         "ResourceFieldSelector",
         "RoleRef",
         "ScopeSelector",
@@ -91,6 +97,7 @@ pub fn is_atomic(definition: &str) -> bool {
         "SecretReference",
         "ServiceBackendPort",
         "TypedLocalObjectReference",
+        "Variable",
     ];
     ATOMIC.contains(&short_name(definition))
         || definition.ends_with(".v1.CrossVersionObjectReference")

@@ -100,7 +100,7 @@ pub(crate) fn budget(object: &Field<'_>) {
 }
 
 /// Conditions of the standard type, `metav1.Condition`.
-fn conditions(object: &Field<'_>) {
+pub(super) fn conditions(object: &Field<'_>) {
     for (condition, repeated) in object.items_with_duplicates("status.conditions", &["type"]) {
         let [kind, status, reason] = ["type", "status", "reason"].map(|field| condition.at(field));
         if repeated {

@@ -8,12 +8,20 @@ use super::{dns_1035_label, dns_subdomain, qualified_name};
 pub(crate) fn configuration(configuration: &Field<'_>) {
     for (hook, repeated) in &configuration.items_with_duplicates("webhooks", &["name"]) {
         webhook(hook);
-        review_versions(hook);
+        review_versions(
+            hook,
+            "admissionReviewVersions",
+            "must specify one of v1, v1beta1",
+        );
         let name = hook.at("name");
         if !name.is_empty() && *repeated {
             name.duplicate();
         }
     }
+    reserved_name(configuration);
+}
+
+pub(super) fn reserved_name(configuration: &Field<'_>) {
     const RESERVED: &str = "names ending with \".static.k8s.io\" are reserved for static manifest-based configurations and cannot be managed via the API";
     let name = configuration.at("metadata.name");
     if name.old.is_none() && name.text().ends_with(".static.k8s.io") {
@@ -50,13 +58,20 @@ fn webhook(hook: &Field<'_>) {
     hook.at("namespaceSelector").selector();
     hook.at("objectSelector").selector();
     hook.at("reinvocationPolicy").one_of(&["IfNeeded", "Never"]);
-    let client = hook.at("clientConfig");
+    client_config(&hook.at("clientConfig"));
+    match_conditions(hook);
+}
+
+pub(super) fn client_config(client: &Field<'_>) {
     match (client.at("url").is_set(), client.at("service").is_set()) {
         (true, false) => url(&client.at("url")),
         (false, true) => service(&client.at("service")),
         _ => client.missing("exactly one of url or service is required"),
     }
+}
 
+/// The conditions of a webhook, or in the spec of a policy.
+pub(super) fn match_conditions(hook: &Field<'_>) {
     hook.at("matchConditions").at_most_items(64);
     for (condition, repeated) in hook.items_with_duplicates("matchConditions", &["name"]) {
         let name = condition.at("name");
@@ -80,7 +95,7 @@ fn wildcard_alone(list: &Field<'_>, what: &str) {
     }
 }
 
-fn rule(rule: &Field<'_>) {
+pub(super) fn rule(rule: &Field<'_>) {
     const OPERATIONS: [&str; 5] = ["*", "CONNECT", "CREATE", "DELETE", "UPDATE"];
     for (field, what) in [
         ("operations", "operations"),
@@ -142,15 +157,13 @@ fn resources(rule: &Field<'_>) {
     }
 }
 
-fn review_versions(hook: &Field<'_>) {
-    let (list, versions) = (
-        hook.at("admissionReviewVersions"),
-        hook.items("admissionReviewVersions"),
-    );
-    if !list.required("must specify one of v1, v1beta1") {
+/// Checks the list `field`. `if_empty` is the detail of the error for an empty one.
+pub(super) fn review_versions(hook: &Field<'_>, field: &str, if_empty: &str) {
+    let (list, versions) = (hook.at(field), hook.items(field));
+    if !list.required(if_empty) {
         return;
     }
-    for (version, repeated) in hook.items_with_duplicates("admissionReviewVersions", &[]) {
+    for (version, repeated) in hook.items_with_duplicates(field, &[]) {
         if repeated {
             version.invalid("duplicate version");
         } else {

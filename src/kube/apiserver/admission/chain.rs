@@ -7,8 +7,8 @@ use super::Operation::{Connect, Create, Delete, Update};
 use super::{
     Operation, Request, Verdict, always_pull_images, certificates, claim_resize, default_class,
     external_ips, image_policy, limit_ranger, namespace, node_restriction, node_selector,
-    node_taint, pod_resize, pod_security, priority, quota, runtime_class, service_account,
-    storage_protection, tolerations, topology_labels, webhooks,
+    node_taint, pod_resize, pod_security, policies, priority, quota, runtime_class,
+    service_account, storage_protection, tolerations, topology_labels, webhooks,
 };
 
 type Mutate = for<'a> fn(&'a Request<'a>, &'a mut Value) -> BoxFuture<'a, Verdict>;
@@ -21,6 +21,8 @@ pub struct Plugin {
     /// Built-in resources such as `pods` or `pods/status`, separated by spaces; `*` is everything.
     resources: &'static str,
     mutate: Option<Mutate>,
+    /// Set if users configure what it changes. It runs instead of `mutate` the second time.
+    reinvoke: Option<Mutate>,
     validate: Option<Validate>,
 }
 
@@ -35,6 +37,7 @@ const fn enabled(
         operations,
         resources,
         mutate: None,
+        reinvoke: None,
         validate: None,
     }
 }
@@ -53,6 +56,11 @@ const fn disabled(
 impl Plugin {
     const fn mutates(mut self, mutate: Mutate) -> Self {
         self.mutate = Some(mutate);
+        self
+    }
+
+    const fn configurable(mut self, reinvoke: Mutate) -> Self {
+        self.reinvoke = Some(reinvoke);
         self
     }
 
@@ -164,7 +172,14 @@ pub static PLUGINS: &[Plugin] = &[
         .mutates(|r, o| Box::pin(topology_labels::mutate(r, o))),
     enabled("PodResizeValidator", &[Update], "pods/resize")
         .validates(|r, o| Box::pin(pod_resize::validate(r, o))),
-    enabled("MutatingAdmissionWebhook", ANY, "*").mutates(|r, o| Box::pin(webhooks::mutate(r, o))),
+    enabled("MutatingAdmissionPolicy", ANY, "*")
+        .mutates(|r, o| Box::pin(policies::mutating::mutate(r, o)))
+        .configurable(|r, o| Box::pin(policies::mutating::reinvoke(r, o))),
+    enabled("MutatingAdmissionWebhook", ANY, "*")
+        .mutates(|r, o| Box::pin(webhooks::mutate(r, o)))
+        .configurable(|_, _| Box::pin(async { Ok(()) })),
+    enabled("ValidatingAdmissionPolicy", ANY, "*")
+        .validates(|r, o| Box::pin(policies::validating::validate(r, o))),
     enabled("ValidatingAdmissionWebhook", ANY, "*")
         .validates(|r, o| Box::pin(webhooks::validate(r, o))),
     enabled("ResourceQuota", WRITE, "*").validates(|r, o| Box::pin(quota::charge(r, o))),
@@ -173,10 +188,8 @@ pub static PLUGINS: &[Plugin] = &[
     }),
     // These act on kinds and node features that don't exist here.
     enabled("ClusterTrustBundleAttest", &[], ""),
-    enabled("MutatingAdmissionPolicy", &[], ""),
     enabled("NodeDeclaredFeatureValidator", &[], ""),
     enabled("PodGroupProtection", &[], ""),
-    enabled("ValidatingAdmissionPolicy", &[], ""),
 ];
 
 pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
@@ -185,15 +198,15 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
         let Some(mutate) = plugin.mutate.filter(|_| plugin.handles(request)) else {
             continue;
         };
-        let before = (plugin.name == "MutatingAdmissionWebhook").then(|| object.clone());
+        let before = plugin.reinvoke.map(|_| object.clone());
         mutate(request, object).await?;
-        // A container that a webhook injects needs its default limits and its token too.
+        // A container that is injected needs its default limits and its token too.
         if before.is_some_and(|before| before != *object) {
             for again in &earlier {
                 again(request, object).await?;
             }
         }
-        earlier.push(mutate);
+        earlier.push(plugin.reinvoke.unwrap_or(mutate));
     }
     Ok(())
 }

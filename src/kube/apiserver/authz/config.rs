@@ -207,7 +207,7 @@ fn validate(entries: &[Value]) -> Vec<FieldError> {
         if !list(entry, "webhook.matchConditions").is_empty() {
             errors.push(FieldError::forbidden(
                 path("webhook.matchConditions"),
-                "kubedrill does not implement CEL",
+                "kubedrill does not implement match conditions for authorization webhooks",
             ));
         }
     }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Context, HandlerResult, admission, codec, escalation, view};
 use crate::admission::Operation;
+use crate::conversion;
 use crate::status::Failure;
 
 /// Puts a new object in the namespace of the request.
@@ -101,7 +102,7 @@ pub async fn create_value(
     crate::definitions::allow_creation(&context.app, resource, &name)?;
     request.validate(&object).await?;
     view::put_managed_fields(&mut object, managed_fields);
-    resource.encode(&mut object);
+    conversion::encode(&context.app, resource, &mut object).await?;
     let created = if context.query.dry_run() {
         context
             .app
@@ -117,7 +118,9 @@ pub async fn create_value(
     };
     drop(allocation);
     if created {
-        return Ok(object);
+        return Ok(conversion::to_served(&context.app, resource, &object)
+            .await?
+            .into_owned());
     }
     let mut failure = Failure::already_exists(resource, &name);
     if let Ok(Some((existing, _))) = context
@@ -140,7 +143,8 @@ pub fn check(
 ) -> Result<(), Failure> {
     let subresource = &context.info.subresource;
     resource.prepare(new, old, subresource, &kube_api::time::rfc3339(now()));
-    let errors = resource.validate(new, old, subresource);
+    let mut errors = resource.validate(new, old, subresource);
+    crate::rules::validate(resource, new, old, &mut errors, &context.notes);
     if !errors.is_empty() {
         return Err(Failure::invalid(
             resource.stored_version(),

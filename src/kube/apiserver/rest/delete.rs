@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::options::{self, is_dry_run};
 use super::{Context, HandlerResult, formatted_response};
+use crate::conversion;
 use crate::etcd::WriteResult;
 use crate::status::{self, Failure};
 
@@ -22,6 +23,7 @@ pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
         let status = status::deleted(resource, name, object::uid(&object));
         return Ok(formatted_response(200, &status, context.accept.format));
     }
+    let object = conversion::to_served(&context.app, resource, &object).await?;
     let accepted = !gone && options["orphanDependents"] == false;
     context.object(resource, if accepted { 202 } else { 200 }, &object)
 }

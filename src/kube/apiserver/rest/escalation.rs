@@ -25,6 +25,9 @@ pub async fn check(
     old: Option<&Value>,
     new: &Value,
 ) -> Result<(), Failure> {
+    if resource.group == resources::VALIDATING_ADMISSION_POLICIES.group {
+        return Box::pin(super::policy_params::check(context, resource, old, new)).await;
+    }
     let masters = context.user.groups.iter().any(|g| g == "system:masters");
     if resource.group != RBAC || masters || old.is_some_and(|old| changes_only_gc_fields(old, new))
     {

@@ -15,6 +15,9 @@ use super::codec::Document;
 use super::list_options::ListOptions;
 use super::options::resource_version;
 use super::{Context, HandlerResult};
+use crate::app::App;
+use crate::cache::Cache;
+use crate::conversion;
 use crate::etcd::EtcdError;
 use crate::status::Failure;
 
@@ -42,6 +45,7 @@ pub async fn get(context: &Context, resource: &Resource) -> HandlerResult {
             .map(|found| Arc::new(found.0)),
     };
     let object = found.ok_or_else(|| Failure::not_found(resource, name))?;
+    let object = conversion::to_served(app, resource, &object).await?;
     super::view::check_scale(context, resource, &object)?;
     context.object(resource, 200, &object)
 }
@@ -85,20 +89,22 @@ pub async fn select(
                 "specifying resource version is not allowed when using continue",
             ));
         }
-        page.read_etcd(context, revision.max(0), &start).await?;
+        page.read_etcd(context, resource, revision.max(0), &start)
+            .await?;
     } else if exact {
-        page.read_etcd(context, wanted, "").await?;
+        page.read_etcd(context, resource, wanted, "").await?;
     } else if version.is_empty() {
         match app.synced_cache(resource).await {
-            Ok(cache) => page.read_cache(&cache),
-            Err(timeout) if timeout.code == 504 => page.read_etcd(context, 0, "").await?,
+            Ok(cache) => page.read_cache(app, resource, &cache).await?,
+            Err(timeout) if timeout.code == 504 => page.read_etcd(context, resource, 0, "").await?,
             Err(other) => return Err(other),
         }
     } else {
         if wanted == 0 {
             page.options.limit = 0;
         }
-        page.read_cache(&*app.cache_at(resource, wanted).await?);
+        let cache = app.cache_at(resource, wanted).await?;
+        page.read_cache(app, resource, &cache).await?;
     }
     let metadata = page.metadata(resource);
     Ok((page.items, metadata))
@@ -127,18 +133,26 @@ impl Page {
         }
     }
 
-    fn read_cache(&mut self, cache: &crate::cache::Cache) {
-        let listed = cache.list(&self.prefix);
+    async fn read_cache(
+        &mut self,
+        app: &App,
+        resource: &Resource,
+        cache: &Cache,
+    ) -> Result<(), Failure> {
+        let mut listed = cache.list(&self.prefix);
+        conversion::all_to_served(app, resource, &mut listed.items).await?;
         (self.revision, self.remaining) = (listed.revision, listed.items.len());
         for object in listed.items {
             self.offer(Some(object));
         }
+        Ok(())
     }
 
     /// Reads at `revision` (0: the latest), from the key `start` below the prefix.
     async fn read_etcd(
         &mut self,
         context: &Context,
+        resource: &Resource,
         revision: i64,
         start: &str,
     ) -> Result<(), Failure> {
@@ -167,7 +181,9 @@ impl Page {
                 if self.is_full() {
                     return Ok(());
                 }
-                self.offer(crate::cache::decode(pair).map(Arc::new));
+                let mut object = crate::cache::decode(pair).map(Arc::new);
+                conversion::all_to_served(&context.app, resource, object.as_mut_slice()).await?;
+                self.offer(object);
                 key = format!("{}\0", String::from_utf8_lossy(&pair.key));
             }
             if !batch.more || self.is_full() {

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Context, HandlerResult, admission, codec, escalation, view};
 use crate::admission::Operation;
+use crate::conversion;
 use crate::etcd::WriteResult;
 use crate::status::Failure;
 
@@ -45,7 +46,8 @@ pub async fn read_modify_write(
 ) -> HandlerResult {
     let (app, info) = (&context.app, &context.info);
     loop {
-        let Some((old, revision)) = app.read(resource, &info.namespace, &info.name).await? else {
+        let Some((stored, revision)) = app.read(resource, &info.namespace, &info.name).await?
+        else {
             if !may_create || !info.subresource.is_empty() {
                 return Err(Failure::not_found(resource, &info.name));
             }
@@ -54,6 +56,7 @@ pub async fn read_modify_write(
                 created => return context.object(resource, 201, &created?),
             }
         };
+        let old = conversion::to_served(app, resource, &stored).await?;
         let mut new = make(&old)?;
         check_version(resource, &old, &new)?;
         set(
@@ -64,10 +67,11 @@ pub async fn read_modify_write(
         let managed_fields = view::take_managed_fields(&mut new);
         let _allocation = prepare(context, resource, &old, &mut new).await?;
         view::put_managed_fields(&mut new, managed_fields);
-        resource.encode(&mut new);
+        conversion::encode(app, resource, &mut new).await?;
         let key = resource.key(&info.namespace, &info.name);
         // Even an unchanged object is rewritten if its encryption or its media type is stale.
-        if is_unchanged(&old, &new) && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await?
+        if is_unchanged(&stored, &new)
+            && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await?
         {
             return context.object(resource, 200, &old);
         }
@@ -79,6 +83,7 @@ pub async fn read_modify_write(
             app.write(resource, &mut new, revision).await?
         };
         if done {
+            let new = conversion::to_served(app, resource, &new).await?;
             return context.object(resource, 200, &new);
         }
     }

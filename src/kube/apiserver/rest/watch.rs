@@ -18,6 +18,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use super::list_options::ListOptions;
 use super::{Body, Context, HandlerResult, json_response};
 use crate::cache::Event;
+use crate::conversion::all_to_served;
 use crate::request::{Format, Representation};
 use crate::status::Failure;
 
@@ -101,7 +102,8 @@ impl Watcher {
                 .app
                 .cache_at(&self.resource, self.revision)
                 .await?;
-            let listed = cache.list(&self.resource.key_prefix(&self.context.info.namespace));
+            let mut listed = cache.list(&self.resource.key_prefix(&self.context.info.namespace));
+            all_to_served(&self.context.app, &self.resource, &mut listed.items).await?;
             for object in listed.items {
                 if self.options.matches(&object) {
                     self.emit("ADDED", &object).await?;
@@ -164,10 +166,18 @@ impl Watcher {
     async fn event(&mut self, event: &Event) -> Result<(), Failure> {
         let namespace = &self.context.info.namespace;
         let everywhere = namespace.is_empty() || !self.resource.namespaced;
-        let selected = |object: &&Value| {
-            (everywhere || object::namespace(object) == namespace) && self.options.matches(object)
-        };
-        let states = [&event.before, &event.after].map(|state| state.as_deref().filter(selected));
+        let mut states = [&event.before, &event.after].map(|state| {
+            let is_here =
+                |object: &&Arc<Value>| everywhere || object::namespace(object) == namespace;
+            state.as_ref().filter(is_here).cloned()
+        });
+        for state in &mut states {
+            all_to_served(&self.context.app, &self.resource, state.as_mut_slice()).await?;
+        }
+        let selected = |object: &&Value| self.options.matches(object);
+        let states = states
+            .each_ref()
+            .map(|state| state.as_deref().filter(selected));
         match states {
             [None, None] => Ok(()),
             [None, Some(after)] => self.emit("ADDED", after).await,

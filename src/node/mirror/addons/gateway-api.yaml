@@ -1,5 +1,5 @@
-# Four kinds of the Gateway API's standard channel, without descriptions, length limits and CEL
-# rules. They are one List so that they can share anchors.
+# Four kinds of the Gateway API's standard channel, without descriptions and length limits, and with
+# only the main rules. They are one List so that they can share anchors.
 apiVersion: v1
 kind: List
 items:
@@ -35,7 +35,9 @@ items:
               type: object
               required: [controllerName]
               properties:
-                controllerName: &name {type: string, minLength: 1}
+                controllerName:
+                  <<: &name {type: string, minLength: 1}
+                  x-kubernetes-validations: [{rule: self == oldSelf, message: Value is immutable}]
                 description: &string {type: string}
                 parametersRef: &ref
                   type: object
@@ -108,6 +110,15 @@ items:
                 listeners:
                   <<: *namedList
                   minItems: 1
+                  x-kubernetes-validations:
+                  - rule: "!self.exists(l, has(l.tls) && l.protocol in ['HTTP', 'TCP', 'UDP'])"
+                    message: "tls must not be specified for protocols ['HTTP', 'TCP', 'UDP']"
+                  - rule: "!self.exists(l, has(l.tls) && l.protocol == 'HTTPS' && l.tls.mode != 'Terminate')"
+                    message: "tls mode must be Terminate for protocol HTTPS"
+                  - rule: "!self.exists(l, has(l.hostname) && l.protocol in ['TCP', 'UDP'])"
+                    message: "hostname must not be specified for protocols ['TCP', 'UDP']"
+                  - rule: "size(self) == size(self.map(l, [string(l.port), l.protocol, l.?hostname.orValue('')]).distinct())"
+                    message: "Combination of port, protocol and hostname must be unique for each listener"
                   items:
                     type: object
                     required: [name, port, protocol]
@@ -118,6 +129,9 @@ items:
                       protocol: *name
                       tls:
                         type: object
+                        x-kubernetes-validations:
+                        - rule: "self.mode != 'Terminate' || self.?certificateRefs.orValue([]) != [] || self.?options.orValue({}) != {}"
+                          message: "certificateRefs or options must be specified when mode is Terminate"
                         properties:
                           mode: {type: string, default: Terminate, enum: [Terminate, Passthrough]}
                           options: *map
@@ -212,6 +226,11 @@ items:
                   default: [{matches: [{path: &anyPath {type: PathPrefix, value: /}}]}]
                   items:
                     type: object
+                    x-kubernetes-validations:
+                    - rule: "self.?backendRefs.orValue([]) == [] || !self.?filters.orValue([]).exists(f, has(f.requestRedirect))"
+                      message: "RequestRedirect filter must not be used together with backendRefs"
+                    - rule: "!self.?filters.orValue([]).exists(f, has(f.?urlRewrite.path.replacePrefixMatch)) || self.matches.map(m, m.path.type) == ['PathPrefix']"
+                      message: "When using URLRewrite filter with path.replacePrefixMatch, exactly one PathPrefix match must be specified"
                     properties:
                       name: *domain
                       matches:
@@ -223,6 +242,13 @@ items:
                             path:
                               type: object
                               default: *anyPath
+                              x-kubernetes-validations:
+                              - rule: "self.type == 'RegularExpression' || self.value.startsWith('/')"
+                                message: "value must be an absolute path and start with '/' when type one of ['Exact', 'PathPrefix']"
+                              - rule: "self.type == 'RegularExpression' || !self.value.contains('//')"
+                                message: "must not contain '//' when type one of ['Exact', 'PathPrefix']"
+                              - rule: "self.type == 'RegularExpression' || !self.value.contains('#')"
+                                message: "must not contain '#' when type one of ['Exact', 'PathPrefix']"
                               properties:
                                 type: {type: string, default: PathPrefix, enum: [Exact, PathPrefix, RegularExpression]}
                                 value: {type: string, default: /}
@@ -239,9 +265,29 @@ items:
                             queryParams: *valueMatches
                       filters: &filters
                         type: array
+                        x-kubernetes-validations:
+                        - rule: "!sets.contains(self.map(f, f.type), ['RequestRedirect', 'URLRewrite'])"
+                          message: "May specify either httpRouteFilterRequestRedirect or httpRouteFilterRequestRewrite, but not both"
                         items:
                           type: object
                           required: [type]
+                          x-kubernetes-validations:
+                          - rule: "self.type == 'RequestHeaderModifier' || !has(self.requestHeaderModifier)"
+                            message: "filter.requestHeaderModifier must be nil if the filter.type is not RequestHeaderModifier"
+                          - rule: "self.type != 'RequestHeaderModifier' || has(self.requestHeaderModifier)"
+                            message: "filter.requestHeaderModifier must be specified for RequestHeaderModifier filter.type"
+                          - rule: "self.type == 'ResponseHeaderModifier' || !has(self.responseHeaderModifier)"
+                            message: "filter.responseHeaderModifier must be nil if the filter.type is not ResponseHeaderModifier"
+                          - rule: "self.type != 'ResponseHeaderModifier' || has(self.responseHeaderModifier)"
+                            message: "filter.responseHeaderModifier must be specified for ResponseHeaderModifier filter.type"
+                          - rule: "self.type == 'RequestRedirect' || !has(self.requestRedirect)"
+                            message: "filter.requestRedirect must be nil if the filter.type is not RequestRedirect"
+                          - rule: "self.type != 'RequestRedirect' || has(self.requestRedirect)"
+                            message: "filter.requestRedirect must be specified for RequestRedirect filter.type"
+                          - rule: "self.type == 'URLRewrite' || !has(self.urlRewrite)"
+                            message: "filter.urlRewrite must be nil if the filter.type is not URLRewrite"
+                          - rule: "self.type != 'URLRewrite' || has(self.urlRewrite)"
+                            message: "filter.urlRewrite must be specified for URLRewrite filter.type"
                           properties:
                             type:
                               type: string
@@ -262,6 +308,11 @@ items:
                                 path:
                                   type: object
                                   required: [type]
+                                  x-kubernetes-validations:
+                                  - rule: "self.type != 'ReplaceFullPath' || has(self.replaceFullPath)"
+                                    message: "replaceFullPath must be specified when type is set to 'ReplaceFullPath'"
+                                  - rule: "self.type != 'ReplacePrefixMatch' || has(self.replacePrefixMatch)"
+                                    message: "replacePrefixMatch must be specified when type is set to 'ReplacePrefixMatch'"
                                   properties:
                                     type: {type: string, enum: [ReplaceFullPath, ReplacePrefixMatch]}
                                     replaceFullPath: *string
@@ -280,6 +331,9 @@ items:
                         type: array
                         items:
                           type: object
+                          x-kubernetes-validations:
+                          - rule: "has(self.port) || self.group != '' || self.kind != 'Service'"
+                            message: "Must have port for Service reference"
                           required: [name]
                           properties:
                             <<: *refFields

@@ -117,7 +117,7 @@ fn optional_plugins_and_webhooks_match_the_reference() {
 }
 
 /// Serves [`review`]. Returns the URL and the base64 of the certificate.
-async fn start_webhooks() -> (String, String) {
+pub(super) async fn start_webhooks() -> (String, String) {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let pair = tls::key_pair(
         made.cert.pem().as_bytes(),
@@ -168,6 +168,9 @@ async fn start_webhooks() -> (String, String) {
 
 /// Answers any kind of review. Refusals quote the question, so that it is compared too.
 fn review(path: &str, mut review: Value) -> Value {
+    if review["kind"] == "ConversionReview" {
+        return super::cel::convert(review);
+    }
     let mut spec = review["spec"].clone();
     object::remove(&mut spec, "extra");
     let mut request = object::remove(&mut review, "request").unwrap_or_default();

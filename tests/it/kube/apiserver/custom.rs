@@ -21,34 +21,14 @@ fn custom_kinds_get_the_reference_answers() {
 }
 
 #[test]
-fn unsupported_features_are_named_and_other_servers_follow() {
+fn other_servers_follow_a_definition() {
     let first = Server::start(Side::Ours, &Setup::default());
     let second = first.another(&Setup::default());
-    let create = |strategy: &str| {
-        let schema = json!({"type": "object", "x-kubernetes-validations": [{"rule": "false"}]});
-        let definition = json!({"metadata": {"name": "cats.example.com"}, "spec": {
-            "group": "example.com", "scope": "Cluster", "names": {"plural": "cats", "kind": "Cat"},
-            "conversion": {"strategy": strategy},
-            "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}});
-        rows::describe(
-            &first.send(&Request::new("POST", DEFINITIONS, definition.to_string())),
-            &[],
-        )
-    };
-    for (strategy, status, text) in [
-        ("Webhook", "422", "conversion webhooks are not supported"),
-        (
-            "None",
-            "201",
-            "CEL rules (x-kubernetes-validations) are not evaluated",
-        ),
-    ] {
-        let answer = create(strategy);
-        assert!(
-            answer.starts_with(status) && answer.contains(text),
-            "{answer}"
-        );
-    }
+    let definition = json!({"metadata": {"name": "cats.example.com"}, "spec": {
+        "group": "example.com", "scope": "Cluster", "names": {"plural": "cats", "kind": "Cat"},
+        "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}}]}});
+    let created = first.send(&Request::new("POST", DEFINITIONS, definition.to_string()));
+    assert_eq!(created.status, 201);
     let list = Request::new("GET", "/apis/example.com/v1/cats", "");
     second.until(&list, &|got| got.status == 200);
     second.send(&Request::new(

@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use super::{format, schema};
 use crate::object::{self, flag, is_condition_true, list, remove, strings, text};
-use crate::schema::structural::{self, RULES};
+use crate::schema::structural;
 use crate::validate::field::Field;
-use crate::validate::{dns_1035_label, dns_subdomain};
+use crate::validate::{dns_1035_label, dns_subdomain, webhook};
 
 /// The annotation that Kubernetes' own API groups require.
 const APPROVAL: &str = "api-approved.kubernetes.io";
@@ -115,22 +115,14 @@ pub(crate) fn warnings(object: &Field<'_>) {
     if object.old.is_some() && !object.at("spec.versions").changed() {
         return;
     }
-    let mut has_rules = false;
     for version in object.items("spec.versions") {
         for schema in schema::descendants(&version.at("schema.openAPIV3Schema")) {
-            has_rules |= schema.value.get(RULES).is_some();
             match (schema.text_at("type"), schema.text_at("format")) {
                 (_, "") | ("integer", "int32" | "int64") | ("number", "float" | "double") => {}
                 ("" | "string", name) if format::conforms(name, "").is_some() => {}
                 (_, name) => object.warn_plain(&format!("unrecognized format {}", go::quote(name))),
             }
         }
-    }
-    if has_rules {
-        let name = object.text_at("metadata.name");
-        object.warn_plain(&format!(
-            "{name}: CEL rules ({RULES}) are not evaluated by this API server"
-        ));
     }
 }
 
@@ -266,7 +258,15 @@ fn stored_versions(object: &Field<'_>) {
 fn conversion(conversion: &Field<'_>) {
     let strategy = conversion.at("strategy");
     if strategy.text() == "Webhook" {
-        return strategy.forbidden("conversion webhooks are not supported by this API server");
+        let hook = conversion.at("webhook").with_path(&conversion.path);
+        let path = format!("{}.webhookClientConfig", hook.path);
+        let client = hook.at("clientConfig").with_path(&path);
+        if client.is_set() {
+            webhook::client_config(&client);
+        } else {
+            client.missing("required when strategy is set to Webhook");
+        }
+        return webhook::review_versions(&hook, "conversionReviewVersions", "");
     }
     if strategy.required("") {
         strategy.one_of(&["None", "Webhook"]);

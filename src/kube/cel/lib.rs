@@ -1,0 +1,30 @@
+//! The Common Expression Language as Kubernetes uses it: in the rules of CustomResourceDefinitions,
+//! in admission policies and in match conditions.
+//!
+//! The `cel` crate parses. It has no type checker, and its evaluator has no limit on time or
+//! memory, so those two are here, with Kubernetes' libraries and messages.
+
+#![forbid(unsafe_code)]
+
+pub mod admission;
+mod check;
+mod eval;
+mod library;
+pub mod rules;
+mod syntax;
+mod types;
+mod value;
+
+pub use eval::{Error, Evaluator, Question};
+pub use syntax::REQUEST_RESOURCE;
+pub use value::Value;
+
+/// The result of a `messageExpression` as a message; `None` if it isn't fit to be one.
+pub fn message(result: &Value) -> Option<String> {
+    const MAX_BYTES: usize = 5 * 1024;
+    let text = result.as_str()?.trim();
+    (!text.is_empty() && text.len() <= MAX_BYTES && !text.contains('\n')).then(|| text.to_owned())
+}
+
+#[cfg(test)]
+mod tests;

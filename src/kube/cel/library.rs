@@ -1,0 +1,50 @@
+//! The functions of `functions.txt`. Each module answers `NoOverload` to what isn't its own.
+
+use crate::eval::{Error, Evaluator, Outcome};
+use crate::value::Value;
+
+pub mod convert;
+mod kubernetes;
+pub mod lists;
+mod network;
+pub mod operators;
+mod strings;
+pub mod time;
+
+type Library = fn(&mut Evaluator, &str, &[Value]) -> Outcome;
+
+const LIBRARIES: [Library; 6] = [
+    strings::call,
+    lists::call,
+    convert::call,
+    time::call,
+    network::call,
+    kubernetes::call,
+];
+
+/// Calls a function or an operator. A method's receiver is its first argument.
+pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+    match operators::call(evaluator, name, args) {
+        Err(Error::NoOverload) => {}
+        outcome => return outcome,
+    }
+    // These may all read their arguments once without further charge.
+    evaluator.charge(args.iter().map(Value::cost).sum())?;
+    for library in LIBRARIES {
+        match library(evaluator, name, args) {
+            Err(Error::NoOverload) => {}
+            outcome => return outcome,
+        }
+    }
+    Err(Error::NoOverload)
+}
+
+/// Whether a string literal can be the last argument of a function.
+pub fn accepts_literal(function: &str, text: &str) -> bool {
+    match function {
+        "matches" | "find" | "findAll" => strings::compile(text).is_ok(),
+        "duration" => go::parse_duration(text).is_ok(),
+        "timestamp" => time::parse(text).is_some(),
+        _ => true,
+    }
+}
