@@ -262,7 +262,15 @@ pub fn v3_index(registry: &Registry) -> Vec<(String, &str, &str)> {
 /// The v2 document.
 pub fn v2(registry: &Registry) -> Value {
     let resources: Vec<&Resource> = registry.iter().map(AsRef::as_ref).collect();
-    let definitions = definitions(&resources, "#/definitions/");
+    let mut definitions = definitions(&resources, "#/definitions/");
+    // These can be more than objects. kubectl validates a List of CRDs against this document.
+    for (name, definition) in &mut definitions {
+        if (name.ends_with(".v1.JSON") || name.contains(".v1.JSONSchemaPropsOr"))
+            && let Some(keywords) = definition.as_object_mut()
+        {
+            keywords.remove("type");
+        }
+    }
     let mut paths = Map::new();
     for resource in resources {
         let Some(schema) = &resource.schema else {
