@@ -11,7 +11,9 @@ use kube_api::selector::{FieldSelector, LabelSelector, SelectorError};
 use kube_api::time::rfc3339;
 use net::http::Body;
 use net::tls::Certificate;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::{auth::Access, scraper::Scraper, usage::Usage};
 
@@ -116,11 +118,36 @@ fn parameter(request: &Parts, name: &str) -> String {
 
 /// The server.
 pub struct Api {
-    pub access: Access,
-    pub scraper: Arc<Scraper>,
+    access: Access,
+    scraper: Arc<Scraper>,
+    /// When a failed probe may be logged again.
+    quiet_until: Mutex<Instant>,
 }
 
 impl Api {
+    pub fn new(access: Access, scraper: Arc<Scraper>) -> Api {
+        Api {
+            access,
+            scraper,
+            quiet_until: Mutex::new(Instant::now() + Duration::from_secs(1)),
+        }
+    }
+
+    /// The kubelet probes a new Pod very often, which must not bury the errors in the log.
+    fn not_ready(&self) -> Response<Body> {
+        let mut quiet_until = self.quiet_until.lock();
+        if *quiet_until <= Instant::now() {
+            *quiet_until = Instant::now() + Duration::from_secs(5);
+            let fields = [
+                ("probe", "metric-storage-ready"),
+                ("err", "no metrics to serve"),
+            ];
+            go::klog::info_s("Failed probe", &fields);
+        }
+        let body = "[-]metric-storage-ready failed: reason withheld\nreadyz check failed\n";
+        response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", body.into())
+    }
+
     /// Answers a request. `chain` has the client's certificates.
     pub async fn respond(&self, request: &Parts, chain: &[Certificate]) -> Response<Body> {
         let answer = self.route(request, chain).await;
@@ -149,7 +176,7 @@ impl Api {
         let mut group = discovery::group(GROUP, &[VERSION]);
         let document = match (target, &parts[..]) {
             (Some(target), _) => self.read(request, &target)?,
-            (None, ["readyz"]) if !self.scraper.has_metrics() => return Ok(not_ready()),
+            (None, ["readyz"]) if !self.scraper.has_metrics() => return Ok(self.not_ready()),
             (None, ["healthz" | "livez" | "readyz"]) => {
                 return Ok(response(StatusCode::OK, "text/plain", "ok".into()));
             }
@@ -283,16 +310,6 @@ impl Api {
         item["window"] = go::duration(window).into();
         Some(item)
     }
-}
-
-fn not_ready() -> Response<Body> {
-    let fields = [
-        ("probe", "metric-storage-ready"),
-        ("err", "no metrics to serve"),
-    ];
-    go::klog::info_s("Failed probe", &fields);
-    let body = "[-]metric-storage-ready failed: reason withheld\nreadyz check failed\n";
-    response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", body.into())
 }
 
 fn resource_list() -> Value {

@@ -7,7 +7,11 @@ mod auth;
 mod scraper;
 mod usage;
 
-use std::{ffi::OsString, net::IpAddr, process::ExitCode, sync::Arc, time::Duration};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::{
+    ffi::OsString, fs, net::IpAddr, path::Path, process::ExitCode, sync::Arc, time::Duration,
+};
 
 use go::klog;
 use kube_api::flags::{Flags, Kind, Table};
@@ -25,10 +29,7 @@ const FLAGS: Table = Table {
     own: &[
         ("authorization-always-allow-paths", Kind::Value),
         ("bind-address", Kind::Value),
-        (
-            "cert-dir",
-            Kind::Accepted("the certificate stays in memory"),
-        ),
+        ("cert-dir", Kind::Value),
         (
             "deprecated-kubelet-completely-insecure",
             Kind::Refused("kubelets have no port without TLS"),
@@ -73,7 +74,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     let tls = tls::server(certificate(&flags)?, clients);
     let listener = listen(&flags).await?;
     let scraper = Scraper::start(&client, settings).await;
-    let api = Arc::new(Api { access, scraper });
+    let api = Arc::new(Api::new(access, scraper));
     loop {
         match listener.accept().await {
             Ok((stream, _)) => drop(tokio::spawn(connection(api.clone(), tls.clone(), stream))),
@@ -88,11 +89,34 @@ fn certificate(flags: &Flags) -> Result<KeyPair, String> {
         let key = flags.get("tls-private-key-file").unwrap_or_default();
         return tls::load_key_pair(file.as_ref(), key.as_ref());
     }
+    let directory = flags.get("cert-dir").map(Path::new);
+    let files = directory.map(|dir| [dir.join("apiserver.crt"), dir.join("apiserver.key")]);
+    if let Some([file, key]) = &files
+        && file.exists()
+    {
+        return tls::load_key_pair(file, key);
+    }
     let names = ["localhost", "127.0.0.1"].map(String::from);
     let made = rcgen::generate_simple_self_signed(names).map_err(|error| error.to_string())?;
-    klog::info("Generated self-signed cert in-memory");
     let (certificate, key) = (made.cert.pem(), made.signing_key.serialize_pem());
+    if let Some([file, key_file]) = &files {
+        for (path, pem) in [(key_file, &key), (file, &certificate)] {
+            save(path, pem).map_err(|error| {
+                let why = format!("open {}: {}", path.display(), go::errno(&error));
+                format!("error creating self-signed certificates: {why}")
+            })?;
+        }
+        let [file, key_file] = [file, key_file].map(|path| path.display());
+        klog::info(&format!("Generated self-signed cert ({file}, {key_file})"));
+    }
     tls::key_pair(certificate.as_bytes(), key.as_bytes()).map_err(|error| error.to_string())
+}
+
+fn save(path: &Path, pem: &str) -> io::Result<()> {
+    fs::create_dir_all(path.parent().unwrap_or(path))?;
+    let mut options = fs::OpenOptions::new();
+    options.write(true).create(true).truncate(true).mode(0o600);
+    options.open(path)?.write_all(pem.as_bytes())
 }
 
 async fn listen(flags: &Flags) -> Result<TcpListener, String> {
