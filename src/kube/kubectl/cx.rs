@@ -20,8 +20,6 @@ pub struct Cx {
     chosen: OnceCell<ResolvedContext>,
     /// The server's kinds, once `discovery::discover` has asked for them.
     pub discovered: OnceCell<Registry>,
-    /// The API versions that discovery lists, but whose servers don't answer.
-    pub stale_versions: OnceCell<Vec<String>>,
 }
 
 impl Cx {
@@ -33,7 +31,6 @@ impl Cx {
             client: OnceCell::new(),
             chosen: OnceCell::new(),
             discovered: OnceCell::new(),
-            stale_versions: OnceCell::new(),
         }
     }
 

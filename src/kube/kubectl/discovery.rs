@@ -116,31 +116,17 @@ pub async fn discover(cx: &Cx) -> Outcome<&Registry> {
         return Ok(known);
     }
     let client = cx.client()?;
-    let (mut found, mut stale) = (Registry::default(), Vec::new());
+    let mut found = Registry::default();
     for path in ["/api", "/apis"] {
         let limited = format!("{path}?timeout=32s");
         let answer = client.get_as(&limited, discovery::ACCEPT).await?;
         if text(&answer, "kind") == "APIGroupDiscoveryList" {
             discovery::read_aggregated(&mut found, &answer);
-            stale.extend(stale_versions(&answer));
         } else {
             discover_unaggregated(cx, path, &answer, &mut found).await?;
         }
     }
-    cx.stale_versions.get_or_init(|| stale);
     Ok(cx.discovered.get_or_init(|| found))
-}
-
-fn stale_versions(document: &Value) -> Vec<String> {
-    let mut found = Vec::new();
-    for group in list(document, "items") {
-        let versions = list(group, "versions").iter();
-        for version in versions.filter(|version| version["freshness"] == "Stale") {
-            let (group, version) = (text(group, "metadata.name"), text(version, "version"));
-            found.push(format!("{group}/{version}"));
-        }
-    }
-    found
 }
 
 async fn discover_unaggregated(

@@ -11,7 +11,7 @@ use crate::flags;
 use crate::mapping::SharedResource;
 use crate::print::{Format, tabwriter::LIST};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, strings, text};
+use kube_api::object::{list, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use owo_colors::Style;
@@ -109,17 +109,7 @@ async fn api_resources(cx: &Cx) -> Outcome {
     write_out(&match output {
         "" | "wide" | "name" => resource_table(cx, &all),
         _ => Format::from_flags(cx, false)?.render(cx, &resource_list(&all))?,
-    })?;
-    let stale = cx.stale_versions.get().into_iter().flatten();
-    let mut problems =
-        Vec::from_iter(stale.map(|one| format!("{one}: stale GroupVersion discovery: {one}")));
-    problems.sort();
-    match problems.join(", ").as_str() {
-        "" => Ok(()),
-        all => fail(format!(
-            "unable to retrieve the complete list of server APIs: {all}"
-        )),
-    }
+    })
 }
 
 fn resource_list(all: &[SharedResource]) -> Value {
@@ -184,17 +174,10 @@ async fn api_versions(cx: &Cx) -> Outcome {
     let words = "couldn't get available api versions from server:";
     let known = discovery::fetch_groups(cx, 1).await;
     known.map_err(|e| e.context(words))?;
-    let groups = cx.client()?.get("/apis").await?;
-    let core = cx.client()?.get("/api").await?;
-    let mut versions: Vec<String> = list(&groups, "groups")
-        .iter()
-        .flat_map(|g| list(g, "versions"))
-        .map(|v| text(v, "groupVersion").to_owned())
-        .collect();
-    versions.extend(strings(&core, "versions").map(str::to_owned));
-    let stale = cx.stale_versions.get();
-    versions.retain(|version| stale.is_none_or(|stale| !stale.contains(version)));
+    let served = discovery::discover(cx).await?;
+    let mut versions = Vec::from_iter(served.iter().map(|kind| kind.api_version()));
     versions.sort();
+    versions.dedup();
     write_out(&(versions.join("\n") + "\n"))
 }
 
