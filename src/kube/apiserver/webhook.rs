@@ -18,6 +18,15 @@ const MAX_CACHED: usize = 1024;
 /// Larger reviews aren't cached, because the client controls their size.
 const MAX_CACHED_BYTES: usize = 10_000;
 
+/// Why the webhook in a `clientConfig` can't be called.
+#[derive(Debug, thiserror::Error)]
+pub enum Unusable {
+    #[error("could not get REST client: {0}")]
+    Config(String),
+    #[error("Post {url:?}: service {name:?} not found")]
+    NoService { url: String, name: String },
+}
+
 /// A server that answers reviews.
 pub struct Webhook {
     client: Client,
@@ -66,7 +75,7 @@ impl Webhook {
         app: &App,
         client: &Value,
         timeout: Duration,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Unusable> {
         let mut context = ResolvedContext::default();
         let mut set = |key: &str, value: &str| context.cluster.insert(key.to_owned(), json!(value));
         set("server", text(client, "url"));
@@ -80,7 +89,8 @@ impl Webhook {
             let Some(service) = app.caches.find(&SERVICES, namespace, name).await else {
                 let (path, seconds) = (path.trim_start_matches('/'), timeout.as_secs());
                 let url = format!("https://{host}:{port}/{path}?timeout={seconds}s");
-                return Err(format!("Post {url:?}: service {name:?} not found"));
+                let name = name.to_owned();
+                return Err(Unusable::NoService { url, name });
             };
             let address = at(&service, "spec.externalName")
                 .as_str()
@@ -90,7 +100,7 @@ impl Webhook {
             alias = Some(format!("https://{host}:{port}"));
         }
         let config = Config::from_context(&context, "kube-apiserver-admission")
-            .map_err(|e| format!("could not get REST client: {e}"))?;
+            .map_err(|e| Unusable::Config(e.to_string()))?;
         Ok(Self {
             alias,
             ..Self::new(config, timeout, [Duration::ZERO; 2])

@@ -120,6 +120,9 @@ fn parse_uncached(source: &str) -> Result<Arc<Node>, String> {
     let parser = Env::default().parser().max_recursion_depth(MAX_DEPTH);
     let parser = parser.enable_ident_escape_syntax(true);
     let (tree, info) = parser.parse_with_source_info(source).map_err(|all| {
+        if all.errors.iter().any(|e| e.msg.contains("Recursion limit")) {
+            return too_deep();
+        }
         let errors = all.errors.iter().take(MAX_ISSUES).map(|error| {
             match [error.pos.0, error.pos.1].map(usize::try_from) {
                 [Ok(line @ 1..), Ok(column @ 1..)] => locate(source, line, column, &error.msg),

@@ -11,7 +11,7 @@ use super::expressions::Expressions;
 use super::matching::{View, is_selected};
 use super::{Request, Verdict};
 use crate::status::Failure;
-use crate::webhook::Webhook;
+use crate::webhook::{Unusable, Webhook};
 
 pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let hooks = matching_webhooks(request, &resources::MUTATING_WEBHOOK_CONFIGURATIONS).await?;
@@ -156,13 +156,13 @@ async fn exchange(
     let review = json!({"apiVersion": format!("admission.k8s.io/{version}"), "kind": "AdmissionReview",
         "request": described});
     let timeout = Duration::from_secs(int(hook, "timeoutSeconds").unwrap_or(10).unsigned_abs());
-    let failed = |why| format!("failed to call webhook: {why}");
+    let failed = |why: String| format!("failed to call webhook: {why}");
     let webhook = Webhook::from_client_config(request.app, &hook["clientConfig"], timeout).await;
-    let answer = webhook
-        .map_err(failed)?
-        .post(&review)
-        .await
-        .map_err(failed)?;
+    let webhook = webhook.map_err(|error| match error {
+        Unusable::Config(_) => error.to_string(),
+        Unusable::NoService { .. } => failed(error.to_string()),
+    })?;
+    let answer = webhook.post(&review).await.map_err(failed)?;
     let response = &answer["response"];
     let type_of = |own: &Value| {
         format!(

@@ -92,19 +92,16 @@ impl Level<'_> {
                 FieldError::invalid(format!("{path}.{field}"), &rule[field], why)
             };
             let required = |field: &str, why| FieldError::required(format!("{path}.{field}"), why);
-            let is_blank = |field| {
-                rule[field]
-                    .as_str()
-                    .is_some_and(|text| text.trim().is_empty())
-            };
+            let is_blank =
+                |field| !text(rule, field).is_empty() && text(rule, field).trim().is_empty();
             let has_lines = |field| text(rule, field).trim().contains(['\n', '\r']);
-            if is_blank("rule") && rule["rule"] != "" {
+            if is_blank("rule") {
                 errors.push(required("rule", "rule is not specified"));
             } else if is_blank("message") {
                 errors.push(invalid("message", "must be non-empty if specified"));
             } else if has_lines("message") {
                 errors.push(invalid("message", "must not contain line breaks"));
-            } else if has_lines("rule") && rule["message"].is_null() {
+            } else if has_lines("rule") && text(rule, "message").is_empty() {
                 errors.push(required(
                     "message",
                     "message must be specified if rule contains line breaks",
@@ -165,7 +162,8 @@ impl Level<'_> {
         if !checked.result.is_same(&BOOL) {
             return Err(invalid("rule", "cel expression must evaluate to a bool"));
         }
-        if let Some(source) = rule["messageExpression"].as_str() {
+        let source = text(rule, "messageExpression");
+        if !source.is_empty() {
             let invalid =
                 |why: &str| invalid("messageExpression", &format!("messageExpression {why}"));
             let message = check(source, &scope)

@@ -1,5 +1,7 @@
 //! Admission policies, match conditions, rules in definitions, and conversion webhooks. The
 //! language itself is tested in `src/kube/cel`.
+//!
+//! The answers were recorded from 1.34, with mutating policies in `v1beta1`.
 
 use kube_api::object::{remove, text};
 use serde_json::{Value, json};
