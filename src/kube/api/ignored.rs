@@ -77,6 +77,7 @@ const TABLE: &[Row] = &[
     row(Annotations("ServiceAccount"), "kubernetes.io/enforce-mountable-secrets", "Pods may use any Secret of their namespace"),
     row(Annotations("Ingress"), "nginx.ingress.kubernetes.io/*", "the controller only rewrites paths and redirects to HTTPS")
         .except("rewrite-target use-regex ssl-redirect force-ssl-redirect backend-protocol=HTTP"),
+    row(Annotations("Ingress"), "cert-manager.io/*", "write the Certificate yourself").except("issuer cluster-issuer"),
 
     row(Flags("kube-apiserver"), "runtime-config", "the served versions are fixed"),
     row(Flags("kube-apiserver"), "max-requests-inflight max-mutating-requests-inflight enable-priority-and-fairness",

@@ -1,0 +1,8 @@
+resources:
+- deployment.yaml
+- service.yaml
+configMapGenerator:
+- name: timetable
+  literals:
+  - HARBOUR=Westport
+  - BOOKING=closed
