@@ -14,6 +14,7 @@ pub mod kube_names;
 pub mod model;
 mod name;
 pub mod order;
+mod outside;
 pub mod pack;
 mod parse;
 mod read;

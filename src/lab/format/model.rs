@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Network, Spare};
-pub use crate::shipped::{Download, ImageArchive};
+pub use crate::outside::{Download, ImageArchive};
 pub use crate::until::Until;
 use crate::{Name, defaults, fault::Fault, free::Free};
 

@@ -6,7 +6,7 @@ mod addons;
 use serde_json::{Value, json};
 
 use crate::archive::{pack, sha256};
-use crate::release::{BINARY, TEXT};
+use crate::{BINARY, TEXT};
 
 /// The date of all charts.
 const CREATED: &str = "2026-01-01T00:00:00Z";

@@ -18,6 +18,9 @@ pub use release::{Asset, Lookup, architecture};
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
 
+const BINARY: &str = "application/octet-stream";
+const TEXT: &str = "text/plain; charset=utf-8";
+
 /// What is at an `https` URL.
 pub fn download(url: &str) -> Lookup {
     release::look_up(url, release::architecture())

@@ -1,6 +1,6 @@
 //! The URLs that the mirror serves.
 
-use crate::{addons, archive, charts};
+use crate::{BINARY, TEXT, addons, archive, charts};
 
 /// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
 const MINORS: [(u32, u32, &[&str]); 4] = [
@@ -16,9 +16,6 @@ pub(crate) const BASE_URLS: [(&str, bool); 2] = [
     ("https://github.com/etcd-io/etcd/releases/download/", true),
     ("https://storage.googleapis.com/etcd/", false),
 ];
-
-pub(crate) const BINARY: &str = "application/octet-stream";
-pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
 
 /// A downloadable file.
 #[derive(Debug, Clone, PartialEq, Eq)]
