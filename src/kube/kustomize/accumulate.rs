@@ -1,14 +1,14 @@
 //! Collects the resources of a kustomization and of its bases, and runs its steps on them.
 
 use go::quote;
-use kube_api::object::{list, strings, text};
-use serde_json::Value;
+use kube_api::object::{list, strings};
 
 use crate::fields::Config;
-use crate::kustomization::Kustomization;
+use crate::id::{Gvk, Id};
+use crate::kustomization::{Kustomization, refuse_plugin};
 use crate::loader::{self, Loader};
 use crate::origin::Origin;
-use crate::resource::{self, Gvk, Id, MALFORMED, Resource, check_unique};
+use crate::resource::{self, MALFORMED, Resource, check_unique};
 use crate::transform::{self, Transformer};
 use crate::vars::{self, Var};
 use crate::{Result, generate};
@@ -45,12 +45,6 @@ fn built_in(kind: &str) -> Id {
         gvk: Gvk::parse(kind),
         ..Id::default()
     }
-}
-
-/// The error for a generator or transformer that isn't built in.
-pub fn refuse_plugin(config: &Value) -> String {
-    let (kind, version) = (text(config, "kind"), text(config, "apiVersion"));
-    format!("the plug-in {kind} ({version}) is not supported by this kubectl: it runs no plug-ins")
 }
 
 impl Build {
@@ -107,7 +101,7 @@ impl Build {
                 resource.transformers.push(origin.clone());
             }
         }
-        vars::declare(all, list(fields, "vars"))
+        vars::declare(&mut all.resources, &mut all.vars, list(fields, "vars"))
     }
 
     /// The objects that `generators` or `transformers` names or contains.
@@ -209,16 +203,8 @@ fn from_file(mut resources: Vec<Resource>, origin: &Origin) -> Vec<Resource> {
     resources
 }
 
-/// The resources in a file.
-pub fn read(loader: &Loader<'_>, name: &str) -> Result<Vec<Resource>> {
-    resource::parse(&loader.text(name)?).map_err(|why| match why.starts_with(MALFORMED) {
-        true => format!("{why} in File: {name}"),
-        false => why,
-    })
-}
-
 fn add_file(all: &mut Accumulated, loader: &Loader<'_>, name: &str, origin: &Origin) -> Result {
-    let resources = read(loader, name)
+    let resources = resource::read(loader, name)
         .and_then(|resources| check_unique(&resources).map(|()| resources))
         .map_err(|why| format!("accumulating resources from '{name}': {why}"))?;
     all.add(from_file(resources, origin))

@@ -7,7 +7,8 @@ use kube_api::object::{flag, list, text};
 use serde_json::{Value, json};
 
 use crate::Result;
-use crate::resource::{Gvk, Resource};
+use crate::id::Gvk;
+use crate::resource::Resource;
 use crate::yaml::split_path;
 
 /// A field in objects of some types.

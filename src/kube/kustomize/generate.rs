@@ -11,7 +11,7 @@ use crate::loader::Loader;
 use crate::origin::Origin;
 use crate::resource::Resource;
 use crate::yaml::scalar_text;
-use crate::{Result, accumulate};
+use crate::{Result, kustomization};
 
 /// What a generator makes.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -32,7 +32,7 @@ pub fn run_configured(
     let kind = match id.gvk.kind.as_str() {
         "ConfigMapGenerator" => Kind::ConfigMap,
         "SecretGenerator" => Kind::Secret,
-        _ => return Err(accumulate::refuse_plugin(&args)),
+        _ => return Err(kustomization::refuse_plugin(&args)),
     };
     for (field, value) in [("name", &id.name), ("namespace", &id.namespace)] {
         if text(&args, field).is_empty() {
@@ -90,7 +90,7 @@ fn object(loader: &Loader<'_>, kind: Kind, args: &Value) -> Result<Value> {
         json!({"apiVersion": "v1", "kind": format!("{kind:?}"), "metadata": {"name": name}});
     set_nonempty(&mut object, "metadata.namespace", text(args, "namespace"));
     if kind == Kind::Secret {
-        object["type"] = crate::resource::or(text(args, "type"), "Opaque").into();
+        object["type"] = crate::id::or(text(args, "type"), "Opaque").into();
         object["data"] = json!({});
     }
     let mut data = BTreeMap::new();

@@ -231,3 +231,9 @@ fn decode(value: &Value, kind: &str, owner: &str, path: &str) -> Result<Value> {
         "json: cannot unmarshal {got} into Go {place} of type {wanted}"
     ))
 }
+
+/// The error for a generator or transformer that isn't built in.
+pub fn refuse_plugin(config: &Value) -> String {
+    let (kind, version) = (text(config, "kind"), text(config, "apiVersion"));
+    format!("the plug-in {kind} ({version}) is not supported by this kubectl: it runs no plug-ins")
+}

@@ -6,6 +6,7 @@
 mod accumulate;
 mod fields;
 mod generate;
+mod id;
 mod json_patch;
 mod kustomization;
 mod loader;
@@ -116,6 +117,6 @@ fn render(build: &mut Build, loader: &Loader<'_>, version: &str) -> Result<Strin
 
 /// The namespace that an object goes to; `None` if Kustomize knows that its kind has none.
 pub fn effective_namespace(object: &serde_json::Value) -> Option<&str> {
-    let namespace = resource::or(kube_api::object::namespace(object), "default");
-    (!resource::Gvk::of(object).is_cluster_scoped()).then_some(namespace)
+    let namespace = id::or(kube_api::object::namespace(object), "default");
+    (!id::Gvk::of(object).is_cluster_scoped()).then_some(namespace)
 }

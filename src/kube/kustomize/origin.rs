@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::id::Id;
 use crate::loader::{self, Repository};
-use crate::resource::Id;
 
 /// A file or directory, as seen from the top of the build.
 #[derive(Clone, Default)]

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::loader::Loader;
 use crate::resource::{self, Resource, check_unique};
 use crate::select::Selector;
-use crate::{Result, accumulate, json_patch, strategic};
+use crate::{Result, json_patch, strategic};
 
 /// The patches of one entry.
 #[derive(Default)]
@@ -67,7 +67,7 @@ impl Patch {
         for entry in &paths {
             patch
                 .objects
-                .extend(resource::parse(entry).or_else(|_| accumulate::read(loader, entry))?);
+                .extend(resource::parse(entry).or_else(|_| resource::read(loader, entry))?);
         }
         patch.objects.extend(resource::parse(inline)?);
         match patch.objects.is_empty() {

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::Result;
 use crate::fields::{Config, FieldSpec, each, in_containers, in_pods};
-use crate::resource::{Gvk, Id, Resource};
+use crate::id::{Gvk, Id};
+use crate::resource::Resource;
 use crate::yaml::scalar_text;
 
 /// Types, each with the fields that hold the name of such an object.

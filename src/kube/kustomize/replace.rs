@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use crate::Result;
 use crate::fields::Change;
+use crate::id::{Id, or};
 use crate::loader::Loader;
-use crate::resource::{Id, Resource, or};
+use crate::resource::Resource;
 use crate::select::{Selector, regex};
 use crate::yaml::{self, check_size, is_scalar, scalar_text, unquoted, wrong_kind};
 

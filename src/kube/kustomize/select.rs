@@ -6,7 +6,8 @@ use regex_lite::Regex;
 use serde_json::Value;
 
 use crate::Result;
-use crate::resource::{Gvk, Id, Resource};
+use crate::id::{Gvk, Id};
+use crate::resource::Resource;
 
 /// Compiles a regular expression.
 pub fn regex(pattern: &str) -> Result<Regex> {

@@ -4,7 +4,8 @@ use kube_api::object::{strings, text};
 use serde_json::Value;
 
 use crate::Result;
-use crate::resource::{Resource, check_unique, or};
+use crate::id::or;
+use crate::resource::{Resource, check_unique};
 
 /// Kinds that others tend to need.
 const FIRST: &str = "Namespace ResourceQuota StorageClass CustomResourceDefinition ServiceAccount \

@@ -5,11 +5,12 @@ use regex_lite::Regex;
 use serde_json::{Map, Value, json};
 
 use crate::fields::{self, Config, FieldSpec, Purpose};
+use crate::id::{Gvk, or};
 use crate::loader::Loader;
 use crate::patch::Patch;
-use crate::resource::{Gvk, Resource, check_unique, or};
+use crate::resource::{Resource, check_unique};
 use crate::yaml::{is_scalar, scalar_text, wrong_kind};
-use crate::{Result, accumulate, replace, select};
+use crate::{Result, kustomization, replace, select};
 
 /// A configured step.
 pub enum Transformer {
@@ -200,7 +201,7 @@ impl Transformer {
                 let entries = [list(config, "Replacements"), list(config, "replacements")];
                 Transformer::Replacements(replace::load(&entries.concat(), loader)?)
             }
-            _ => return Err(accumulate::refuse_plugin(config)),
+            _ => return Err(kustomization::refuse_plugin(config)),
         })
     }
 

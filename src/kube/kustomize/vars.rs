@@ -6,9 +6,9 @@ use kube_api::object::text;
 use kube_api::resources::split_api_version;
 use serde_json::Value;
 
-use crate::accumulate::Accumulated;
 use crate::fields::{Config, Purpose};
-use crate::resource::{Id, Resource, or};
+use crate::id::{Id, or};
+use crate::resource::Resource;
 use crate::yaml::{is_scalar, scalar_text};
 use crate::{Result, replace};
 
@@ -41,7 +41,7 @@ pub fn merge(vars: &mut Vec<Var>, more: Vec<Var>) -> Result {
 }
 
 /// Adds the entries of `vars`, and marks the resources that they read from.
-pub fn declare(all: &mut Accumulated, entries: &[Value]) -> Result {
+pub fn declare(resources: &mut [Resource], vars: &mut Vec<Var>, entries: &[Value]) -> Result {
     for entry in entries {
         let mut source = Id::from_fields(&entry["objref"]);
         if let Some(api_version) = entry["objref"]["apiVersion"].as_str() {
@@ -59,7 +59,7 @@ pub fn declare(all: &mut Accumulated, entries: &[Value]) -> Result {
         };
         let failed = format!("merging vars [{var}]");
         let mut found = Vec::from_iter(
-            all.resources
+            resources
                 .iter_mut()
                 .filter(|resource| resource.has_id(is_source)),
         );
@@ -73,7 +73,7 @@ pub fn declare(all: &mut Accumulated, entries: &[Value]) -> Result {
                 ));
             }
         }
-        merge(&mut all.vars, vec![var]).map_err(|why| format!("{failed}: {why}"))?;
+        merge(vars, vec![var]).map_err(|why| format!("{failed}: {why}"))?;
     }
     Ok(())
 }
