@@ -265,5 +265,7 @@ fn pods_are_placed_and_preempted_as_by_the_reference() {
 
 #[test]
 fn a_second_scheduler_runs_as_a_deployment() {
-    support::lab::run_on("workers = 1", include_str!("second_scheduler.rows"));
+    // The Pod reaches the API server through kube-proxy.
+    let shape = "network = 'ptp'";
+    support::lab::run_on(shape, include_str!("second_scheduler.rows"));
 }
