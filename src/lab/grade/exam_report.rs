@@ -150,6 +150,7 @@ mod tests {
             dir: PathBuf::new(),
             title: String::new(),
             tasks: Vec::new(),
+            tools: Vec::new(),
             weight,
             competency: competency.into(),
         }
