@@ -7,9 +7,6 @@
 #![forbid(unsafe_code)]
 
 pub mod admission;
-// Only for its features; see the root `Cargo.toml`.
-use regex_automata as _;
-
 mod check;
 mod eval;
 mod library;

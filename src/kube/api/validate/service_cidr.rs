@@ -1,16 +1,24 @@
 //! Validation of ServiceCIDRs and IPAddresses. (`pkg/apis/networking/validation`, 1.37.)
 
+use core::net::IpAddr;
+
+use ipnet::IpNet;
+use serde_json::{Value, json};
+
 use super::address::{cidr, parse_sloppy};
 use super::field::Field;
 use super::{dns_subdomain, path_segment};
 
 /// An IPAddress is named after its address, in the canonical form.
 pub(crate) fn address_name(name: &str) -> Vec<String> {
-    match parse_sloppy(name).map(|ip| ip.to_canonical().to_string()) {
-        None => vec!["must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)".to_owned()],
-        Some(form) if form != name => vec![format!("must be in canonical form ({form:?})")],
-        Some(_) => Vec::new(),
-    }
+    let problem = match parse_sloppy(name) {
+        None => "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)".to_owned(),
+        Some(_) if name.parse::<IpAddr>().is_err() => "must not have leading 0s".to_owned(),
+        Some(ip) if ip != ip.to_canonical() => "must not be an IPv4-mapped IPv6 address".to_owned(),
+        Some(ip) if ip.to_string() != name => format!("must be in canonical form (\"{ip}\")"),
+        Some(_) => return Vec::new(),
+    };
+    vec![problem]
 }
 
 /// An IPAddress.
@@ -24,7 +32,12 @@ pub(crate) fn address(address: &Field<'_>) {
     } else {
         parent.missing("");
     }
-    parent.immutable();
+    if address.old.is_some() && parent.changed() {
+        // The message shows the Go struct.
+        let fields = ["Group", "Resource", "Namespace", "Name"]
+            .map(|name| format!("{name:?}:{}", Value::from(parent.text_at(&name.to_lowercase()))));
+        parent.invalid_text(&format!("{{{}}}", fields.join(",")), "field is immutable");
+    }
 }
 
 /// A ServiceCIDR. An update can only add a range of the other IP family.
@@ -44,13 +57,22 @@ pub(crate) fn range(range: &Field<'_>) {
     }
     match blocks.len() {
         0 => return all.missing("at least one CIDR required"),
-        3.. => return all.invalid("may only hold up to 2 values"),
+        3.. => return all.invalid_as(&json!({"CIDRs": all.value}), "may only hold up to 2 values"),
         _ => {}
     }
-    let parsed: Vec<_> = blocks.iter().filter_map(|block| cidr(block, &[])).collect();
+    let parsed: Vec<_> = blocks.iter().filter_map(canonical_cidr).collect();
     if let [first, second] = parsed[..]
         && first.addr().is_ipv4() == second.addr().is_ipv4()
     {
         all.invalid("may specify no more than one IP for each IP family, i.e 192.168.0.0/24 and 2001:db8::/64");
     }
+}
+
+fn canonical_cidr(field: &Field<'_>) -> Option<IpNet> {
+    let errors = field.error_count();
+    let block = cidr(field, &[])?;
+    if field.error_count() == errors && block.to_string() != field.text() {
+        field.invalid(&format!("must be in canonical form (\"{block}\")"));
+    }
+    Some(block)
 }

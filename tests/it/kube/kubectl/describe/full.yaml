@@ -139,6 +139,16 @@ metadata: {name: full}
 spec: {controller: example.com/proxy, parameters: {apiGroup: example.com, kind: Settings, name: fast, scope: Cluster}}
 ---
 apiVersion: networking.k8s.io/v1
+kind: IPAddress
+metadata: {name: 192.0.2.1}
+spec: {parentRef: {group: example.com, resource: things, namespace: full, name: one}}
+---
+apiVersion: networking.k8s.io/v1
+kind: ServiceCIDR
+metadata: {name: full}
+spec: {cidrs: ["2001:db8::/64"]}
+---
+apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: web, namespace: full, annotations: {a: b}}
 spec:
