@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use self::Subject::{Annotations, Fields, Flags, Kinds, KubeletSettings, Taints};
 use crate::object::{at, entries, list, text};
-use crate::resources::Resource;
 
 /// Part of each warning. It tells them from those that Kubernetes gives too.
 pub const NO_EFFECT: &str = "has no effect in kubedrill";
@@ -205,14 +204,14 @@ fn is_unset(value: &Value) -> bool {
     }
 }
 
-/// The warnings for writing an object. What `old` had already isn't mentioned again.
-pub fn object_warnings(resource: &Resource, object: &Value, old: Option<&Value>) -> Vec<String> {
+/// The warnings for writing an object of a built-in kind. What `old` had already isn't mentioned again.
+pub fn object_warnings(kind: &str, object: &Value, old: Option<&Value>) -> Vec<String> {
     /// More than fit into a response's headers.
     const MAX_PER_ROW: usize = 64;
     let mut warnings = Vec::new();
-    for row in TABLE.iter().filter(|_| resource.is_builtin()) {
-        let before = old.map_or(Vec::new(), |old| row.uses(&resource.kind, old));
-        let uses = row.uses(&resource.kind, object).into_iter();
+    for row in TABLE {
+        let before = old.map_or(Vec::new(), |old| row.uses(kind, old));
+        let uses = row.uses(kind, object).into_iter();
         let new = uses.take(MAX_PER_ROW).filter(|one| !before.contains(one));
         warnings.extend(new.map(|(what, _)| row.warning(&what)));
     }
@@ -294,9 +293,9 @@ mod tests {
             ),
         ] {
             let object = yaml(&fields);
-            let warnings = object_warnings(resource, &object, None);
+            let warnings = object_warnings(&resource.kind, &object, None);
             assert_eq!(subjects(&warnings), [expected]);
-            assert!(object_warnings(resource, &object, Some(&object)).is_empty());
+            assert!(object_warnings(&resource.kind, &object, Some(&object)).is_empty());
         }
     }
 

@@ -20,6 +20,11 @@ pub fn text<'a>(object: &'a Value, path: &str) -> &'a str {
     at(object, path).as_str().unwrap_or("")
 }
 
+/// The group and version in an `apiVersion`.
+pub fn split_api_version(api_version: &str) -> (&str, &str) {
+    api_version.split_once('/').unwrap_or(("", api_version))
+}
+
 /// The integer at `path`, if there is one.
 pub fn int(object: &Value, path: &str) -> Option<i64> {
     at(object, path).as_i64()

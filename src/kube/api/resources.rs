@@ -11,6 +11,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::object::set;
+pub use crate::object::split_api_version;
 use crate::schema::{self, DecodeError, Schema, Struct, structural};
 use crate::table::Printer;
 use crate::validate::Validation;
@@ -124,11 +125,6 @@ fn join_api_version(group: &str, version: &str) -> String {
     } else {
         format!("{group}/{version}")
     }
-}
-
-/// The group and version in an `apiVersion`.
-pub fn split_api_version(api_version: &str) -> (&str, &str) {
-    api_version.split_once('/').unwrap_or(("", api_version))
 }
 
 impl Resource {

@@ -127,7 +127,7 @@ async fn exchange(
     let (uid, api_version) = (component::uuid(), format!("apiextensions.k8s.io/{version}"));
     let review = json!({"apiVersion": api_version, "kind": "ConversionReview",
         "request": {"uid": uid, "desiredAPIVersion": wanted, "objects": objects}});
-    let webhook = Webhook::from_client_config(app, &hook["clientConfig"], TIMEOUT).await;
+    let webhook = Webhook::from_client_config(&app.caches, &hook["clientConfig"], TIMEOUT).await;
     let answer = webhook.map_err(|e| e.to_string())?.post(&review).await?;
     let (response, is_strict) = (&answer["response"], version == "v1");
     let [answered_version, answered_kind] =

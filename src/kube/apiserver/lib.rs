@@ -19,6 +19,7 @@ mod encryption;
 mod etcd;
 mod filters;
 mod kinds;
+mod limits;
 mod notes;
 mod protobuf;
 mod references;

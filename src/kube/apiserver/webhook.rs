@@ -11,7 +11,7 @@ use kube_client::{Client, Config};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::app::App;
+use crate::caches::Caches;
 
 /// The cache is emptied when it reaches this many answers.
 const MAX_CACHED: usize = 1024;
@@ -72,7 +72,7 @@ impl Webhook {
 
     /// The webhook that a `clientConfig` describes.
     pub async fn from_client_config(
-        app: &App,
+        caches: &Caches,
         client: &Value,
         timeout: Duration,
     ) -> Result<Self, Unusable> {
@@ -86,7 +86,7 @@ impl Webhook {
                 ["namespace", "name", "path"].map(|field| text(&client["service"], field));
             let host = format!("{name}.{namespace}.svc");
             let port = int(client, "service.port").unwrap_or(443);
-            let Some(service) = app.caches.find(&SERVICES, namespace, name).await else {
+            let Some(service) = caches.find(&SERVICES, namespace, name).await else {
                 let (path, seconds) = (path.trim_start_matches('/'), timeout.as_secs());
                 let url = format!("https://{host}:{port}/{path}?timeout={seconds}s");
                 let name = name.to_owned();

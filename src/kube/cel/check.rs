@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::library;
+use crate::eval::library;
 use crate::syntax::{self, Access, Issue, Item, Kind, Loop, Macro, Node};
 use crate::types::{self, BOOL, INT, STRING, Type};
 use crate::value::Value;

@@ -6,55 +6,20 @@ use std::sync::Arc;
 use regex_lite::Regex;
 use serde_json::Value as Json;
 
-use crate::library::{self, lists, operators};
+use self::library::{lists, operators};
+use crate::error::{Error, Question, fail};
 use crate::syntax::{self, Access, Item, Kind, Loop, Macro, Node};
 use crate::types;
 use crate::value::{Key, Value};
+
+pub mod library;
 
 /// What one expression may cost.
 const CALL_LIMIT: usize = 1_000_000;
 /// How deep evaluation may go, through all variables, and how deep values may be nested.
 const MAX_DEPTH: usize = 300;
 
-/// A request to authorize: its `verb`, and its `path` or `group`, `resource` and so on. It has a
-/// `serviceAccount` if it isn't about the request's user.
-pub type Question = BTreeMap<String, Arc<str>>;
-
-/// Why an expression has no value.
-#[derive(Clone, Debug, thiserror::Error)]
-pub enum Error {
-    /// An error such as a missing key.
-    #[error("{0}")]
-    Failed(Arc<str>),
-    /// A function or operator doesn't take values of these types.
-    #[error("no such overload")]
-    NoOverload,
-    /// The expression costs too much.
-    #[error("operation cancelled: actual cost limit exceeded")]
-    CallLimit,
-    /// All expressions together cost too much.
-    #[error(
-        "validation failed due to running out of cost budget, no further validation rules will be run"
-    )]
-    Budget,
-    /// It needs an authorization decision. Pass that to [`Evaluator::answer`], and evaluate it again.
-    #[error("the authorizer was not asked")]
-    Ask(Question),
-}
-
-impl Error {
-    /// Whether it ends the evaluation, even beside an operand that decides `&&` or `||`.
-    fn is_fatal(&self) -> bool {
-        !matches!(self, Error::Failed(_) | Error::NoOverload)
-    }
-}
-
 pub type Outcome = Result<Value, Error>;
-
-pub fn fail<T>(message: impl AsRef<str>) -> Result<T, Error> {
-    // Messages quote values, and end up in responses.
-    Err(Error::Failed(format!("{:.4096}", message.as_ref()).into()))
-}
 
 /// A variable of a policy, which is computed when it is first used.
 enum Variable {

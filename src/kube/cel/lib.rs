@@ -8,14 +8,15 @@
 
 pub mod admission;
 mod check;
+mod error;
 mod eval;
-mod library;
 pub mod rules;
 mod syntax;
 mod types;
 mod value;
 
-pub use eval::{Error, Evaluator, Question};
+pub use error::{Error, Question};
+pub use eval::Evaluator;
 pub use syntax::REQUEST_RESOURCE;
 pub use value::Value;
 

@@ -6,7 +6,8 @@ use kube_api::object::{entries, flag, list, strings, text};
 use kube_api::validate::FieldError;
 use serde_json::Value as Json;
 
-use crate::eval::{Error, Evaluator};
+use crate::error::Error;
+use crate::eval::Evaluator;
 use crate::syntax::{self, Kind, Node};
 use crate::value::Value;
 

@@ -9,8 +9,7 @@ use kube_api::object::{flag, text};
 use kube_api::quantity::Quantity;
 use serde_json::Value as Json;
 
-use crate::eval::{Error, fail};
-use crate::library::time;
+use crate::error::{Error, fail};
 
 /// A CEL value. Clones share their contents.
 #[derive(Clone)]
@@ -146,8 +145,8 @@ impl Value {
                         .ok()
                         .map(|b| Value::Bytes(b.into())),
                     "duration" => go::parse_duration(string).ok().map(Value::Duration),
-                    "date" => time::parse(&format!("{string}T00:00:00Z")),
-                    "date-time" => time::parse(string),
+                    "date" => parse_time(&format!("{string}T00:00:00Z")),
+                    "date-time" => parse_time(string),
                     _ => None,
                 };
                 parsed.unwrap_or_else(|| string.as_str().into())
@@ -290,4 +289,13 @@ fn names_only(metadata: &Json) -> Value {
             .filter_map(field)
             .collect(),
     )
+}
+
+/// Reads an RFC 3339 time.
+pub fn parse_time(text: &str) -> Option<Value> {
+    let has_shape = text.get(10..11) == Some("T") && text.get(16..17) == Some(":");
+    text.parse()
+        .ok()
+        .filter(|_| has_shape)
+        .map(Value::Timestamp)
 }

@@ -9,8 +9,12 @@ use kube_api::pod_resources;
 use kube_client::{Node, Pod};
 use serde_json::Value;
 
-use crate::affinity::Terms;
-use crate::resources::Amounts;
+use self::amounts::Amounts;
+pub use self::terms::Term;
+use self::terms::Terms;
+
+mod amounts;
+mod terms;
 
 /// A Pod, with what the plugins need in parsed form.
 pub struct PodInfo {

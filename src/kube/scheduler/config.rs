@@ -6,6 +6,7 @@ use kube_api::object::text;
 use serde_json::Value;
 
 use self::args::Args;
+pub use self::args::{Fit, Strategy};
 use self::field::{Field, Result};
 pub use self::plugins::{Plugin, Point};
 

@@ -7,12 +7,16 @@ use kube_api::object::{at, list, strings};
 use kube_api::placement::{self, affinity_matches, selects, tolerates, untolerated};
 use serde_json::json;
 
+use self::volumes::Volumes;
 use crate::cache::{Cache, Changes, NodeInfo, PodInfo};
 use crate::claims::VolumeConflict;
 use crate::config::{Plugin, Point, Profile};
 use crate::stores::Stores;
-use crate::volumes::Volumes;
-use crate::{affinity, spread};
+
+pub mod affinity;
+pub mod resources;
+pub mod spread;
+mod volumes;
 
 const REQUIRED_NODES: &str =
     "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution";

@@ -12,7 +12,6 @@ use kube_client::Client;
 
 use crate::config::Config;
 
-mod affinity;
 mod cache;
 mod claims;
 mod config;
@@ -21,13 +20,11 @@ mod decision;
 mod filter;
 mod preemption;
 mod queue;
-mod resources;
 mod score;
-mod spread;
 mod stores;
 #[cfg(test)]
 mod tests;
-mod volumes;
+mod topology;
 mod writer;
 
 const PROGRAM: &str = "kube-scheduler";

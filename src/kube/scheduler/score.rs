@@ -8,8 +8,7 @@ use serde_json::Value;
 
 use crate::cache::{NodeInfo, PodInfo};
 use crate::config::{Plugin, Point};
-use crate::filter::Context;
-use crate::{affinity, resources, spread};
+use crate::filter::{Context, affinity, resources, spread};
 
 /// The node with the highest weighted sum of scores. Kubernetes breaks ties at random; here the
 /// node with fewer Pods wins, and then the first by name, so that labs can be repeated.

@@ -132,10 +132,11 @@ impl Resource {
         if !subresource.is_empty() {
             return Vec::new();
         }
-        check(object, old, &self.validation.warnings)
-            .into_iter()
-            .map(|warning| warning.message)
-            .chain(crate::ignored::object_warnings(self, object, old))
-            .collect()
+        let found = check(object, old, &self.validation.warnings);
+        let mut warnings: Vec<String> = found.into_iter().map(|one| one.message).collect();
+        if self.is_builtin() {
+            warnings.extend(crate::ignored::object_warnings(&self.kind, object, old));
+        }
+        warnings
     }
 }

@@ -102,7 +102,7 @@ fn param_kind(parameter: &Field<'_>) {
         }
     };
     let (field, kind) = (parameter.at("apiVersion"), parameter.at("kind"));
-    let (group, version) = crate::resources::split_api_version(field.text());
+    let (group, version) = crate::object::split_api_version(field.text());
     if version.contains('/') {
         field.invalid(&format!("unexpected GroupVersion string: {}", field.text()));
     } else if field.required("") {

@@ -34,8 +34,12 @@ pub(crate) fn address(address: &Field<'_>) {
     }
     if address.old.is_some() && parent.changed() {
         // The message shows the Go struct.
-        let fields = ["Group", "Resource", "Namespace", "Name"]
-            .map(|name| format!("{name:?}:{}", Value::from(parent.text_at(&name.to_lowercase()))));
+        let fields = ["Group", "Resource", "Namespace", "Name"].map(|name| {
+            format!(
+                "{name:?}:{}",
+                Value::from(parent.text_at(&name.to_lowercase()))
+            )
+        });
         parent.invalid_text(&format!("{{{}}}", fields.join(",")), "field is immutable");
     }
 }

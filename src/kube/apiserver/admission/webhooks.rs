@@ -157,7 +157,8 @@ async fn exchange(
         "request": described});
     let timeout = Duration::from_secs(int(hook, "timeoutSeconds").unwrap_or(10).unsigned_abs());
     let failed = |why: String| format!("failed to call webhook: {why}");
-    let webhook = Webhook::from_client_config(request.app, &hook["clientConfig"], timeout).await;
+    let webhook =
+        Webhook::from_client_config(&request.app.caches, &hook["clientConfig"], timeout).await;
     let webhook = webhook.map_err(|error| match error {
         Unusable::Config(_) => error.to_string(),
         Unusable::NoService { .. } => failed(error.to_string()),

@@ -1,21 +1,17 @@
 //! Reads request bodies: media types, kinds, `fieldValidation` and limits.
 
 use data_encoding::HEXLOWER;
-use go::json::{MAX_DEPTH, type_name};
+use go::json::type_name;
 use kube_api::object::{self, text};
 use kube_api::resources::{EVICTIONS, Registry, Resource};
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::Context;
+use crate::limits::{MAX_VALUES, check_size};
 use crate::request::MEDIA_TYPES;
 use crate::status::Failure;
 
-/// The maximum size of a request body, as in Kubernetes.
-pub const MAX_BODY_BYTES: usize = 3 << 20;
-/// Kubernetes has neither of these limits, and lets a single body take gigabytes of memory.
-const MAX_VALUES: usize = 100_000;
-const MAX_LIST_ITEMS: usize = 10_000;
 /// How many unknown and duplicate fields are reported.
 pub const MAX_FIELD_ERRORS: usize = 100;
 
@@ -64,28 +60,6 @@ const YAML_ERRORS: &str = "yaml: unmarshal errors:\n  ";
 /// E.g. `unknown field "spec.foo"`.
 pub fn field_error(what: &str, path: &str) -> String {
     format!("{what} field {}", go::quote(&format!("{path:.1024}")))
-}
-
-/// Refuses values that would take too long to process, or couldn't be read back from etcd.
-pub fn check_size(value: &Value) -> Result<(), Failure> {
-    fn list_items(value: &Value) -> usize {
-        match value {
-            Value::Array(items) => items.len() + items.iter().map(list_items).sum::<usize>(),
-            Value::Object(fields) => fields.values().map(list_items).sum(),
-            _ => 0,
-        }
-    }
-    if go::json::depth(value) > MAX_DEPTH {
-        return Err(Failure::too_large(&format!(
-            "limit is {MAX_DEPTH} levels of nesting"
-        )));
-    }
-    if list_items(value) > MAX_LIST_ITEMS {
-        return Err(Failure::too_large(&format!(
-            "limit is {MAX_LIST_ITEMS} list items"
-        )));
-    }
-    Ok(())
 }
 
 /// Parses a body by its media type. `broken` turns a syntax error into the response.

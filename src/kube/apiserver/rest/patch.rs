@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::codec::{self, Document, cannot_unmarshal};
 use super::update::read_modify_write;
 use super::{Context, HandlerResult, view};
+use crate::limits::{MAX_BODY_BYTES, check_size};
 use crate::status::Failure;
 
 const JSON: &str = "application/json-patch+json";
@@ -73,7 +74,7 @@ fn read_patch(media_type: &str, bytes: &[u8]) -> Result<Document, Failure> {
     match (media_type, &patch.value) {
         (JSON, Value::Array(operations)) => patch.field_errors = check_operations(operations)?,
         (JSON, _) => return Err(undecodable(not_a("[]handlers.jsonPatchOp"))),
-        (_, Value::Object(_)) => codec::check_size(&patch.value)?,
+        (_, Value::Object(_)) => check_size(&patch.value)?,
         (MERGE, _) => return Err(undecodable(not_a(GO_MAP))),
         _ => return Err(Failure::bad_request(not_a(GO_MAP))),
     }
@@ -120,7 +121,7 @@ fn patched(
     let merged = match (&patch.value, &strategic) {
         (Value::Array(operations), _) => {
             let why = "the server rejected our request due to an error in our request";
-            json_patch_limited(old, operations, codec::MAX_BODY_BYTES)
+            json_patch_limited(old, operations, MAX_BODY_BYTES)
                 .ok_or_else(|| Failure::new(422, "Invalid", why).with_details(json!({})))?
         }
         (patch, None) => merge_patch(&old, patch),
@@ -131,7 +132,7 @@ fn patched(
             })?
         }
     };
-    codec::check_size(&merged)?;
+    check_size(&merged)?;
     let invalid = |why: String| {
         let quoted = match strategic {
             Some(_) => go::fmt::verb_v(&patch.value),
@@ -208,7 +209,7 @@ fn read_configuration(
         field_errors,
     } = Document::yaml(bytes)
         .map_err(|why| Failure::bad_request(format!("error encoding patch: {why}")))?;
-    codec::check_size(&value)?;
+    check_size(&value)?;
     if !value.is_object() && !value.is_null() {
         let why = cannot_unmarshal(&value, "value", GO_MAP);
         return Err(undecodable(format!(
@@ -269,7 +270,7 @@ fn apply(
         writer.apply(old, applied, force)
     });
     let mut new = merged.map_err(|conflicts| conflict(&conflicts))?;
-    codec::check_size(&new)?;
+    check_size(&new)?;
     codec::decode(resource, &mut new).map_err(conversion_error).map_err(|why| {
         Failure::storage(format!(
             "failed to convert new object ({}) to proper version: unable to convert unstructured object to {}: {why}",

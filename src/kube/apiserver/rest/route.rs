@@ -9,11 +9,12 @@ use kube_api::resources::{self, Resource};
 use net::http::Incoming;
 use serde_json::json;
 
-use super::codec::{self, MAX_BODY_BYTES};
+use super::codec;
 use super::{
     Body, Context, HandlerResult, components, create, delete, discovery, health, list, metrics,
     openapi, options, patch, proxy, reviews, subresources, text_response, update, watch,
 };
+use crate::limits::MAX_BODY_BYTES;
 use crate::request::{MEDIA_TYPES, Query, RequestInfo};
 use crate::status::{Failure, kind_details};
 

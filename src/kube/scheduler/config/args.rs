@@ -4,8 +4,7 @@ use serde_json::{Value, json};
 
 use super::Plugin;
 use super::field::{Field, Result};
-use crate::resources::{Fit, Strategy};
-use crate::spread::{HOSTNAME, ZONE};
+use crate::topology::{HOSTNAME, ZONE};
 
 const MAX_INT32: i64 = i32::MAX as i64;
 
@@ -23,6 +22,22 @@ pub struct Args {
     pub ignores_existing_preferences: bool,
     pub min_candidates_percent: usize,
     pub min_candidates: usize,
+}
+
+/// How a resource's utilisation is scored.
+pub enum Strategy {
+    LeastAllocated,
+    MostAllocated,
+    /// Points of utilisation and score, both from 0 to 100, with straight lines between them.
+    RequestedToCapacityRatio(Vec<(i128, i128)>),
+}
+
+/// The arguments of NodeResourcesFit.
+pub struct Fit {
+    pub strategy: Strategy,
+    pub weights: Vec<(String, i128)>,
+    pub ignored: Vec<String>,
+    pub ignored_groups: Vec<String>,
 }
 
 const CONFIGURABLE: [Plugin; 6] = [

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Bound, Expressions, Misconfigured, applicable};
 use crate::admission::{Request, Verdict};
-use crate::rest::codec::{MAX_BODY_BYTES, check_size};
+use crate::limits::{MAX_BODY_BYTES, check_size};
 use crate::status::Failure;
 
 /// Runs all policies, and then again those that ask for it if a later one has changed the object.

@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::{convert, time};
-use crate::eval::{Error, Evaluator, Outcome, fail};
+use crate::error::{Error, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::syntax::Access;
 use crate::value::Value::{Bool, Bytes, Double, Int, List, Map, Null, Optional, Uint};
 use crate::value::{Key, Order, Value};

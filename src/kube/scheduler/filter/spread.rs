@@ -6,11 +6,9 @@ use kube_api::object::{self, at, int, list, text};
 use kube_api::selector::LabelSelector;
 use serde_json::Value;
 
+use super::{Context, Reason, tolerates_node};
 use crate::cache::{Changes, NodeInfo, PodInfo};
-use crate::filter::{Context, Reason, tolerates_node};
-
-pub const HOSTNAME: &str = "kubernetes.io/hostname";
-pub const ZONE: &str = "topology.kubernetes.io/zone";
+use crate::topology::HOSTNAME;
 
 struct Constraint<'a> {
     key: &'a str,

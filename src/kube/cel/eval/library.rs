@@ -1,7 +1,8 @@
 //! The functions of `functions.txt`. Each module answers `NoOverload` to what isn't its own.
 
-use crate::eval::{Error, Evaluator, Outcome};
-use crate::value::Value;
+use crate::error::Error;
+use crate::eval::{Evaluator, Outcome};
+use crate::value::{Value, parse_time};
 
 pub mod convert;
 mod kubernetes;
@@ -44,7 +45,7 @@ pub fn accepts_literal(function: &str, text: &str) -> bool {
     match function {
         "matches" | "find" | "findAll" => strings::compile(text).is_ok(),
         "duration" => go::parse_duration(text).is_ok(),
-        "timestamp" => time::parse(text).is_some(),
+        "timestamp" => parse_time(text).is_some(),
         _ => true,
     }
 }

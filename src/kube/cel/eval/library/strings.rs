@@ -5,7 +5,8 @@ use std::sync::Arc;
 use regex_lite::{Regex, RegexBuilder};
 
 use super::convert;
-use crate::eval::{Error, Evaluator, Outcome, fail};
+use crate::error::{Error, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::value::Value::{self, Double, Int, List, String as Text, Uint};
 
 pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {

@@ -8,7 +8,8 @@ use go::quote;
 use go::url::Url;
 use ipnet::IpNet;
 
-use crate::eval::{Error, Evaluator, Outcome, fail};
+use crate::error::{Error, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::value::Key;
 use crate::value::Value::{self, Cidr, Int, Ip, String as Text};
 

@@ -3,8 +3,10 @@
 use serde_json::Value as Json;
 
 use super::time;
-use crate::eval::{Error, Evaluator, Outcome, fail};
+use crate::error::{Error, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::value::Value::{self, Bool, Bytes, Double, Duration, Int, Timestamp, Uint};
+use crate::value::parse_time;
 
 pub fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     let [value] = args else {
@@ -37,7 +39,7 @@ pub fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
             return number.map_or_else(|| fail("unsigned integer overflow"), |n| Ok(Uint(n)));
         }
         ("duration", Value::String(text)) => go::parse_duration(text).ok().map(Duration),
-        ("timestamp", Value::String(text)) => time::parse(text),
+        ("timestamp", Value::String(text)) => parse_time(text),
         ("timestamp", Int(seconds)) => Some(time::at(i128::from(*seconds) * 1_000_000_000)?),
         _ => return Err(Error::NoOverload),
     };

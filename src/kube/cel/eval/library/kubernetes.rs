@@ -6,10 +6,12 @@ use std::sync::Arc;
 use kube_api::names;
 use kube_api::quantity::Quantity;
 
-use super::{network, time};
-use crate::eval::{Error, Evaluator, Outcome, Question, fail};
+use super::network;
+use crate::error::{Error, Question, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::types;
 use crate::value::Value::{self, Authorization, Int, String as Text};
+use crate::value::parse_time;
 
 /// It allows two checks in an expression.
 const AUTHORIZATION_COST: usize = 350_000;
@@ -86,10 +88,10 @@ fn format_problems(format: &str, text: &str) -> Vec<String> {
         "uri" => Vec::from_iter(network::url(text).err()),
         "byte" => require(go::base64::decode(text).is_ok(), "invalid base64"),
         "date" => require(
-            time::parse(&format!("{text}T00:00:00Z")).is_some(),
+            parse_time(&format!("{text}T00:00:00Z")).is_some(),
             "invalid date",
         ),
-        "datetime" => require(time::parse(text).is_some(), "invalid datetime"),
+        "datetime" => require(parse_time(text).is_some(), "invalid datetime"),
         _ => {
             let digits = text.replace('-', "");
             let is_uuid = digits.len() == 32 && digits.bytes().all(|b| b.is_ascii_hexdigit());

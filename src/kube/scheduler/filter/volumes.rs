@@ -6,11 +6,11 @@ use kube_api::object::{self, strings, text};
 use kube_api::volumes::claim_names;
 use serde_json::Value;
 
+use super::{Context, Reason};
 use crate::cache::{Changes, NodeInfo, PodInfo};
 use crate::claims::{self, Claim, Reservation, VolumeConflict};
 use crate::config::{Plugin, Point};
-use crate::filter::{Context, Reason};
-use crate::spread::ZONE;
+use crate::topology::ZONE;
 
 /// The labels that restrict a volume to some nodes, each with its successor.
 const ZONE_LABELS: [(&str, &str); 4] = [

@@ -4,7 +4,8 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use kube_api::cron::Zone;
 
-use crate::eval::{Error, Evaluator, Outcome, fail};
+use crate::error::{Error, fail};
+use crate::eval::{Evaluator, Outcome};
 use crate::value::Value::{self, Duration, Int, Timestamp};
 
 /// The cost of loading a time zone.
@@ -57,12 +58,6 @@ fn in_zone(time: jiff::Timestamp, zone: &str) -> Option<DateTime> {
     let hours = i32::from(hours.parse::<i8>().ok()?).abs();
     let seconds = sign * (hours * 60 + i32::from(minutes.parse::<u8>().ok()?));
     Some(Offset::from_seconds(seconds).ok()?.to_datetime(time))
-}
-
-/// Reads an RFC 3339 time.
-pub fn parse(text: &str) -> Option<Value> {
-    let has_shape = text.get(10..11) == Some("T") && text.get(16..17) == Some(":");
-    text.parse().ok().filter(|_| has_shape).map(Timestamp)
 }
 
 /// The time that many nanoseconds after the Unix epoch.
