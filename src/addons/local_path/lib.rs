@@ -267,7 +267,13 @@ impl Provisioner {
 
     async fn remove_directory(&self, volume: &Value) -> Result<(), String> {
         let (name, node) = (object::name(volume), volume::node(volume));
-        if node.is_empty() && object::at(volume, "spec.nodeAffinity").is_object() {
+        let config = self.config().await?;
+        // Otherwise the helper would remove that path on an arbitrary node.
+        if node.is_empty()
+            && !config
+                .paths(object::text(volume, "spec.storageClassName"))?
+                .is_shared()
+        {
             return Err(format!(
                 "failed to delete volume {name}: cannot find affinited node"
             ));
@@ -281,7 +287,6 @@ impl Provisioner {
             ));
             return Ok(());
         }
-        let config = self.config().await?;
         self.run_helper(Action::Delete, volume, &config).await
     }
 
