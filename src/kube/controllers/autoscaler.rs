@@ -61,12 +61,8 @@ impl Settings {
             (flags.duration_ms(&name, default_ms.unsigned_abs())).cast_signed()
         };
         let tolerance = flags.given(TOLERANCE).map(|text| {
-            text.parse().map_err(|_| {
-                format!(
-                    "invalid argument {text:?} for \"--{TOLERANCE}\" flag: strconv.ParseFloat: \
-                     parsing {text:?}: invalid syntax"
-                )
-            })
+            let invalid = format!("invalid argument {text:?} for \"--{TOLERANCE}\" flag");
+            text.parse().map_err(|_| invalid + ": it isn't a number")
         });
         let seconds = |name, default_s: i64| ms(name, default_s * 1000) / 1000;
         let period = "horizontal-pod-autoscaler-sync-period";

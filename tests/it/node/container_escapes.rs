@@ -18,7 +18,7 @@ touch images/below/canary && exec "$@""#;
 
 const ATTACKERS: &str = r#"
 attacker() {
-  once $1 "bash /attempts $arguments" "volumeMounts: [{name: a, mountPath: /attempts}, $2], $3" \
+  image=ubuntu once $1 "bash /attempts $arguments" "volumeMounts: [{name: a, mountPath: /attempts}, $2], $3" \
     "volumes: [{name: a, hostPath: {path: /attempts}}, {name: r, hostPath: {path: /}}], $4"
 }
 root='{name: r, mountPath: /node}'

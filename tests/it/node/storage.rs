@@ -4,5 +4,6 @@ use crate::support::lab::run_on;
 
 #[test]
 fn local_path_provisions_and_deletes_volumes() {
-    run_on("", include_str!("storage.rows"));
+    // The provisioner reaches the API server through kube-proxy.
+    run_on("network = 'ptp'", include_str!("storage.rows"));
 }

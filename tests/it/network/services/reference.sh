@@ -2,7 +2,7 @@
 cd /root
 type kube-proxy >/dev/null 2>&1 || ln -s "$(readlink -f "$(command -v nft)")" /usr/local/bin/kube-proxy
 kubectl -n kube-system get configmap kube-proxy -o 'jsonpath={.data.config\.conf}' |
-  sed 's|/var/lib/kube-proxy/kubeconfig.conf|/etc/kubernetes/admin.conf|; s/maxPerCore: null/maxPerCore: 0/; s/^mode: .*/mode: nftables/' >good.conf
+  sed 's|/var/lib/kube-proxy/kubeconfig.conf|/etc/kubernetes/admin.conf|; s/maxPerCore: null/maxPerCore: 0/; s/^mode: .*/mode: nftables/; /localhostNodePorts/d' >good.conf
 until_ok 'nft list table kube-proxy'
 kubectl -n kube-system delete daemonsets,services --all >/dev/null
 until_ok '! (: </dev/tcp/127.0.0.1/10256)'

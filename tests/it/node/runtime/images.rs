@@ -86,13 +86,14 @@ fn servers_answer_and_stop_on_their_signal() {
         let pod = cri.run_pod("web");
         for (line, script, expected) in SERVERS {
             let id = start(cri, &pod, line, &[]);
-            await_output(
-                expected,
-                &|| match cri.exec(&id, &format!("{GET}; {script}")) {
-                    output if output.contains(expected) => (*expected).into(),
-                    output => output + &cri.log(&id),
-                },
-            );
+            let script = format!("{GET}; {script}");
+            await_output(expected, &|| match cri
+                .try_exec(&id, &["sh", "-c", &script], 0)
+                .expect("exec")
+            {
+                output if output.contains(expected) => (*expected).into(),
+                output => output + &cri.log(&id),
+            });
             cri.call(
                 STOP_CONTAINER,
                 &StopContainerRequest {
