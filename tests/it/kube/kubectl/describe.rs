@@ -71,11 +71,15 @@ fn unpadded(line: &str) -> String {
 /// padding of the event table, whose ages grow.
 fn portable(description: &str) -> String {
     let text = mask_dates(description);
-    let generated = [
+    let mut generated = vec![
         "Created on:",
         "  Creation Timestamp:",
         "  Resource Version:",
     ];
+    // The server writes an APIService's condition when it starts.
+    if text.contains(" APIService\n") {
+        generated.push("    Last Transition Time:");
+    }
     let mut in_events = false;
     let lines = text.lines().map(|line| {
         if let Some(name) = generated.iter().find(|name| line.starts_with(**name)) {

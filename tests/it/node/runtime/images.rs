@@ -87,8 +87,13 @@ fn servers_answer_and_stop_on_their_signal() {
         for (line, script, expected) in SERVERS {
             let id = start(cri, &pod, line, &[]);
             let script = format!("{GET}; {script}");
+            let shell = if line.contains("alpine") {
+                "sh"
+            } else {
+                "bash"
+            };
             await_output(expected, &|| match cri
-                .try_exec(&id, &["sh", "-c", &script], 0)
+                .try_exec(&id, &[shell, "-c", &script], 0)
                 .expect("exec")
             {
                 output if output.contains(expected) => (*expected).into(),
