@@ -129,7 +129,7 @@ fn parse_uncached(source: &str) -> Result<Arc<Node>, String> {
                 _ => too_deep(),
             }
         });
-        Vec::from_iter(errors).join("\n")
+        join(errors)
     })?;
     let mut reader = Reader { info, depth: 0 };
     let root = reader.node(&tree);
@@ -149,7 +149,12 @@ pub fn describe(source: &str, mut issues: Vec<Issue>) -> String {
         let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;
         locate(source, before.matches('\n').count() + 1, column, message)
     });
-    Vec::from_iter(described).join("\n")
+    join(described)
+}
+
+/// Each issue repeats its line of the source, so a long list is cut short.
+fn join(issues: impl Iterator<Item = String>) -> String {
+    format!("{:.4096}", Vec::from_iter(issues).join("\n"))
 }
 
 /// `line` and `column` count from 1.

@@ -218,7 +218,7 @@ impl Type {
 impl fmt::Display for Type {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Type::Object(object) => f.write_str(&object.name),
+            Type::Object(object) => write!(f, "{:.128}", object.name),
             Type::Named(name, args) if args.is_empty() => f.write_str(name),
             Type::Named(name, args) => write!(f, "{name}({})", list(args)),
             _ => f.write_str("dyn"),
@@ -226,9 +226,9 @@ impl fmt::Display for Type {
     }
 }
 
-/// Types with commas between them.
+/// The first 16 types, with commas between them.
 pub fn list(types: &[Type]) -> String {
-    Vec::from_iter(types.iter().map(Type::to_string)).join(", ")
+    Vec::from_iter(types.iter().take(16).map(Type::to_string)).join(", ")
 }
 
 /// Whether expressions can use `name` for a type, as in `type(x) == string`.

@@ -79,7 +79,9 @@ impl Build {
         }
         for name in strings(fields, "components") {
             let failed = |step: &str, why: String| {
-                format!("accumulating components: {step} {}", quote(&why))
+                // Each level of quoting doubles the backslashes.
+                let why = quote(&format!("{why:.4096}"));
+                format!("accumulating components: {step} {why}")
             };
             let inner = loader
                 .enter(name)

@@ -119,6 +119,9 @@ pub fn resolve(
                     Value::Object(map) => map.values_mut().for_each(|item| values.expand(item)),
                     scalar => values.expand(scalar),
                 }
+                if values.inserted_bytes > MAX_INSERTED_BYTES {
+                    return Err("the values of vars have made the objects too large".into());
+                }
                 Ok(())
             })?;
         }
@@ -132,10 +135,13 @@ pub fn resolve(
     Ok(())
 }
 
+const MAX_INSERTED_BYTES: usize = 16 << 20;
+
 #[derive(Default)]
 struct Values {
     by_name: BTreeMap<String, Value>,
     unused: BTreeSet<String>,
+    inserted_bytes: usize,
 }
 
 impl Values {
@@ -162,11 +168,16 @@ impl Values {
                 continue;
             };
             self.unused.remove(name);
+            let text = scalar_text(value);
+            self.inserted_bytes += text.len();
+            if self.inserted_bytes > MAX_INSERTED_BYTES {
+                return;
+            }
             if written == whole {
                 *field = value.clone();
                 return;
             }
-            expanded.push_str(&scalar_text(value));
+            expanded.push_str(&text);
         }
         *field = (expanded + rest).into();
     }

@@ -149,7 +149,9 @@ fn regex<'a>(
     if !evaluator.patterns.contains_key(pattern) {
         evaluator.charge(100 + pattern.len())?;
         let compiled = compile(pattern);
-        evaluator.charge(compiled.as_ref().map_or(512, |(_, weight)| *weight) * 200)?;
+        // A search needs memory for each state and group.
+        let cost = |(regex, weight): &(Regex, usize)| weight * (200 + 50 * regex.captures_len());
+        evaluator.charge(compiled.as_ref().map_or(512 * 200, cost))?;
         let compiled =
             compiled.or_else(|why| fail(format!("error parsing regexp: {why}: `{pattern}`")))?;
         evaluator.patterns.insert(Arc::clone(pattern), compiled);
