@@ -19,8 +19,13 @@ const ENDLESS: &[Submission] = &[
         200,
         "ran for more than",
     ),
-    // The memory limit may come first.
-    ("forks", "b() { b | b & }; b; sleep 1000", 0, "more than"),
+    // The memory limit may come first. Without `exec`, the shell ends if it can't fork.
+    (
+        "forks",
+        "b() { b | b & }; b & exec sleep 1000",
+        0,
+        "more than",
+    ),
 ];
 
 /// These end by themselves or at another limit, however long that takes.
