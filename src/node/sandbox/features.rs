@@ -72,7 +72,7 @@ fn missing() -> std::io::Result<Vec<&'static str>> {
     );
     let veth = netlink.add_routed_veth("one", "other", namespace.as_fd());
     let failures = [
-        ("BRIDGE", netlink.add_bridge("bridge").is_err()),
+        ("BRIDGE", netlink.add_bridge("bridge", [2; 6]).is_err()),
         ("VETH", veth.is_err()),
         ("OVERLAY_FS", overlay.is_err()),
     ];

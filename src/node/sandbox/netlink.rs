@@ -83,9 +83,11 @@ impl Netlink {
         Ok(self.0.request(&request, 0).map(drop)?)
     }
 
-    /// Creates a bridge, initially down.
-    pub(crate) fn add_bridge(&self, name: &str) -> io::Result<()> {
+    /// Creates a bridge, initially down. Without a MAC address of its own, it would take the lowest of
+    /// its ports', and change it when ports come and go.
+    pub(crate) fn add_bridge(&self, name: &str, address: [u8; 6]) -> io::Result<()> {
         let mut bridge = new_link(name, false);
+        bridge.bytes(IFLA_ADDRESS, &address);
         bridge.nest(IFLA_LINKINFO, &|info| info.text(IFLA_INFO_KIND, "bridge"));
         self.request(RTM_NEWLINK, CREATE, &bridge.0)
     }
@@ -170,6 +172,12 @@ impl Netlink {
         route.bytes(RTA_OIF, &index_of(name)?.to_ne_bytes());
         self.request(RTM_NEWROUTE, CREATE, &route.0)
     }
+}
+
+/// The MAC address that goes with `ip`. It stays the same across reboots, because other nodes cache it.
+pub(crate) fn mac_address(ip: Ipv4Addr) -> [u8; 6] {
+    let [a, b, c, d] = ip.octets();
+    [0x02, 0x42, a, b, c, d]
 }
 
 /// Routes a network via `gateway` in the caller's network namespace, replacing any route to it.

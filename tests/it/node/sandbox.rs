@@ -153,6 +153,13 @@ fn two_nodes_boot_connect_stop_and_reboot() {
         bash(&sandbox, "node01", "cat /sys/class/net/eth0/address"),
         card
     );
+    // So does the gateway's, which by default would be that of one of the bridge's ports.
+    let gateway =
+        r"getent hosts example.com >/dev/null; awk '/^192.168.10.1 / { print $4 }' /proc/net/arp";
+    assert_eq!(
+        bash(&sandbox, "controlplane", gateway),
+        "02:42:c0:a8:0a:01\n"
+    );
     other.stop().expect("stop");
     assert!(Sandbox::attach(&session).expect("attach").is_none());
     await_no_processes(&session);

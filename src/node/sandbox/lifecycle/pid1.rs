@@ -21,7 +21,7 @@ use nix::unistd::Pid;
 use super::protocol::{Command, Event, Link};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
-use crate::netlink::Netlink;
+use crate::netlink::{Netlink, mac_address};
 use crate::node::{self, EXIT_REBOOT, EnableUnit, Plan};
 use crate::paths::STAGING_DIR;
 use crate::spec::{NodeSpec, SandboxSpec};
@@ -120,9 +120,12 @@ fn start(spec: &SandboxSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     let netlink = Netlink::open().context("open a netlink socket in the sandbox")?;
     let what = "create the sandbox's bridge";
     netlink.up("lo").context(what)?;
-    netlink.add_bridge(BRIDGE).context(what)?;
+    let gateway = spec.subnet.gateway();
     netlink
-        .add_address(BRIDGE, spec.subnet.gateway(), spec.subnet.prefix)
+        .add_bridge(BRIDGE, mac_address(gateway))
+        .context(what)?;
+    netlink
+        .add_address(BRIDGE, gateway, spec.subnet.prefix)
         .context(what)?;
     netlink.up(BRIDGE).context(what)?;
     for node in &spec.nodes {
@@ -315,10 +318,8 @@ impl Pid1<'_> {
             .context("write a node's user map")?;
         // Use a new name on each boot, because the kernel removes the old veth asynchronously.
         let name = format!("node{index}.{}", node.boots);
-        // Keep the MAC address across reboots, because the other nodes cache it.
-        let [a, b, c, d] = node.spec.address.octets();
         self.netlink
-            .add_veth(&name, BRIDGE, "eth0", pid, [0x02, 0x42, a, b, c, d])
+            .add_veth(&name, BRIDGE, "eth0", pid, mac_address(node.spec.address))
             .with_context(|| format!("link the node {} to the bridge", node.spec.name))?;
         channel.write_all(b"g").context("release a node")
     }
