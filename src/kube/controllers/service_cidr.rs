@@ -30,13 +30,14 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
-    let (ranges, addresses) = (shared.store(&SERVICE_CIDRS), shared.store(&IP_ADDRESSES));
-    addresses.synced().await;
+    let ranges = shared.store(&SERVICE_CIDRS);
     let Some(range) = ranges.get(&key) else {
         return Ok(());
     };
     let ready = if object::is_deleting(&range) {
-        if !is_needed(&range, &ranges.all(), &addresses.all()) {
+        // The informer may not have an address that was allocated a moment ago.
+        let addresses = shared.client.list(&IP_ADDRESSES, "", "").await?;
+        if !is_needed(&range, &ranges.all(), list(&addresses, "items")) {
             return adoption::remove_finalizer(&shared, &ranges, &range, FINALIZER).await;
         }
         let message = "There are still IPAddresses referencing the ServiceCIDR, please remove them or create a new ServiceCIDR";
@@ -63,7 +64,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
 }
 
 /// Whether a Service's address lies in `range`, and in no range that stays.
-fn is_needed(range: &Value, ranges: &[Arc<Value>], addresses: &[Arc<Value>]) -> bool {
+fn is_needed(range: &Value, ranges: &[Arc<Value>], addresses: &[Value]) -> bool {
     let contains = |range: &Value, address: IpAddr| {
         let mut networks = strings(range, "spec.cidrs").flat_map(str::parse::<IpNet>);
         networks.any(|network| network.contains(&address))
