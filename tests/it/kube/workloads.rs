@@ -184,6 +184,16 @@ impl<'a> Scenario<'a> {
         self.call("POST", "pods", &merge_patch(&yaml(TEMPLATE), &own));
         let status = json!({"status": {"podIP": name.replace('p', "192.0.2.")}});
         self.call("MERGE", &format!("pods/{name}/status"), &status);
+
+        // Once the manager has collected a later Pod, it knows this one, and the next step can rely on that.
+        let marker = yaml(
+            "metadata: {name: marker, ownerReferences: [{apiVersion: v1, kind: Pod, name: gone, uid: gone}]},
+            spec: {containers: [{name: c, image: v1}]}",
+        );
+        self.call("POST", "pods", &marker);
+        testkit::wait_until("the marker to be collected", || {
+            self.objects("pods", "marker").is_empty()
+        });
     }
 
     fn report(&self, verb: &str, prefix: &str, code: i64) {
