@@ -6,7 +6,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Request, Response};
+use http::header::CONTENT_LENGTH;
+use http::{Method, Request, Response, Version};
+use hyper::body::Body as _;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
@@ -129,9 +131,18 @@ impl Server {
         shutdown: BoxFuture<'a, ()>,
         executor: Executor,
     ) -> BoxFuture<'a, ()> {
-        let service = service_fn(move |request| {
+        let service = service_fn(move |request: Request<Incoming>| {
+            // hyper leaves the body out by itself only in HTTP/1.
+            let omits_body =
+                request.method() == Method::HEAD && request.version() == Version::HTTP_2;
             let response = handler(request);
-            async { Ok::<_, Infallible>(response.await) }
+            async move {
+                let mut response = response.await;
+                if omits_body {
+                    omit_body(&mut response);
+                }
+                Ok::<_, Infallible>(response)
+            }
         });
         let builder = self.builder(executor);
         Box::pin(async move {
@@ -175,5 +186,14 @@ impl Server {
                 });
             }
         })
+    }
+}
+
+/// Removes the body of a response to `HEAD`, but still announces its length if that is known.
+fn omit_body(response: &mut Response<Body>) {
+    let body = std::mem::take(response.body_mut());
+    if let Some(length @ 1..) = body.size_hint().exact() {
+        let header = response.headers_mut().entry(CONTENT_LENGTH);
+        header.or_insert(length.into());
     }
 }

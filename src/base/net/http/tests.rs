@@ -140,3 +140,14 @@ async fn unread_responses_do_not_block_the_connection() {
     let last = tokio::time::timeout(Duration::from_secs(60), last).await;
     assert_eq!(last.unwrap().unwrap().len(), SIZE);
 }
+
+#[tokio::test]
+async fn a_response_to_head_has_a_length_but_no_body_over_http2() {
+    let (listener, dialer) = listener().await;
+    let handler: Handler = Arc::new(|_| Box::pin(async { Response::new("ok".into()) }));
+    tokio::spawn(Server::default().listen(listener, None, handler));
+    let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+    let response = channel.send(request("HEAD")).await.unwrap();
+    assert_eq!(response.headers()["content-length"], "2");
+    assert_eq!(text(Ok(response)).await, "");
+}
