@@ -7,6 +7,7 @@ mod controllers;
 mod flags;
 mod kubectl;
 mod panics;
+mod programs;
 mod scheduler;
 mod streams;
 mod workloads;

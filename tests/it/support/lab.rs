@@ -86,15 +86,19 @@ impl Lab {
 #[track_caller]
 pub fn on_cluster(shape: &str, script: &str) -> String {
     let home = Home::new();
+    let mut start = home.kubedrill(["start", "--discard"]);
+    output_of(start.arg(home.bare_lab(shape)), script)
+}
+
+#[track_caller]
+fn output_of(start: &mut Command, script: &str) -> String {
     let mut input = tempfile::tempfile().expect("a file");
     write!(input, "{SHELL_WAITS}\n{CONTAINER_FUNCTIONS}\n{script}").expect("the script is written");
     input.rewind().expect("the script is rewound");
     let mut output = tempfile::tempfile().expect("a file");
     let handle = || Stdio::from(output.try_clone().expect("a second handle"));
     // Its exit status is the grade, and nothing is graded here.
-    let status = home
-        .kubedrill(["start", "--discard"])
-        .arg(home.bare_lab(shape))
+    let status = start
         .stdin(input)
         .stdout(handle())
         .stderr(handle())
@@ -167,6 +171,13 @@ pub fn script(table: &str) -> String {
 
 /// Runs a table on a new cluster; `shape` is the contents of its `[cluster]`.
 pub fn run_on(shape: &str, table: &str) {
-    let text = on_cluster(shape, &script(table));
+    let home = Home::new();
+    let mut start = home.kubedrill(["start", "--discard"]);
+    run_with(start.arg(home.bare_lab(shape)), table);
+}
+
+/// Runs a table in the lab that this command starts.
+pub fn run_with(start: &mut Command, table: &str) {
+    let text = output_of(start, &script(table));
     assert!(section(&text, "rows") == "done\n", "{text}");
 }
