@@ -5,6 +5,7 @@ use std::{
     io,
     os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt},
     path::Path,
+    sync::atomic::{AtomicBool, Ordering},
 };
 
 use nix::{
@@ -25,7 +26,10 @@ impl FileSystem for Os {
             let truncate = matches!(how, Open::Truncate(_));
             options.create(true).truncate(truncate).mode(mode);
         }
-        Ok(Box::new(options.open(path)?))
+        Ok(Box::new(OsFile {
+            file: options.open(path)?,
+            was_locked: AtomicBool::new(false),
+        }))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -67,44 +71,62 @@ impl FileSystem for Os {
     }
 }
 
-impl File for fs::File {
+#[derive(Debug)]
+struct OsFile {
+    file: fs::File,
+    was_locked: AtomicBool,
+}
+
+impl Drop for OsFile {
+    /// Closing isn't enough: a process that another thread is starting shares the file and its
+    /// locks until it calls `exec`.
+    fn drop(&mut self) {
+        if *self.was_locked.get_mut() {
+            let _ = self.file.unlock();
+            let _ = set_description_lock(&self.file, libc::F_UNLCK);
+        }
+    }
+}
+
+impl File for OsFile {
     fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        FileExt::read_exact_at(self, buffer, offset)
+        self.file.read_exact_at(buffer, offset)
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        FileExt::read_at(self, buffer, offset)
+        self.file.read_at(buffer, offset)
     }
 
     fn write_all_at(&self, data: &[u8], offset: u64) -> io::Result<()> {
-        FileExt::write_all_at(self, data, offset)
+        self.file.write_all_at(data, offset)
     }
 
     fn size_bytes(&self) -> io::Result<u64> {
-        Ok(self.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 
     fn set_len(&self, bytes: u64) -> io::Result<()> {
-        fs::File::set_len(self, bytes)
+        self.file.set_len(bytes)
     }
 
     fn allocate(&self, bytes: u64) -> io::Result<()> {
         let length = i64::try_from(bytes).unwrap_or(i64::MAX);
-        match fallocate(self, FallocateFlags::empty(), 0, length) {
+        match fallocate(&self.file, FallocateFlags::empty(), 0, length) {
             Err(Errno::EOPNOTSUPP | Errno::EINTR | Errno::ENOSYS) => self.set_len(bytes),
             outcome => Ok(outcome?),
         }
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        fs::File::sync_data(self)
+        self.file.sync_data()
     }
 
     fn try_lock(&self, lock: Lock) -> io::Result<bool> {
+        self.was_locked.store(true, Ordering::Relaxed);
         let outcome = match lock {
-            Lock::Shared => self.try_lock_shared(),
-            Lock::Exclusive => fs::File::try_lock(self),
-            Lock::Description => return try_lock_description(self),
+            Lock::Shared => self.file.try_lock_shared(),
+            Lock::Exclusive => self.file.try_lock(),
+            Lock::Description => return set_description_lock(&self.file, libc::F_WRLCK),
         };
         match outcome {
             Ok(()) => Ok(true),
@@ -114,13 +136,13 @@ impl File for fs::File {
     }
 
     fn unlock(&self) -> io::Result<()> {
-        fs::File::unlock(self)
+        self.file.unlock()
     }
 }
 
-fn try_lock_description(file: &fs::File) -> io::Result<bool> {
+fn set_description_lock(file: &fs::File, kind: libc::c_int) -> io::Result<bool> {
     let lock = libc::flock {
-        l_type: libc::F_WRLCK as libc::c_short,
+        l_type: kind as libc::c_short,
         l_whence: libc::SEEK_SET as libc::c_short,
         l_start: 0,
         l_len: 0,

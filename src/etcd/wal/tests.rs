@@ -327,3 +327,21 @@ proptest! {
         let _ = repair(&dir);
     }
 }
+
+/// A child process shares our open files, and their locks, until it calls `exec`.
+#[test]
+fn closing_releases_the_locks_while_another_thread_starts_processes() {
+    let home = tempfile::tempdir().unwrap();
+    let dir = home.path().join("wal");
+    drop(Wal::create_with(&dir, Bytes::new(), SMALL).unwrap());
+    std::thread::scope(|scope| {
+        let starter = scope.spawn(|| {
+            for _ in 0..100 {
+                let _ = std::process::Command::new("true").status();
+            }
+        });
+        while !starter.is_finished() {
+            Wal::open_repairing(&dir, &walpb::Snapshot::default(), SMALL).unwrap();
+        }
+    });
+}

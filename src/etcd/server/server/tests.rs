@@ -34,19 +34,9 @@ fn config(home: &Path, at: usize, members: usize) -> Config {
 async fn start(network: &MemoryNetwork, config: Config) -> Server {
     let peer_url = config.peer_urls[0].clone();
     let clock = Arc::new(SystemClock::default());
-    let deadline = tokio::time::Instant::now() + testkit::TIMEOUT;
-    let server = loop {
-        match Server::start(config.clone(), Arc::new(network.clone()), clock.clone()).await {
-            // A process that another test is spawning shares our locks until it calls `exec`.
-            Err(error)
-                if error.to_string().contains("file already locked")
-                    && tokio::time::Instant::now() < deadline =>
-            {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-            started => break started.unwrap(),
-        }
-    };
+    let server = Server::start(config, Arc::new(network.clone()), clock)
+        .await
+        .unwrap();
     network.add_server(&peer_url, &server);
     server
 }
