@@ -40,7 +40,8 @@ impl Encoding {
             (Self::Binary, _) => Message::Binary(data),
             (Self::Text, text) => Message::text(String::from_utf8_lossy(text).into_owned()),
             (Self::Base64Channel, [channel, rest @ ..]) => {
-                Message::text(format!("{channel}{}", STANDARD.encode(rest)))
+                let digit = char::from(b'0'.saturating_add(*channel));
+                Message::text(format!("{digit}{}", STANDARD.encode(rest)))
             }
             (_, data) => Message::text(STANDARD.encode(data)),
         }
@@ -241,6 +242,8 @@ mod tests {
         let (data, encoding) = (Bytes::from_static(b"\x01hi"), Encoding::Base64Channel);
         assert_eq!(encoding.encode(data.clone()), Message::text("1aGk="));
         assert_eq!(encoding.decode(Message::text("1aGk=")), Some(data));
+        let tenth = Bytes::from_static(b"\x0ahi");
+        assert_eq!(encoding.encode(tenth), Message::text(":aGk="));
         for invalid in ["", " aGk=", "1*"] {
             assert_eq!(encoding.decode(Message::text(invalid)), None);
         }

@@ -42,7 +42,7 @@ service! {
     EXEC_SYNC = ExecSync(ExecSyncRequest) -> ExecSyncResponse;
     EXEC = Exec(ExecRequest) -> Url;
     ATTACH = Attach(AttachRequest) -> Url;
-    PORT_FORWARD = PortForward(Id) -> Url;
+    PORT_FORWARD = PortForward(PortForwardRequest) -> Url;
     CONTAINER_STATS = ContainerStats(Id) -> ContainerStatsResponse;
     LIST_CONTAINER_STATS = ListContainerStats(ListContainerStatsRequest) -> ListContainerStatsResponse;
     POD_SANDBOX_STATS = PodSandboxStats(Id) -> PodSandboxStatsResponse;

@@ -117,7 +117,11 @@ pub fn port_forward(cx: &Cx) -> Result {
             .executor
             .block_on(forwarder.run(connect(cx, &url, port_forward::PROTOCOL)?))?)
     };
-    cx.call(method::PORT_FORWARD, &v1::Id { id: id.clone() })
+    let request = v1::PortForwardRequest {
+        pod_sandbox_id: id.clone(),
+        port: Vec::new(),
+    };
+    cx.call(method::PORT_FORWARD, &request)
         .and_then(forward)
         .context("port forward")
 }

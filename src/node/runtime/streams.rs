@@ -4,7 +4,7 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cri::v1::{AttachRequest, ExecRequest, Id, Url};
+use cri::v1::{AttachRequest, ExecRequest, PortForwardRequest, Url};
 use cri::{Result, Status};
 use futures_util::future::join;
 use http::{Request, Response, StatusCode};
@@ -26,7 +26,7 @@ const MAX_PENDING: usize = 1000;
 enum Action {
     /// `None` attaches to the main process.
     Command(Options, Option<sandbox::Exec>),
-    PortForward(PodNamespaces),
+    PortForward(PodNamespaces, Vec<u16>),
 }
 
 struct Pending {
@@ -97,13 +97,16 @@ impl Server {
         self.issue_url(verb, task.id(), Action::Command(options, exec))
     }
 
-    pub fn port_forward(&self, request: Id) -> Result<Url> {
-        let pod = self.runtime.pods.get(&request.id)?;
+    pub fn port_forward(&self, request: PortForwardRequest) -> Result<Url> {
+        let ports: std::result::Result<_, _> =
+            request.port.into_iter().map(u16::try_from).collect();
+        let ports = ports.map_err(|_| Status::invalid_argument("a port is out of range"))?;
+        let pod = self.runtime.pods.get(&request.pod_sandbox_id)?;
         self.runtime.require_ready(&pod)?;
         self.issue_url(
             "portforward",
             &pod.id,
-            Action::PortForward(self.runtime.namespaces(&pod)),
+            Action::PortForward(self.runtime.namespaces(&pod), ports),
         )
     }
 
@@ -144,8 +147,9 @@ impl Server {
                 options,
                 Box::new(|streams| Box::pin(run(runtime, id, exec, streams))),
             ),
-            Action::PortForward(pod) => streaming::port_forward::serve(
+            Action::PortForward(pod, ports) => streaming::port_forward::serve(
                 request,
+                ports,
                 Box::new(move |port| Box::pin(connect(id.clone(), pod.clone(), port))),
             ),
         }

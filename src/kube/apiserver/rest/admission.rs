@@ -126,6 +126,11 @@ pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failu
     let query = &context.query;
     let mut options = json!({"apiVersion": "v1", "kind": kind,
         "container": query.get("container"), "command": query.all("command")});
+    let ports = query.all("ports").join(",");
+    let ports = Vec::from_iter(ports.split(',').flat_map(str::parse::<u16>));
+    if !ports.is_empty() {
+        options["ports"] = json!(ports);
+    }
     for stream in ["stdin", "stdout", "stderr", "tty"]
         .into_iter()
         .filter(|stream| query.is_true(stream))

@@ -104,7 +104,7 @@ pub async fn to_kubelet(
 
 /// The kubelet's names of the parameters.
 fn kubelet_query(query: &str, subresource: &str) -> String {
-    if subresource == "log" || subresource == "portforward" {
+    if subresource == "log" {
         let kept: Vec<&str> = query
             .split('&')
             .filter(|p| {
@@ -126,6 +126,7 @@ fn kubelet_query(query: &str, subresource: &str) -> String {
             let on = matches!(value, "true" | "1");
             match key {
                 "command" => Some(format!("command={value}")),
+                "ports" => Some(format!("port={value}")),
                 "stdin" if on => Some("input=1".to_string()),
                 "stdout" if on => Some("output=1".to_string()),
                 "stderr" if on => Some("error=1".to_string()),
@@ -231,5 +232,18 @@ fn reason(code: u16) -> &'static str {
         403 => "Forbidden",
         404 => "NotFound",
         _ => "InternalError",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kubelet_gets_the_ports_under_its_own_name() {
+        assert_eq!(
+            kubelet_query("ports=80%2C81&ports=82&port=1", "portforward"),
+            "?port=80%2C81&port=82"
+        );
     }
 }

@@ -216,7 +216,14 @@ async fn route(
         "containerLogs" => return logs::serve(context, &pod, container, &query).await,
         "exec" => streams::exec(runtime, &pod, container, &query).await,
         "attach" => streams::attach(runtime, &pod, container, &query).await,
-        _ => streams::port_forward(runtime, &pod).await,
+        _ if streaming::port_forward::uses_channels(&request) => {
+            let ports = streaming::port_forward::parse_ports(&Vec::from_iter(query.all("port")));
+            match ports {
+                Ok(ports) => streams::port_forward(runtime, &pod, &ports).await,
+                Err(message) => return full(StatusCode::BAD_REQUEST, message),
+            }
+        }
+        _ => streams::port_forward(runtime, &pod, &[]).await,
     };
     streams::proxy(request, url).await
 }

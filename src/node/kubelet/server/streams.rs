@@ -67,7 +67,7 @@ pub async fn attach(
         .map_err(cri::describe)
 }
 
-pub async fn port_forward(runtime: &Client, pod: &Value) -> Result<v1::Url, String> {
+pub async fn port_forward(runtime: &Client, pod: &Value, ports: &[u16]) -> Result<v1::Url, String> {
     let state = v1::PodSandboxState::SandboxReady.into();
     let filter = v1::PodSandboxFilter {
         state: Some(v1::PodSandboxStateValue { state }),
@@ -85,8 +85,12 @@ pub async fn port_forward(runtime: &Client, pod: &Value) -> Result<v1::Url, Stri
         .items
         .pop()
         .ok_or_else(|| format!("pod not found ({:?})", full_name(pod)))?;
+    let request = v1::PortForwardRequest {
+        pod_sandbox_id: sandbox.id,
+        port: ports.iter().copied().map(i32::from).collect(),
+    };
     runtime
-        .call(method::PORT_FORWARD, &v1::Id { id: sandbox.id })
+        .call(method::PORT_FORWARD, &request)
         .await
         .map_err(cri::describe)
 }

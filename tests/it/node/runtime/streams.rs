@@ -13,9 +13,13 @@ fn upgrade(cri: &Cri, url: &Url, transport: &str, protocol: &str) -> Result<Link
     let request = http::Request::get(&url.url)
         .header("connection", "Upgrade")
         .header("upgrade", transport)
-        .header("sec-websocket-key", "a2V5")
-        .header("sec-websocket-protocol", protocol)
-        .header("x-stream-protocol-version", protocol);
+        .header("sec-websocket-key", "a2V5");
+    let request = match protocol {
+        "" => request,
+        _ => request
+            .header("sec-websocket-protocol", protocol)
+            .header("x-stream-protocol-version", protocol),
+    };
     let request = request.body(Body::empty()).expect("a request");
     let pool = Pool::new(net::Dialer::tcp(
         request.uri().authority().expect("a host").as_str(),
@@ -159,10 +163,17 @@ fn exec_and_port_forward_work_over_websocket() {
         drop(link);
         await_output("", &sleepers);
 
+        let forward_url = |ports: &[i32]| {
+            let request = PortForwardRequest {
+                pod_sandbox_id: pod.id.clone(),
+                port: ports.to_vec(),
+            };
+            cri.call(PORT_FORWARD, &request)
+        };
         let get = |port| {
             let link = upgrade(
                 cri,
-                &cri.call(PORT_FORWARD, &pod),
+                &forward_url(&[]),
                 "websocket",
                 "SPDY/3.1+portforward.k8s.io",
             );
@@ -178,5 +189,40 @@ fn exec_and_port_forward_work_over_websocket() {
             get("80").contains("Welcome to nginx!").to_string()
         });
         assert!(get("81").ends_with("connect: connection refused"));
+
+        for (protocol, encoding) in [
+            ("v4.channel.k8s.io", BINARY),
+            ("", BINARY),
+            ("v4.base64.channel.k8s.io", BASE64),
+        ] {
+            let link = upgrade(cri, &forward_url(&[80, 81]), "websocket", protocol);
+            let [page, no_error, no_data, error] =
+                get_over_channels(cri, link.expect(protocol), encoding);
+            // Ports 80 and 81 are `P` and `Q`.
+            assert!(
+                page.starts_with("P\0HTTP/1.") && page.contains("Welcome to nginx!"),
+                "{page}"
+            );
+            assert_eq!([no_error, no_data], ["P\0", "Q\0"]);
+            assert!(error.starts_with("Q\0error forwarding port 81"), "{error}");
+        }
     });
+}
+
+/// A request for `/` on channel 0, the byte that stands for that channel, and how to decode data.
+type Encoding = (&'static [u8], u8, fn(&[u8]) -> Vec<u8>);
+
+const BINARY: Encoding = (b"\0GET / HTTP/1.0\r\n\r\n", 0, <[u8]>::to_vec);
+const BASE64: Encoding = (b"0R0VUIC8gSFRUUC8xLjANCg0K", b'0', |data| {
+    go::base64::decode(text(data)).expect("base64")
+});
+
+/// What arrives on each channel until the server closes the connection.
+fn get_over_channels(cri: &Cri, mut link: Link, (request, zero, decode): Encoding) -> [String; 4] {
+    cri.wait(link.outgoing.send(request.into())).expect("send");
+    let mut channels = [const { Vec::new() }; 4];
+    while let Some(message) = cri.wait(link.incoming.recv()) {
+        channels[usize::from(message[0] - zero)].extend(decode(&message[1..]));
+    }
+    channels.map(|bytes| text(&bytes))
 }
