@@ -8,7 +8,6 @@ use std::time::Duration;
 use kube_api::object::{self, at, list, strings, text};
 use kube_api::resources::INGRESSES;
 use net::tls::{self, KeyPair, Names};
-use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use crate::cluster::{self, Cluster};
@@ -274,7 +273,7 @@ impl<'a> Translator<'a> {
             }
             owners.insert((value, kind), object::key(ingress.object));
             let pattern = match kind {
-                _ if is_regex => match Regex::new(&format!("(?i)^{value}")) {
+                _ if is_regex => match kube_api::pattern::compile(&format!("(?i)^{value}")) {
                     Ok(regex) => Pattern::Regex(regex),
                     Err(error) => {
                         self.warn(ingress.object, &format!("Ignoring path {value:?}: {error}"));

@@ -151,6 +151,9 @@ fn read(path: &str) -> Result<Value, String> {
             );
         }
     }
+    for warning in kube_api::ignored::setting_warnings("kube-proxy", &file) {
+        go::klog::warning(&warning);
+    }
     Ok(file)
 }
 

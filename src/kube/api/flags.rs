@@ -113,6 +113,7 @@ impl Table {
         let lines = self.lines(release);
         let is_ignored = |name: &&str| match self.own.iter().find(|flag| flag.0 == *name) {
             Some((_, kind)) => matches!(kind, Kind::Accepted(_) | Kind::AcceptedSwitch(_)),
+            None if *name == "v" => flags.number("v", 0) > 0,
             None => (lines.iter()).any(|line| line[0] == *name && line[2] == "accept"),
         };
         let used = flags.0.uses().iter().map(|(name, _)| *name);
@@ -258,6 +259,19 @@ mod tests {
                 "flag --qps has no effect in kubedrill: it tunes something that is fixed here"
             ]
         );
+    }
+
+    #[test]
+    fn the_log_level_gives_a_warning_where_it_is_not_read() {
+        for (program, line, count) in [
+            ("kubelet", "-v=4", 1),
+            ("kubelet", "-v=0", 0),
+            ("kube-proxy", "-v=4", 0),
+        ] {
+            let warnings =
+                TABLE.warnings(&crate::version::RELEASES[0], program, &parse(line).unwrap());
+            assert_eq!(warnings.len(), count, "{program} {line}");
+        }
     }
 
     #[test]

@@ -5,7 +5,9 @@
 
 use serde_json::Value;
 
-use self::Subject::{Annotations, Fields, Flags, Kinds, KubeletSettings, Taints};
+use self::Subject::{
+    Annotations, Fields, Flags, Kinds, KubeletSettings, LocalApiServices, Settings, Spec, Taints,
+};
 use crate::object::{at, entries, list, text};
 
 /// Part of each warning. It tells them from those that Kubernetes gives too.
@@ -13,29 +15,35 @@ pub const NO_EFFECT: &str = "has no effect in kubedrill";
 
 /// Stands for Pods and for the templates in workloads.
 const POD: &str = "Pod";
-/// Stands for the control plane's programs, the kubelet and kube-proxy.
+/// Stands for the control plane's programs, the kubelet and the add-ons.
 const ANY_PROGRAM: &str = "";
 
-/// What the names in a [`Row`] are.
+/// What the names in a [`Row`] are. An add-on's kind is written `KIND.GROUP`.
 #[derive(Clone, Copy, PartialEq)]
 enum Subject {
     /// Built-in kinds.
     Kinds,
     /// Paths in objects of this kind. `[]` stands for each item of a list.
     Fields(&'static str),
+    /// Paths below the `spec` of this kind, without looking into lists.
+    Spec(&'static str),
+    /// The `spec` of an APIService that has no Service.
+    LocalApiServices,
     /// Annotations on objects of this kind.
     Annotations(&'static str),
     /// Keys of a Node's taints.
     Taints,
-    /// Flags of this program, as far as its own table says that it only accepts them.
+    /// Flags of these programs, as far as their own tables say that they only accept them.
     Flags(&'static str),
     /// Top-level fields of the kubelet's configuration file.
     KubeletSettings,
+    /// Paths in the configuration of this program. Zero and `false` ask for nothing.
+    Settings(&'static str),
 }
 
 struct Row {
     subject: Subject,
-    /// Separated by spaces. Except in paths, a final `*` matches anything. The first match counts.
+    /// Separated by spaces. Except in `Fields`, a final `*` matches anything. The first match counts.
     names: &'static str,
     /// What does work: `NAME` or `NAME=VALUE`, separated by spaces.
     except: &'static str,
@@ -63,10 +71,14 @@ const TABLE: &[Row] = &[
         spec.containers[].securityContext.seLinuxOptions spec.initContainers[].securityContext.seLinuxOptions",
         "nodes have no SELinux"),
     row(Fields(POD), "spec.resourceClaims", "dynamic resource allocation isn't implemented"),
+    row(Fields(POD), "spec.securityContext.fsGroupChangePolicy", "the kubelet doesn't read it"),
+    row(Fields("CSINode"), "spec.drivers", "CSI isn't implemented"),
     row(Fields("PersistentVolume"), "spec.mountOptions", "volumes are bind mounts"),
     row(Fields("StorageClass"), "mountOptions", "volumes are bind mounts"),
     row(Fields("PersistentVolumeClaim"), "spec.dataSource spec.dataSourceRef", "volumes aren't cloned or restored"),
     row(Fields("PersistentVolumeClaim"), "spec.volumeAttributesClassName", "CSI isn't implemented"),
+    row(LocalApiServices, "spec", "the server's own APIs are served whether it is changed or deleted"),
+    row(Spec("Installation.operator.tigera.io"), "*", "the operator only checks the pools").except("calicoNetwork.ipPools"),
     row(Taints, "node.kubernetes.io/out-of-service", "it evicts Pods like any taint, but doesn't force their deletion"),
 
     row(Annotations(POD), "controller.kubernetes.io/pod-deletion-cost", "ReplicaSets delete unready and young Pods first"),
@@ -77,6 +89,7 @@ const TABLE: &[Row] = &[
     row(Annotations("Ingress"), "nginx.ingress.kubernetes.io/*", "the controller only rewrites paths and redirects to HTTPS")
         .except("rewrite-target use-regex ssl-redirect force-ssl-redirect backend-protocol=HTTP"),
     row(Annotations("Ingress"), "cert-manager.io/*", "write the Certificate yourself").except("issuer cluster-issuer"),
+    row(Annotations("Gateway.gateway.networking.k8s.io"), "cert-manager.io/*", "write the Certificate yourself"),
 
     row(Flags("kube-apiserver"), "runtime-config", "the served versions are fixed"),
     row(Flags("kube-apiserver"), "max-requests-inflight max-mutating-requests-inflight enable-priority-and-fairness",
@@ -89,13 +102,16 @@ const TABLE: &[Row] = &[
     row(Flags("kube-controller-manager"), "cluster-name service-cluster-ip-range", "no controller needs it").set_by_kubeadm(),
     row(Flags("kubelet"), "bootstrap-kubeconfig", "the lab provides the kubelet's certificate").set_by_kubeadm(),
     row(Flags("kubelet"), "eviction-* image-gc-*", "nodes are never under pressure"),
+    row(Flags("kube-apiserver, kube-controller-manager, kube-scheduler, kubelet"), "v", "there is one log level"),
+    row(Flags("local-path-provisioner"), "debug", "there is one log level"),
+    row(Flags("local-path-provisioner"), "helper-image", "the helper Pod's template names its image"),
     row(Flags(ANY_PROGRAM), "authentication-kubeconfig authorization-kubeconfig client-ca-file requestheader-client-ca-file",
         "the controller manager and the scheduler serve only their health").set_by_kubeadm(),
     row(Flags(ANY_PROGRAM), "tls-min-version tls-cipher-suites", "TLS 1.2 and 1.3 are served with fixed cipher suites"),
     row(Flags(ANY_PROGRAM), "profiling contention-profiling", "there is no profiler"),
     row(Flags(ANY_PROGRAM), "logging-format log-* vmodule", "the log's format is fixed"),
-    // `gates::check` warns about each gate instead.
-    row(Flags(ANY_PROGRAM), "*", "it tunes something that is fixed here").except("feature-gates"),
+    // `gates::check` warns about each gate instead, and kube-proxy reads `-v`.
+    row(Flags(ANY_PROGRAM), "*", "it tunes something that is fixed here").except("feature-gates v"),
 
     row(KubeletSettings, "cgroupDriver healthzBindAddress logging rotateCertificates", "the kubelet doesn't read it").set_by_kubeadm(),
     row(KubeletSettings, "eviction* imageGC*", "nodes are never under pressure"),
@@ -104,6 +120,18 @@ const TABLE: &[Row] = &[
         .except("apiVersion kind authentication authorization clusterDNS clusterDomain containerLogMaxFiles \
             containerLogMaxSize containerRuntimeEndpoint featureGates fileCheckFrequency healthzPort port \
             registerWithTaints resolvConf staticPodPath"),
+
+    row(Settings("kube-scheduler"), "parallelism delayCacheUntilActive leaderElection.leaseDuration \
+        leaderElection.renewDeadline leaderElection.retryPeriod", "it tunes something that is fixed here"),
+    row(Settings("kube-scheduler, kube-proxy"), "enableProfiling enableContentionProfiling", "there is no profiler"),
+    row(Settings("kube-scheduler, kube-proxy"), "clientConnection.*", "the client's encoding is fixed, and its rate isn't limited")
+        .except("kubeconfig"),
+    row(Settings("kube-proxy"), "configSyncPeriod iptables.syncPeriod iptables.minSyncPeriod nftables.syncPeriod \
+        nftables.minSyncPeriod", "changes apply at once"),
+    row(Settings("kube-proxy"), "bindAddress", "nodes have one address").set_by_kubeadm(),
+    row(Settings("kube-proxy"), "bindAddressHardFail conntrack.* detectLocal.* featureGates.* ipvs.* logging.* oomScoreAdj \
+        portRange showHiddenMetricsForVersion", "kube-proxy doesn't read it"),
+    row(Settings("coredns"), "forward.expire forward.health_check", "connections aren't kept or checked"),
 ];
 
 impl Row {
@@ -145,7 +173,9 @@ impl Row {
                 "spec.jobTemplate.spec.template.",
                 at(object, "spec.jobTemplate.spec.template"),
             )),
-            (POD, _) => Some(("spec.template.", at(object, "spec.template"))),
+            (POD, _) if !kind.contains('.') => {
+                Some(("spec.template.", at(object, "spec.template")))
+            }
             _ => None,
         };
         match self.subject {
@@ -156,6 +186,14 @@ impl Row {
                         find_fields(part, prefix, path, &mut found);
                     }
                 }
+            }
+            Spec(wanted) if wanted == kind => {
+                let used = leaves(&object["spec"]).into_iter();
+                let used = used.filter(|(path, _)| self.covers(path, ""));
+                found.extend(used.map(|(path, value)| (format!("spec.{path}"), value)));
+            }
+            LocalApiServices if kind == "APIService" && is_unset(at(object, "spec.service")) => {
+                found.push(("a Local APIService".into(), &object["spec"]));
             }
             Annotations(wanted) => {
                 let part = part(wanted).map_or(&Value::Null, |(_, part)| part);
@@ -172,7 +210,8 @@ impl Row {
                     }
                 }
             }
-            Kinds | Taints | Flags(_) | KubeletSettings => {}
+            Kinds | Spec(_) | LocalApiServices | Taints | Flags(_) | KubeletSettings
+            | Settings(_) => {}
         }
         found
     }
@@ -193,6 +232,25 @@ fn find_fields<'a>(
     }
 }
 
+/// The dotted paths and values of what is set in nested objects.
+fn leaves(object: &Value) -> Vec<(String, &Value)> {
+    /// Bounds the paths, which repeat their parents' keys.
+    const MAX_LEAVES: usize = 256;
+    let (mut found, mut pending) = (Vec::new(), vec![(String::new(), object)]);
+    while let Some((prefix, parent)) = pending.pop() {
+        for (key, value) in parent.as_object().into_iter().flatten() {
+            if found.len() + pending.len() >= MAX_LEAVES {
+                return found;
+            } else if value.is_object() {
+                pending.push((format!("{prefix}{key:.64}."), value));
+            } else if !is_unset(value) {
+                found.push((format!("{prefix}{key:.64}"), value));
+            }
+        }
+    }
+    found
+}
+
 /// Whether a value asks for nothing. kubeadm writes unset durations as `0s`.
 fn is_unset(value: &Value) -> bool {
     match value {
@@ -204,7 +262,8 @@ fn is_unset(value: &Value) -> bool {
     }
 }
 
-/// The warnings for writing an object of a built-in kind. What `old` had already isn't mentioned again.
+/// The warnings for writing an object. A custom `kind` is `KIND.GROUP`. What `old` had already isn't
+/// mentioned again.
 pub fn object_warnings(kind: &str, object: &Value, old: Option<&Value>) -> Vec<String> {
     /// More than fit into a response's headers.
     const MAX_PER_ROW: usize = 64;
@@ -218,24 +277,39 @@ pub fn object_warnings(kind: &str, object: &Value, old: Option<&Value>) -> Vec<S
     warnings
 }
 
-fn warning_for(subjects: &[Subject], name: &str, what: &str) -> Option<String> {
+fn is_among(programs: &str, program: &str) -> bool {
+    programs == ANY_PROGRAM || programs.split(", ").any(|one| one == program)
+}
+
+fn warning_for(applies: &dyn Fn(Subject) -> bool, name: &str, what: &str) -> Option<String> {
     let mut rows = TABLE.iter();
-    let row = rows.find(|row| subjects.contains(&row.subject) && row.covers(name, ""))?;
+    let row = rows.find(|row| applies(row.subject) && row.covers(name, ""))?;
     (!row.is_from_kubeadm).then(|| row.warning(what))
 }
 
 /// The log line for a flag that `program` accepts but doesn't read.
 pub(crate) fn flag_warning(program: &'static str, name: &str) -> Option<String> {
-    let subjects = [Flags(program), Flags(ANY_PROGRAM)];
-    warning_for(&subjects, name, &format!("flag --{name}"))
+    let applies = |subject| matches!(subject, Flags(programs) if is_among(programs, program));
+    warning_for(&applies, name, &format!("flag --{name}"))
+}
+
+/// The log lines for the configuration of a program other than the kubelet.
+pub fn setting_warnings(program: &str, config: &Value) -> Vec<String> {
+    let applies = |subject| matches!(subject, Settings(programs) if is_among(programs, program));
+    let settings = leaves(config).into_iter();
+    settings
+        .filter(|(_, value)| **value != 0 && **value != false)
+        .filter_map(|(path, _)| warning_for(&applies, &path, &format!("setting {path}")))
+        .collect()
 }
 
 /// The log lines for the kubelet's configuration file.
 pub fn kubelet_warnings(config: &Value) -> Vec<String> {
+    let applies = |subject| subject == KubeletSettings;
     let settings = config.as_object().into_iter().flatten();
     settings
         .filter(|(_, value)| !is_unset(value))
-        .filter_map(|(name, _)| warning_for(&[KubeletSettings], name, &format!("setting {name}")))
+        .filter_map(|(name, _)| warning_for(&applies, name, &format!("setting {name}")))
         .collect()
 }
 
@@ -244,7 +318,9 @@ mod tests {
     use std::{fs, path::Path};
 
     use super::*;
-    use crate::resources::{CRON_JOBS, DEPLOYMENTS, INGRESSES, NODES, PODS, Registry};
+    use crate::resources::{
+        API_SERVICES, CRON_JOBS, DEPLOYMENTS, INGRESSES, NODES, PODS, Registry,
+    };
 
     fn yaml(fields: &str) -> Value {
         go::yaml::parse_one(&format!("{{{fields}}}")).unwrap()
@@ -287,6 +363,11 @@ mod tests {
                 format!("annotation {nginx}/backend-protocol"),
             ),
             (
+                &API_SERVICES,
+                "spec: {versionPriority: 1}".into(),
+                "a Local APIService".into(),
+            ),
+            (
                 &NODES,
                 "spec: {taints: [{key: a}, {key: node.kubernetes.io/out-of-service}]}".into(),
                 "taint node.kubernetes.io/out-of-service".into(),
@@ -311,11 +392,40 @@ mod tests {
     }
 
     #[test]
+    fn nested_settings_give_warnings_unless_they_ask_for_nothing() {
+        let config = yaml(
+            "bindAddress: 0.0.0.0, clientConnection: {kubeconfig: a, qps: 5, burst: 0}, enableProfiling: false, \
+             conntrack: {min: 1}, iptables: {syncPeriod: 0s, masqueradeAll: true}, parallelism: 4",
+        );
+        for (program, expected) in [
+            (
+                "kube-proxy",
+                ["setting conntrack.min", "setting clientConnection.qps"],
+            ),
+            (
+                "kube-scheduler",
+                ["setting parallelism", "setting clientConnection.qps"],
+            ),
+        ] {
+            assert_eq!(subjects(&setting_warnings(program, &config)), expected);
+        }
+    }
+
+    #[test]
+    fn custom_objects_give_warnings_only_for_the_kinds_of_add_ons() {
+        let object = yaml("spec: {calicoNetwork: {ipPools: [a], mtu: 1}}");
+        let warnings = object_warnings("Installation.operator.tigera.io", &object, None);
+        assert_eq!(subjects(&warnings), ["spec.calicoNetwork.mtu"]);
+        let object = yaml("spec: {template: {spec: {resourceClaims: [a]}}}");
+        assert!(object_warnings("Installation.example.org", &object, None).is_empty());
+    }
+
+    #[test]
     fn the_table_names_kinds_that_exist() {
         for row in TABLE {
             let kinds = match row.subject {
                 Kinds => row.names,
-                Fields(kind) | Annotations(kind) => kind,
+                Fields(kind) | Annotations(kind) if !kind.contains('.') => kind,
                 _ => continue,
             };
             for kind in kinds.split(' ') {
@@ -329,6 +439,9 @@ mod tests {
         let (place, dashes) = match row.subject {
             Kinds => ("kinds".to_owned(), ""),
             Fields(kind) => (format!("fields of a {kind}"), ""),
+            Spec(kind) => (format!("the `spec` of {kind}"), ""),
+            LocalApiServices => ("a `Local` APIService".to_owned(), ""),
+            Settings(program) => (format!("settings of {program}"), ""),
             Annotations(kind) => (format!("{kind} annotations"), ""),
             Taints => ("taints".to_owned(), ""),
             Flags(ANY_PROGRAM) => ("flags".to_owned(), "--"),
@@ -338,6 +451,7 @@ mod tests {
         let names = Vec::from_iter(row.names.split(' ').map(|name| format!("{dashes}{name}")));
         let mut what = match (row.subject, row.names) {
             (Flags(_), "*") => "the others that `--help` lists as accepted".to_owned(),
+            (Spec(_), "*") => "everything".to_owned(),
             (_, "*") => "all others".to_owned(),
             _ => code(&names.join(" ")),
         };

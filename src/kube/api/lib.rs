@@ -5,6 +5,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod addresses;
 pub mod apply;
 pub mod autoscaling;
 pub mod cron;
@@ -20,6 +21,7 @@ pub mod names;
 pub mod object;
 pub mod openapi;
 pub mod patch;
+pub mod pattern;
 pub mod placement;
 pub mod pod_resources;
 pub mod protobuf;

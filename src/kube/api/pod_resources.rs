@@ -2,7 +2,7 @@
 //!
 //! Reference: `component-helpers/resource/helpers.go` of Kubernetes 1.37.
 
-use crate::object::{entries, list, map, text};
+use crate::object::{condition, entries, list, map, text};
 use crate::quantity::Quantity;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -13,16 +13,68 @@ pub type Amounts = BTreeMap<String, Quantity>;
 /// The requests of a Pod, its overhead included.
 #[must_use]
 pub fn requests(pod: &Value) -> Amounts {
-    let mut total = container_total(&pod["spec"], "requests");
-    pod_total(&mut total, pod, "requests");
-    add(&mut total, &read(pod, "spec.overhead"));
-    total
+    pod_requests(pod, container_total(&pod["spec"], "requests"))
 }
 
 /// A Pod's limits. Its overhead is only added to resources that have a limit.
 #[must_use]
 pub fn limits(pod: &Value) -> Amounts {
-    let mut total = container_total(&pod["spec"], "limits");
+    pod_limits(pod, container_total(&pod["spec"], "limits"))
+}
+
+/// Like [`requests`], but during a resize, the most of what the Pod asks for, was granted and runs
+/// with. `defaults` stand in for the requests that a container lacks.
+#[must_use]
+pub fn requests_in_use(pod: &Value, defaults: &Amounts) -> Amounts {
+    pod_requests(pod, total_in_use(pod, "requests", defaults))
+}
+
+/// Like [`limits`], but during a resize, the larger of the old and the new ones.
+#[must_use]
+pub fn limits_in_use(pod: &Value) -> Amounts {
+    pod_limits(pod, total_in_use(pod, "limits", &Amounts::new()))
+}
+
+fn total_in_use(pod: &Value, kind: &str, defaults: &Amounts) -> Amounts {
+    let is_infeasible =
+        condition(pod, "PodResizePending").is_some_and(|pending| pending["reason"] == "Infeasible");
+    let statuses =
+        ["status.containerStatuses", "status.initContainerStatuses"].map(|path| list(pod, path));
+    let path = format!("resources.{kind}");
+    // Each container counts with the first of these fields that its status has, or else its spec.
+    let total_from = |fields: &[&str]| {
+        total_by(&pod["spec"], &|container| {
+            let mut statuses = statuses.into_iter().flatten();
+            let status = statuses.find(|status| status["name"] == container["name"]);
+            let known = |field: &&&str| status.is_some_and(|status| map(status, field).is_some());
+            let mut amounts = defaults.clone();
+            match status.zip(fields.iter().find(known)) {
+                Some((status, field)) => amounts.extend(read(status, field)),
+                None if is_infeasible => {}
+                None => amounts.extend(read(container, &path)),
+            }
+            amounts
+        })
+    };
+    let mut total = total_from(&[]);
+    if statuses.iter().any(|statuses| !statuses.is_empty()) {
+        if kind == "requests" {
+            max_each(&mut total, total_from(&["allocatedResources"]));
+            max_each(&mut total, total_from(&[&path, "allocatedResources"]));
+        } else {
+            max_each(&mut total, total_from(&[&path]));
+        }
+    }
+    total
+}
+
+fn pod_requests(pod: &Value, mut total: Amounts) -> Amounts {
+    pod_total(&mut total, pod, "requests");
+    add(&mut total, &read(pod, "spec.overhead"));
+    total
+}
+
+fn pod_limits(pod: &Value, mut total: Amounts) -> Amounts {
     pod_total(&mut total, pod, "limits");
     let mut overhead = read(pod, "spec.overhead");
     overhead.retain(|name, _| total.get(name).is_some_and(|limit| *limit > Quantity::ZERO));
@@ -54,7 +106,11 @@ pub fn read(object: &Value, path: &str) -> Amounts {
 /// The larger of the containers' sum and the peak of any init container plus the sidecars started
 /// before it.
 pub(crate) fn container_total(spec: &Value, kind: &str) -> Amounts {
-    let of = |container: &Value| read(container, &format!("resources.{kind}"));
+    let path = format!("resources.{kind}");
+    total_by(spec, &|container| read(container, &path))
+}
+
+fn total_by(spec: &Value, of: &dyn Fn(&Value) -> Amounts) -> Amounts {
     let mut total = Amounts::new();
     for container in list(spec, "containers") {
         add(&mut total, &of(container));
@@ -157,6 +213,33 @@ mod tests {
             assert_eq!(requests(&pod)["cpu"].to_string(), asked, "{pod}");
             assert_eq!(requests(&pod)["memory"].to_string(), "1Mi");
             assert!(!limits(&pod).contains_key("memory"));
+        }
+    }
+
+    #[test]
+    fn a_resize_holds_the_most_until_it_is_done() {
+        // Of two containers: what they ask for, were granted and run with.
+        for (cpus, reason, expected) in [
+            ([[1, 1, 1], [1, 1, 1]], "", ["2", "2"]),
+            ([[3, 1, 1], [1, 1, 1]], "Deferred", ["4", "4"]),
+            ([[3, 1, 1], [1, 1, 1]], "Infeasible", ["2", "2"]),
+            ([[1, 3, 1], [1, 1, 1]], "", ["4", "2"]),
+            ([[1, 1, 3], [1, 1, 1]], "", ["4", "4"]),
+            ([[1, 3, 3], [3, 1, 1]], "Deferred", ["4", "4"]),
+        ] {
+            let both = |cpu: i32| json!({"requests": {"cpu": cpu}, "limits": {"cpu": cpu}});
+            let containers = [0, 1].map(|at| json!({"name": at, "resources": both(cpus[at][0])}));
+            let statuses = [0, 1].map(|at| {
+                json!({"name": at, "allocatedResources": {"cpu": cpus[at][1]}, "resources": both(cpus[at][2])})
+            });
+            let pod = json!({"spec": {"containers": containers}, "status": {"containerStatuses": statuses,
+                "conditions": [{"type": "PodResizePending", "reason": reason}]}});
+            let found = [requests_in_use(&pod, &Amounts::new()), limits_in_use(&pod)];
+            assert_eq!(
+                found.map(|amounts| amounts["cpu"].to_string()),
+                expected,
+                "{pod}"
+            );
         }
     }
 }

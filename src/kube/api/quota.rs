@@ -72,12 +72,12 @@ pub fn usage(kind: &Resource, object: &Value, now: i64) -> Amounts {
     }
     usage.insert(kind.qualified(), one);
     if kind.is(&PODS) {
-        for (name, amount) in pod_resources::requests(object) {
+        for (name, amount) in pod_resources::requests_in_use(object, &Amounts::new()) {
             usage.insert(format!("requests.{name}"), amount);
             usage.entry(name).or_insert(amount);
         }
         usage.extend(
-            pod_resources::limits(object)
+            pod_resources::limits_in_use(object)
                 .into_iter()
                 .map(|(name, amount)| (format!("limits.{name}"), amount)),
         );

@@ -17,12 +17,6 @@ fn path(resource: &Resource, namespace: &str, name: &str, sub: &str) -> String {
 }
 
 impl Client {
-    /// Asks the server which kinds it serves. Fails unless every group answers.
-    pub async fn discover(&self) -> Result<Registry> {
-        let (registry, mut failures) = self.discover_available().await?;
-        failures.pop().map_or(Ok(registry), |(_, error)| Err(error))
-    }
-
     /// The kinds of the APIs that answer, and the `GROUP/VERSION` and error of each other one.
     pub async fn discover_available(&self) -> Result<(Registry, Vec<(String, crate::Error)>)> {
         let (mut registry, mut failures) = (Registry::default(), Vec::new());

@@ -71,9 +71,7 @@ fn is_needed(range: &Value, ranges: &[Arc<Value>], addresses: &[Value]) -> bool 
     };
     addresses
         .iter()
-        .filter(|one| {
-            object::label(one, "ipaddress.kubernetes.io/managed-by") == "ipallocator.k8s.io"
-        })
+        .filter(|one| kube_api::addresses::is_allocated(one))
         .flat_map(|one| object::name(one).parse())
         .filter(|address| contains(range, *address))
         .any(|address| {

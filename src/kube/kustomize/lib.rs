@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 mod accumulate;
+mod budget;
 mod fields;
 mod generate;
 mod id;

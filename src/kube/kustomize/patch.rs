@@ -4,6 +4,7 @@ use go::quote;
 use kube_api::object::{copy, flag, set_default, strings, text};
 use serde_json::{Value, json};
 
+use crate::budget::change_each;
 use crate::loader::Loader;
 use crate::resource::{self, Resource, check_unique};
 use crate::select::Selector;
@@ -122,15 +123,11 @@ impl Patch {
             ));
         }
         let selector = Selector::parse(&self.target)?;
-        for resource in resources
-            .iter_mut()
-            .filter(|resource| selector.targets(resource))
-        {
-            match self.objects.first() {
-                Some(patch) => self.merge(resource, patch, true)?,
-                None => self.operate(resource)?,
-            }
-        }
+        change_each(resources, &mut |resource| match self.objects.first() {
+            _ if !selector.targets(resource) => Ok(()),
+            Some(patch) => self.merge(resource, patch, true),
+            None => self.operate(resource),
+        })?;
         resources.retain(|resource| !resource.object.is_null());
         if self.objects.is_empty() {
             Ok(())

@@ -5,12 +5,13 @@ use kube_api::object::{flag, int, list, strings, text};
 use serde_json::{Value, json};
 
 use crate::Result;
+use crate::budget::Budget;
 use crate::fields::Change;
 use crate::id::{Id, or};
 use crate::loader::Loader;
 use crate::resource::Resource;
 use crate::select::{Selector, regex};
-use crate::yaml::{self, check_size, is_scalar, scalar_text, unquoted, wrong_kind};
+use crate::yaml::{self, check_size, is_scalar, scalar_text, size, unquoted, wrong_kind};
 
 const DEFAULT_PATH: &str = "metadata.name";
 const NEEDS_SCALAR: &str = "delimiter option can only be used with scalar nodes";
@@ -41,7 +42,7 @@ pub fn load(entries: &[Value], loader: &Loader<'_>) -> Result<Vec<Value>> {
 }
 
 /// Runs one entry.
-pub fn run(resources: &mut [Resource], entry: &Value) -> Result {
+pub fn run(resources: &mut [Resource], entry: &Value, budget: &Budget) -> Result {
     let value = match (
         &entry["source"],
         &entry["sourceValue"],
@@ -58,27 +59,35 @@ pub fn run(resources: &mut [Resource], entry: &Value) -> Result {
         if target["select"].is_null() {
             return Err("target must specify resources to select".into());
         }
-        let select = Selector::parse(&target["select"])?;
-        let reject = list(target, "reject")
-            .iter()
-            .map(Selector::parse)
-            .collect::<Result<Vec<_>>>()?;
+        let chosen = choose(resources, target)?;
         let mut paths = Vec::from_iter(strings(target, "fieldPaths"));
         if paths.is_empty() {
             paths.push(DEFAULT_PATH);
         }
-        for resource in resources.iter_mut() {
-            if select.matches_metadata(resource)
-                && resource.has_id(|id| select.matches_id(id))
-                && !reject.iter().any(|reject| reject.rejects(resource))
-            {
-                for path in &paths {
-                    write(&mut resource.object, path, &value, &target["options"])?;
-                }
+        for at in chosen {
+            for path in &paths {
+                let object = &mut resources[at].object;
+                write(object, path, &value, &target["options"], budget)?;
             }
         }
     }
     Ok(())
+}
+
+/// The positions of a target's resources. Selectors can be large, so only one exists at a time.
+fn choose(resources: &[Resource], target: &Value) -> Result<Vec<usize>> {
+    let mut chosen = Vec::from_iter(0..resources.len());
+    let select = Selector::parse(&target["select"])?;
+    chosen.retain(|at| {
+        let resource = &resources[*at];
+        select.matches_metadata(resource) && resource.has_id(|id| select.matches_id(id))
+    });
+    drop(select);
+    for reject in list(target, "reject") {
+        let reject = Selector::parse(reject)?;
+        chosen.retain(|at| !reject.rejects(&resources[*at]));
+    }
+    Ok(chosen)
 }
 
 fn source_value(resources: &[Resource], source: &Value) -> Result<Value> {
@@ -173,27 +182,43 @@ pub fn look_up<'a>(object: &'a Value, path: &[String]) -> &'a Value {
     path.iter().try_fold(object, step).unwrap_or(&Value::Null)
 }
 
-fn write(object: &mut Value, path: &str, value: &Value, options: &Value) -> Result {
+fn write(
+    object: &mut Value,
+    path: &str,
+    value: &Value,
+    options: &Value,
+    budget: &Budget,
+) -> Result {
     let create = flag(options, "create");
     let verb = if create { "find or create" } else { "find" };
     let missing = format!(
         "unable to {verb} field {} in replacement target",
         quote(path)
     );
-    let mut results = Vec::new();
+    // The first failure, or else success once a field was found.
+    let mut outcome = None;
     let mut change = |field: &mut Value| {
-        results.push(assign(field, value, options));
+        if !matches!(outcome, Some(Err(_))) {
+            let before = size(field);
+            let assigned = assign(field, value, options);
+            outcome =
+                Some(assigned.and_then(|()| budget.spend(size(field).saturating_sub(before))));
+        }
         Ok(())
     };
-    visit(object, &split(path)?, create, &mut change).map_err(|why| format!("{missing}: {why}"))?;
-    if results.is_empty() {
-        return Err(missing);
-    }
-    results.into_iter().collect::<Result>()?;
+    visit(object, &split(path)?, create, budget, &mut change)
+        .map_err(|why| format!("{missing}: {why}"))?;
+    outcome.ok_or(missing)??;
     check_size(object)
 }
 
-fn visit(value: &mut Value, path: &[String], create: bool, change: Change<'_>) -> Result {
+fn visit(
+    value: &mut Value,
+    path: &[String],
+    create: bool,
+    budget: &Budget,
+    change: Change<'_>,
+) -> Result {
     let Some((part, rest)) = path.split_first() else {
         return change(value);
     };
@@ -205,19 +230,21 @@ fn visit(value: &mut Value, path: &[String], create: bool, change: Change<'_>) -
     }
     match value {
         Value::Null => Ok(()),
-        Value::String(content) => visit_embedded(content, path, create, change),
+        Value::String(content) => visit_embedded(content, path, create, budget, change),
         Value::Object(fields) if !is_item => {
-            if create {
-                fields.entry(part).or_insert(Value::Null);
+            if create && !fields.contains_key(part) {
+                budget.spend(part.len() + size(&Value::Null))?;
+                fields.insert(part.clone(), Value::Null);
             }
             fields
                 .get_mut(part)
-                .map_or(Ok(()), |field| visit(field, rest, create, change))
+                .map_or(Ok(()), |field| visit(field, rest, create, budget, change))
         }
         Value::Array(items) if is_item => {
             let mut chosen = Vec::from_iter(0..items.len());
             if let Some(index) = index {
                 if create && index == items.len() {
+                    budget.spend(size(&Value::Null))?;
                     items.push(Value::Null);
                 }
                 if index >= items.len() {
@@ -231,6 +258,7 @@ fn visit(value: &mut Value, path: &[String], create: bool, change: Change<'_>) -
                 let pattern = regex(wanted)?;
                 chosen.retain(|at| pattern.is_match(&item_text(&items[*at], field)));
                 if create && chosen.is_empty() {
+                    budget.spend(part.len() + size(&Value::Null))?;
                     chosen.push(items.len());
                     let wanted = unquoted(wanted);
                     items.push(if field.is_empty() {
@@ -242,7 +270,7 @@ fn visit(value: &mut Value, path: &[String], create: bool, change: Change<'_>) -
             }
             chosen
                 .into_iter()
-                .try_for_each(|at| visit(&mut items[at], rest, create, change))
+                .try_for_each(|at| visit(&mut items[at], rest, create, budget, change))
         }
         other => Err(wrong_kind(&container, other)),
     }
@@ -253,6 +281,7 @@ fn visit_embedded(
     content: &mut String,
     path: &[String],
     create: bool,
+    budget: &Budget,
     change: Change<'_>,
 ) -> Result {
     let mut inner = yaml::documents(content)?
@@ -262,7 +291,7 @@ fn visit_embedded(
     if is_scalar(&inner) {
         return Err(wrong_kind(&json!({}), &inner));
     }
-    visit(&mut inner, path, create, change)?;
+    visit(&mut inner, path, create, budget, change)?;
     let written = match content.trim_start().starts_with(['{', '[']) {
         true if content.contains('\n') && content.contains("  ") => {
             go::json::indented(&inner, "  ")
@@ -270,6 +299,8 @@ fn visit_embedded(
         true => go::json::compact(&inner),
         false => go::yaml::to_string(&inner),
     };
+    // Aliases and quoting can make it longer.
+    budget.spend(written.len().saturating_sub(content.len()))?;
     *content = written.trim_end().into();
     Ok(())
 }

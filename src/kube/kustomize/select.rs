@@ -11,7 +11,8 @@ use crate::resource::Resource;
 
 /// Compiles a regular expression.
 pub fn regex(pattern: &str) -> Result<Regex> {
-    Regex::new(pattern).map_err(|why| format!("error parsing regexp: {why}: `{pattern}`"))
+    kube_api::pattern::compile(pattern)
+        .map_err(|why| format!("error parsing regexp: {why}: `{pattern}`"))
 }
 
 /// Patterns for the parts of an identity, and selectors for labels and annotations.

@@ -138,3 +138,33 @@ fn a_patch_cannot_grow_an_object_without_end() {
     ));
     assert!(answer.contains("too deeply nested"), "{answer}");
 }
+
+#[test]
+fn small_inputs_cannot_exhaust_the_memory() {
+    let (text, groups) = ("x".repeat(100_000), "(a?)".repeat(20_000));
+    let list = format!(
+        "\n-- top/a.yaml\n{{apiVersion: v1, kind: A, metadata: {{name: a}}, all: [{}]}}",
+        ["a"; 1000].join(", ")
+    );
+    let replacement = |path: &str, value: &str| {
+        format!(
+            "resources: [a.yaml]\nreplacements: [{{sourceValue: {value}, targets: [{{select: {{kind: A}}, fieldPaths: ['{path}']}}]}}]{list}"
+        )
+    };
+    let maps = Vec::from_iter((0..100).map(|at| format!("{{name: a{at}}}"))).join(", ");
+    for (case, expected) in [
+        (replacement("all.*", &text), "too large"),
+        (replacement(&format!("all.[={groups}]"), "b"), "size limit"),
+        (format!("images: [{{name: '{groups}'}}]"), "size limit"),
+        (
+            format!(
+                "configMapGenerator: [{maps}]\ncommonAnnotations: {{a: {}}}",
+                text.repeat(7)
+            ),
+            "too large",
+        ),
+    ] {
+        let answer = answer(&case);
+        assert!(answer.contains(expected), "{case:.100}: {answer:.300}");
+    }
+}

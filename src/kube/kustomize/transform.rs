@@ -4,12 +4,13 @@ use kube_api::object::{flag, int, list, text};
 use regex_lite::Regex;
 use serde_json::{Map, Value, json};
 
+use crate::budget::{Budget, change_each};
 use crate::fields::{self, Config, FieldSpec, Purpose};
 use crate::id::{Gvk, or};
 use crate::loader::Loader;
 use crate::patch::Patch;
 use crate::resource::{Resource, check_unique};
-use crate::yaml::{is_scalar, scalar_text, wrong_kind};
+use crate::yaml::{is_scalar, scalar_text, size, wrong_kind};
 use crate::{Result, kustomization, replace, select};
 
 /// A configured step.
@@ -211,24 +212,27 @@ impl Transformer {
             Transformer::Patch(patch) => patch.run(resources),
             Transformer::Namespace(step) if step.name.is_empty() => Ok(()),
             Transformer::Namespace(step) => {
-                resources
-                    .iter_mut()
-                    .try_for_each(|resource| step.run(resource))?;
+                change_each(resources, &mut |resource| step.run(resource))?;
                 check_unique(resources)
                     .map_err(|why| format!("namespace transformation produces ID conflict: {why}"))
             }
-            Transformer::Rename(affixes, specs) => resources
-                .iter_mut()
-                .try_for_each(|resource| rename(resource, affixes, specs)),
-            Transformer::Entries(Value::Object(pairs), specs) if !pairs.is_empty() => resources
-                .iter_mut()
-                .try_for_each(|resource| add_entries(resource, pairs, specs)),
+            Transformer::Rename(affixes, specs) => {
+                change_each(resources, &mut |resource| rename(resource, affixes, specs))
+            }
+            Transformer::Entries(Value::Object(pairs), specs) if !pairs.is_empty() => {
+                change_each(resources, &mut |resource| {
+                    add_entries(resource, pairs, specs)
+                })
+            }
             Transformer::Entries(..) => Ok(()),
             Transformer::Replicas(entry, specs) => set_replicas(resources, entry, specs),
             Transformer::Image(entry, specs) => set_images(resources, entry, specs),
-            Transformer::Replacements(entries) => entries
-                .iter()
-                .try_for_each(|entry| replace::run(resources, entry)),
+            Transformer::Replacements(entries) => {
+                let budget = Budget::after(resources);
+                entries
+                    .iter()
+                    .try_for_each(|entry| replace::run(resources, entry, &budget))
+            }
         }
     }
 }
@@ -356,7 +360,12 @@ fn set_images(resources: &mut [Resource], entry: &Value, specs: &[FieldSpec]) ->
     let pattern = select::regex(&format!(
         "^{name}(:[a-zA-Z0-9_.{{}}-]*)?(@sha256:[a-zA-Z0-9_.{{}}-]*)?$"
     ))?;
-    let mut change = |field: &mut Value| set_image(field, &pattern, entry);
+    let budget = Budget::after(resources);
+    let mut change = |field: &mut Value| {
+        let before = size(field);
+        set_image(field, &pattern, entry)?;
+        budget.spend(size(field).saturating_sub(before))
+    };
     for resource in resources {
         if resource.object["kind"] != "CustomResourceDefinition" {
             each_container_image(&mut resource.object, &mut change)?;

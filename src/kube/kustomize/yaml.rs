@@ -87,17 +87,19 @@ pub fn node_kind(value: &Value) -> &'static str {
     }
 }
 
+/// Roughly the memory that a value needs, in bytes.
+pub fn size(value: &Value) -> usize {
+    16 + match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(size).sum(),
+        Value::Object(map) => map.iter().map(|(key, part)| key.len() + size(part)).sum(),
+        _ => 0,
+    }
+}
+
 /// Stops objects that patches or replacements copy into themselves.
 pub fn check_size(object: &Value) -> Result {
     const MAX_BYTES: usize = 16 << 20;
-    fn size(value: &Value) -> usize {
-        16 + match value {
-            Value::String(text) => text.len(),
-            Value::Array(items) => items.iter().map(size).sum(),
-            Value::Object(map) => map.iter().map(|(key, part)| key.len() + size(part)).sum(),
-            _ => 0,
-        }
-    }
     match go::json::depth(object) > go::json::MAX_DEPTH || size(object) > MAX_BYTES {
         true => Err("an object has become too large or too deeply nested".into()),
         false => Ok(()),

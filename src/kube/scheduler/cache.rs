@@ -44,7 +44,7 @@ impl PodInfo {
             namespace: namespace.to_owned(),
             priority: int(&json, "spec.priority").unwrap_or(0),
             is_deleting,
-            requests: Amounts::new(pod_resources::requests(&json)),
+            requests: Amounts::new(pod_resources::requests_in_use(&json, &BTreeMap::new())),
             scored_requests: Amounts::for_scoring(&json),
             terms: Terms::new(&json),
             group: format!("{namespace} {is_deleting} {labels} {near} {far}"),

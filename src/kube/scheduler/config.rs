@@ -81,6 +81,9 @@ impl Config {
         if let Some(duplicate) = duplicates.first() {
             return Err(format!("strict decoding error: {duplicate}"));
         }
+        for warning in kube_api::ignored::setting_warnings("kube-scheduler", &file) {
+            go::klog::warning(&warning);
+        }
         match (text(&file, "apiVersion"), text(&file, "kind")) {
             (API_VERSION, KIND) => Self::read(&Field::root(&file)),
             (_, "") => Err("Object 'Kind' is missing".to_owned()),
@@ -102,7 +105,7 @@ impl Config {
             first,
             longest,
             extenders,
-            tuning @ ..,
+            ..,
         ] = file.fields([
             "apiVersion",
             "kind",
@@ -118,7 +121,6 @@ impl Config {
             "enableContentionProfiling",
             "delayCacheUntilActive",
         ])?;
-        tuning.iter().for_each(Field::warn_if_set);
         if !extenders.items()?.is_empty() {
             return Err(extenders.not_supported("kubedrill does not call extenders"));
         }
@@ -129,8 +131,7 @@ impl Config {
             "contentType",
             "acceptContentTypes",
         ];
-        let [kubeconfig, tuning @ ..] = connection.fields(names)?;
-        tuning.iter().for_each(Field::warn_if_set);
+        let [kubeconfig, ..] = connection.fields(names)?;
         let (elects_leader, lease_name) = read_election(&election)?;
         let first = first.number(1, 1..=MAX_BACKOFF_S)?;
         let longest = longest.number(10, first..=MAX_BACKOFF_S)?;
@@ -162,7 +163,7 @@ fn read_profiles(list: &Field<'_>, percent: i64) -> Result<Vec<Profile>> {
 
 /// Whether a leader is elected, and the name of its Lease.
 fn read_election(election: &Field<'_>) -> Result<(bool, String)> {
-    let [elect, name, namespace, lock, tuning @ ..] = election.fields([
+    let [elect, name, namespace, lock, ..] = election.fields([
         "leaderElect",
         "resourceName",
         "resourceNamespace",
@@ -175,7 +176,6 @@ fn read_election(election: &Field<'_>) -> Result<(bool, String)> {
     if elect {
         namespace.one_of(&["", "kube-system"])?;
         lock.one_of(&["", "leases"])?;
-        tuning.iter().for_each(Field::warn_if_set);
     }
     let name = Some(name.text()?).filter(|name| !name.is_empty());
     Ok((elect, name.unwrap_or("kube-scheduler").to_owned()))

@@ -187,3 +187,28 @@ fn mistakes_in_the_configuration_are_named() {
         assert!(error.contains(expected), "{fields}: {error}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_shrinking_pod_holds_its_room_until_the_kubelet_has_resized_it() {
+    let api = FakeApi::default();
+    api.create(&NODES, "p", NODE);
+    pod(&api, "a", 0, "cpu: '1'");
+    api.patch(&PODS, "a", "spec: {nodeName: p}");
+    let allocate = |cpu: &str| {
+        let status = format!("{{allocatedResources: {{cpu: '{cpu}'}}}}");
+        api.patch(
+            &PODS,
+            "a",
+            &format!("status: {{containerStatuses: [{status}]}}"),
+        );
+    };
+    allocate("3");
+    pod(&api, "b", 0, "cpu: '2'");
+    start(&api, "");
+    api.run_until(30.0).await;
+    assert_eq!(placement(&api), "a=p b=");
+
+    allocate("1");
+    api.run_until(45.0).await;
+    assert_eq!(placement(&api), "a=p b=p");
+}

@@ -154,7 +154,8 @@ impl Args {
     /// The regular expression in a flag. Without the flag, everything matches.
     pub fn pattern(&self, name: &str) -> Result<Regex, String> {
         let text = self.text(name);
-        Regex::new(text).map_err(|error| format!("invalid regular expression {text:?}: {error}"))
+        kube_api::pattern::compile(text)
+            .map_err(|error| format!("invalid regular expression {text:?}: {error}"))
     }
 
     /// How many of the newest items `--last` or `--latest` ask for; `None` means all.

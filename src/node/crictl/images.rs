@@ -56,7 +56,7 @@ fn select(cx: &Cx) -> Result<Vec<Image>> {
                 images.retain(|image| image.repo_tags.is_empty().to_string() == wanted)
             }
             Some(("reference", pattern)) => {
-                let pattern = regex_lite::Regex::new(pattern)
+                let pattern = kube_api::pattern::compile(pattern)
                     .map_err(|error| format!("filter images: {error}"))?;
                 images.retain(|image| pattern.is_match(repository_and_digest(image).0));
             }

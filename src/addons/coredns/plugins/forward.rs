@@ -147,7 +147,13 @@ impl Route {
                 limit @ 1.. => self.max_concurrent = MAX_CONCURRENT.min(limit as usize),
                 limit => return Err(format!("max_concurrent can't be negative: {limit}")),
             },
-            ["expire", text] | ["health_check", text, ..] => _ = duration(text)?,
+            [name @ "expire", text] | [name @ "health_check", text, ..] => {
+                duration(text)?;
+                let setting = serde_json::json!({"forward": {name: text}});
+                for warning in kube_api::ignored::setting_warnings("coredns", &setting) {
+                    println!("[WARNING] plugin/forward: {warning}");
+                }
+            }
             _ => return Err(option.option_error(OPTIONS, REFUSED_OPTIONS)),
         }
         Ok(())

@@ -27,8 +27,8 @@ struct Edit(Pattern, String);
 
 impl Edit {
     fn regex(from: &str, to: &str) -> Result<Self> {
-        let regex =
-            Regex::new(from).map_err(|_| format!("invalid regex matching pattern: {from}"))?;
+        let regex = kube_api::pattern::compile(from)
+            .map_err(|_| format!("invalid regex matching pattern: {from}"))?;
         if (0..=100)
             .filter(|group| to.contains(&format!("{{{group}}}")))
             .count()

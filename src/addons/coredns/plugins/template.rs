@@ -75,7 +75,8 @@ impl Rule {
                             "could not parse regex: {text}, error parsing regexp: {error}"
                         ))
                     };
-                    self.patterns.push(Regex::new(text).map_err(invalid)?);
+                    let pattern = kube_api::pattern::compile(text);
+                    self.patterns.push(pattern.map_err(invalid)?);
                 }
             }
             [section @ ("answer" | "authority" | "additional"), _, ..] => {

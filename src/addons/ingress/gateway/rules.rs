@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use http::{HeaderName, HeaderValue, StatusCode};
 use kube_api::object::{at, int, list, strings, text};
-use regex_lite::Regex;
 use serde_json::Value;
 
 use super::conditions::{Checked, refuse};
@@ -129,7 +128,7 @@ fn timeout(rule: &Value) -> Option<Duration> {
 }
 
 fn regex(value: &str) -> Result<Pattern> {
-    Regex::new(value)
+    kube_api::pattern::compile(value)
         .map(Pattern::Regex)
         .map_err(|error| format!("invalid regular expression {value:?}: {error}"))
 }

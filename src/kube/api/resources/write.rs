@@ -134,9 +134,11 @@ impl Resource {
         }
         let found = check(object, old, &self.validation.warnings);
         let mut warnings: Vec<String> = found.into_iter().map(|one| one.message).collect();
-        if self.is_builtin() {
-            warnings.extend(crate::ignored::object_warnings(&self.kind, object, old));
-        }
+        let kind = match self.is_builtin() {
+            true => self.kind.to_string(),
+            false => format!("{}.{}", self.kind, self.group),
+        };
+        warnings.extend(crate::ignored::object_warnings(&kind, object, old));
         warnings
     }
 }

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ipnet::Ipv4Net;
+use kube_api::addresses::{cluster_ip, for_service, is_allocated};
 use kube_api::object::{self, strings, text};
 use kube_api::resources::{IP_ADDRESSES, SERVICE_CIDRS, SERVICES};
-use serde_json::{Value, json};
+use serde_json::Value;
+use tokio::time::timeout;
 
 use super::{RENEW_INTERVAL, ensure, with_server_fields};
 use crate::app::App;
+use crate::cache::Event;
 use crate::status::Failure;
-
-const MANAGED_BY: &str = "ipaddress.kubernetes.io/managed-by";
-const ALLOCATOR: &str = "ipallocator.k8s.io";
 
 /// The networks that new Services get their addresses from.
 pub async fn networks(app: &App) -> Vec<Ipv4Net> {
@@ -38,29 +38,76 @@ pub async fn networks(app: &App) -> Vec<Ipv4Net> {
 /// The addresses that others have claimed with an IPAddress.
 pub async fn reserved(app: &App) -> Vec<String> {
     let all = app.caches.list(&IP_ADDRESSES, "").await.unwrap_or_default();
-    let foreign = all.iter().filter(|one| !is_ours(one));
+    let foreign = all.iter().filter(|one| !is_allocated(one));
     foreign.map(|one| object::name(one).to_owned()).collect()
 }
 
-fn is_ours(address: &Value) -> bool {
-    object::label(address, MANAGED_BY) == ALLOCATOR
-}
-
-/// Keeps the IPAddress objects in step with the Services, forever.
+/// Keeps the IPAddress objects in step with the Services, forever. It follows each change, and now
+/// and then compares them all.
 pub async fn maintain(app: Arc<App>) {
     let services = app.caches.synced(&SERVICES).await;
     let mut progress = services.subscribe();
     loop {
-        let revision = services.revision();
-        if reconcile(&app).await.is_err() {
+        let mut revision = services.revision();
+        let follow = async {
+            while let Ok((events, reached)) = services.events_after(revision) {
+                for (ip, service) in events.iter().flat_map(affected) {
+                    sync(&app, ip, service).await?;
+                }
+                revision = reached;
+                if progress.changed().await.is_err() {
+                    break;
+                }
+            }
+            Ok(())
+        };
+        let outcome = match reconcile(&app).await {
+            Ok(()) => timeout(RENEW_INTERVAL * 6, follow).await.unwrap_or(Ok(())),
+            failed => failed,
+        };
+        if outcome.is_err() {
             tokio::time::sleep(Duration::from_secs(1)).await;
-            continue;
         }
-        let is_unchanged =
-            || matches!(services.events_after(revision), Ok((events, _)) if events.is_empty());
-        let change = async { while is_unchanged() && progress.changed().await.is_ok() {} };
-        let _ = tokio::time::timeout(RENEW_INTERVAL * 6, change).await;
     }
+}
+
+/// The addresses that a Service has given up or taken.
+fn affected(event: &Event) -> Vec<(&str, &Value)> {
+    let [before, after] = [&event.before, &event.after].map(|service| {
+        let service = service.as_deref()?;
+        Some((cluster_ip(service)?, service))
+    });
+    match before.map(|(ip, _)| ip) == after.map(|(ip, _)| ip) {
+        true => Vec::new(),
+        false => before.into_iter().chain(after).collect(),
+    }
+}
+
+/// Updates the object for one address, which `service` has or had. Another server may be further
+/// ahead, so this goes by what etcd has now.
+async fn sync(app: &App, ip: &str, service: &Value) -> Result<(), Failure> {
+    if let Some((address, revision)) = app.read(&IP_ADDRESSES, "", ip).await? {
+        if !is_allocated(&address) || has_ip(app, &address["spec"]["parentRef"], ip).await? {
+            return Ok(());
+        }
+        app.etcd.delete(&IP_ADDRESSES.key("", ip), revision).await?;
+    }
+    if has_ip(app, &service["metadata"], ip).await? {
+        create(app, ip, service).await?;
+    }
+    Ok(())
+}
+
+/// Whether the Service with the `namespace` and `name` in `reference` has this cluster IP.
+async fn has_ip(app: &App, reference: &Value, ip: &str) -> Result<bool, Failure> {
+    let (namespace, name) = (text(reference, "namespace"), text(reference, "name"));
+    let service = app.read(&SERVICES, namespace, name).await?;
+    Ok(service.is_some_and(|(service, _)| cluster_ip(&service) == Some(ip)))
+}
+
+async fn create(app: &App, ip: &str, service: &Value) -> Result<(), Failure> {
+    let address = with_server_fields(&IP_ADDRESSES, for_service(ip, service));
+    Ok(ensure(app, &IP_ADDRESSES, &address, |_, _| None).await?)
 }
 
 async fn reconcile(app: &App) -> Result<(), Failure> {
@@ -71,18 +118,16 @@ async fn reconcile(app: &App) -> Result<(), Failure> {
     let services = app.synced_cache(&SERVICES).await?.list(&prefix).items;
     let mut missing = BTreeMap::new();
     for service in &services {
-        let parent = json!({"resource": "services", "namespace": object::namespace(service), "name": object::name(service)});
-        missing.insert(text(service, "spec.clusterIP"), parent);
+        missing.extend(cluster_ip(service).map(|ip| (ip, service)));
     }
-    missing.retain(|address, _| !matches!(*address, "" | "None"));
     for address in &existing {
         let name = object::name(address);
-        let is_owner = |parent: &Value| {
+        let is_owner = |service: &&Arc<Value>| {
             ["namespace", "name"]
                 .iter()
-                .all(|key| parent[key] == address["spec"]["parentRef"][key])
+                .all(|key| service["metadata"][key] == address["spec"]["parentRef"][key])
         };
-        if !is_ours(address) || missing.get(name).is_some_and(is_owner) {
+        if !is_allocated(address) || missing.get(name).is_some_and(is_owner) {
             missing.remove(name);
         } else if let Ok(revision) = text(address, "metadata.resourceVersion").parse() {
             app.etcd
@@ -90,12 +135,8 @@ async fn reconcile(app: &App) -> Result<(), Failure> {
                 .await?;
         }
     }
-    for (name, parent) in missing {
-        let labels = json!({"ipaddress.kubernetes.io/ip-family": "IPv4", MANAGED_BY: ALLOCATOR});
-        let address =
-            json!({"metadata": {"name": name, "labels": labels}, "spec": {"parentRef": parent}});
-        let address = with_server_fields(&IP_ADDRESSES, address);
-        ensure(app, &IP_ADDRESSES, &address, |_, _| None).await?;
+    for (ip, service) in missing {
+        create(app, ip, service).await?;
     }
     Ok(())
 }

@@ -96,7 +96,8 @@ fn filters(cx: &Cx) -> Outcome<Vec<Vec<Regex>>> {
         return Ok(Vec::new());
     }
     let compile = |pattern| {
-        Regex::new(pattern).map_err(|e| Error::Message(format!("Error compiling re: {e}")))
+        kube_api::pattern::compile(pattern)
+            .map_err(|e| Error::Message(format!("Error compiling re: {e}")))
     };
     FILTERS
         .iter()

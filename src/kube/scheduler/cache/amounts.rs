@@ -1,8 +1,8 @@
 //! What Pods request and nodes offer.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use kube_api::object::{self, list};
 use kube_api::pod_resources;
 use serde_json::{Value, json};
 
@@ -24,19 +24,10 @@ impl Amounts {
 
     /// A Pod's requests with a default for each missing one, so that such Pods spread too.
     pub fn for_scoring(pod: &Value) -> Self {
-        let spec = &pod["spec"];
-        let mut copy = json!({"resources": spec["resources"], "overhead": spec["overhead"]});
-        for group in ["containers", "initContainers"] {
-            let containers = list(spec, group).iter().map(|container| {
-                let mut requests = container["resources"]["requests"].clone();
-                object::set_default(&mut requests, "cpu", json!("100m"));
-                object::set_default(&mut requests, "memory", json!("200Mi"));
-                let policy = &container["restartPolicy"];
-                json!({"restartPolicy": policy, "resources": {"requests": requests}})
-            });
-            copy[group] = containers.collect();
-        }
-        Self::new(pod_resources::requests(&json!({"spec": copy})))
+        static DEFAULTS: LazyLock<pod_resources::Amounts> = LazyLock::new(|| {
+            pod_resources::read(&json!({"all": {"cpu": "100m", "memory": "200Mi"}}), "all")
+        });
+        Self::new(pod_resources::requests_in_use(pod, &DEFAULTS))
     }
 
     pub fn get(&self, name: &str) -> i128 {

@@ -118,11 +118,4 @@ impl<'a> Field<'a> {
     pub fn not_supported(&self, why: impl Display) -> String {
         format!("{} is not supported: {why}", self.path)
     }
-
-    /// Warns about a setting that only tunes the real scheduler.
-    pub fn warn_if_set(&self) {
-        if self.is_set() {
-            go::klog::warning(&format!("{} has no effect in kubedrill", self.path));
-        }
-    }
 }

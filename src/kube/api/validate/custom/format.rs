@@ -2,9 +2,8 @@
 
 use core::net::{Ipv4Addr, Ipv6Addr};
 
-use regex_lite::Regex;
-
 use crate::names::{dns_label, dns_subdomain};
+use crate::pattern::compile;
 use crate::time;
 
 /// Whether `text` has a format; `None` if the format is unknown.
@@ -47,16 +46,28 @@ pub(super) fn conforms(format: &str, text: &str) -> Option<bool> {
 
 /// Whether `text` contains a match. An invalid pattern matches nothing.
 pub(super) fn matches(pattern: &str, text: &str) -> bool {
-    Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(text))
+    compile(pattern).is_ok_and(|pattern| pattern.is_match(text))
 }
 
 /// Why a pattern can't be used, if it can't.
 pub(super) fn pattern_error(pattern: &str) -> Option<String> {
-    let error = Regex::new(pattern).err()?.to_string();
+    let error = compile(pattern).err()?;
     let why = if error.contains("open group") {
         "missing closing )"
     } else {
         &error
     };
     Some(format!("error parsing regexp: {why}: `{pattern}`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_with_thousands_of_groups_is_refused_and_never_run() {
+        let pattern = "(a?)".repeat(20_000);
+        assert!(pattern_error(&pattern).unwrap().contains("size limit"));
+        assert!(!matches(&pattern, "a"));
+    }
 }

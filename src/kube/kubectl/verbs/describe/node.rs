@@ -164,7 +164,8 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
     );
     let (mut requests, mut limits) = (Amounts::new(), Amounts::new());
     for pod in pods {
-        let (asks, may) = (pod_resources::requests(pod), pod_resources::limits(pod));
+        let asks = pod_resources::requests_in_use(pod, &Amounts::new());
+        let may = pod_resources::limits_in_use(pod);
         page.line(format_args!(
             "  {}\t{}\t\t{}\t{}\t{}\t{}\t{}",
             namespace(pod),

@@ -3,7 +3,6 @@
 use kube_api::jsonpath::{JsonPath, JsonPathError, expand_relaxed, to_text};
 use kube_api::quantity::Quantity;
 use lab_format::Table;
-use regex_lite::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -199,7 +198,7 @@ impl Condition {
         if table.has("one_of") && self.one_of.is_empty() {
             error("one_of", "`one_of` is empty", "expected the allowed values");
         }
-        if let Some(Err(reason)) = self.matches.as_deref().map(Regex::new) {
+        if let Some(Err(reason)) = self.matches.as_deref().map(kube_api::pattern::compile) {
             let message = format!("`matches` is not a valid regular expression: {reason}");
             error(
                 "matches",
@@ -259,7 +258,8 @@ impl Condition {
 
     fn accepts(&self, found: &Selection) -> bool {
         if let Some(pattern) = &self.matches {
-            return Regex::new(pattern).is_ok_and(|regex| regex.is_match(&found.items.join(" ")));
+            let regex = kube_api::pattern::compile(pattern);
+            return regex.is_ok_and(|regex| regex.is_match(&found.items.join(" ")));
         }
         if let Some(values) = &self.values {
             return found.has_exactly(values);
