@@ -85,6 +85,13 @@ pub enum Error {
          `kubedrill tools fetch {tool}`"
     )]
     NoLabTool { lab: String, tool: &'static str },
+    /// The same in an exam that must be the one that is graded.
+    #[error(
+        "the lab {lab} requires {tool}, and an assignment is graded with all its labs: put the \
+         program in your PATH, or download it with `kubedrill tools fetch {tool}`. To practise \
+         without that lab, leave out --assignment"
+    )]
+    NoAssignmentTool { lab: String, tool: &'static str },
     #[error("could not {what} {}: {source}", path.display())]
     Io {
         what: &'static str,
@@ -123,6 +130,7 @@ impl Error {
             | Self::Host(_)
             | Self::Session(session::Error::Closed { .. })
             | Self::NoLabTool { .. }
+            | Self::NoAssignmentTool { .. }
             | Self::NoTools { .. } => status::HOST,
             Self::Grade(_) => status::COULD_NOT_CHECK,
             _ => status::FAILED,

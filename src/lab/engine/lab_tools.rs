@@ -16,7 +16,8 @@ use crate::Error;
 
 /// Replaces the scheme and host of the official releases.
 const MIRROR_VARIABLE: &str = "KUBEDRILL_TOOLS_MIRROR";
-const MAX_CHECKSUM_BYTES: u64 = 4096;
+/// Replaces the pinned checksum, for other architectures and for builds of one's own.
+const CHECKSUM_VARIABLE: &str = "KUBEDRILL_TOOLS_SHA256";
 const MAX_ARCHIVE_BYTES: u64 = 128 << 20;
 const MAX_UNPACKED_BYTES: u64 = 512 << 20;
 
@@ -24,8 +25,10 @@ const MAX_UNPACKED_BYTES: u64 = 512 << 20;
 #[derive(Debug, Clone)]
 pub struct Release {
     pub version: &'static str,
-    /// Of a gzipped tar archive. Its checksum is published at the same URL plus `.sha256`.
+    /// Of a gzipped tar archive.
     pub url: String,
+    /// The archive's, from the release notes; `None` for a rare architecture.
+    sha256: Option<&'static str>,
     /// The program's path in the archive.
     member: String,
 }
@@ -44,6 +47,15 @@ impl Release {
                 Self {
                     version,
                     url: format!("{site}/helm-{version}-{platform}.tar.gz"),
+                    sha256: match mirror::architecture() {
+                        "amd64" => {
+                            Some("97dbeb971be4ac4b27e3839976d9564c0fb35c6f3b1da89dd1e292d236af4096")
+                        }
+                        "arm64" => {
+                            Some("1f8de130dfbd04de64978e7b852a7a547be1404956a366608276d2520b678670")
+                        }
+                        _ => None,
+                    },
                     member: format!("{platform}/helm"),
                 }
             }
@@ -142,17 +154,18 @@ pub fn fetch(tool: Tool) -> Result<PathBuf, Error> {
 }
 
 fn download(release: &Release) -> Result<Vec<u8>, String> {
-    let get = |url: &str, limit| image::download(url, limit).map_err(|error| error.to_string());
-    let published = get(&format!("{}.sha256", release.url), MAX_CHECKSUM_BYTES)?;
-    let published = String::from_utf8_lossy(&published);
-    let published = published.split_whitespace().next().unwrap_or_default();
-    let archive = get(&release.url, MAX_ARCHIVE_BYTES)?;
+    let url = &release.url;
+    let given = env::var(CHECKSUM_VARIABLE)
+        .ok()
+        .filter(|given| !given.is_empty());
+    let expected = given
+        .as_deref()
+        .or(release.sha256)
+        .ok_or_else(|| format!("the SHA-256 of {url} is unknown; set {CHECKSUM_VARIABLE} to it"))?;
+    let archive = image::download(url, MAX_ARCHIVE_BYTES).map_err(|error| error.to_string())?;
     let found = standard::sha256(&archive);
-    if !found.eq_ignore_ascii_case(published) {
-        let url = &release.url;
-        return Err(format!(
-            "{url} has the SHA-256 {found}, not the published {published:?}"
-        ));
+    if !found.eq_ignore_ascii_case(expected) {
+        return Err(format!("{url} has the SHA-256 {found}, not {expected}"));
     }
     Ok(archive)
 }

@@ -83,9 +83,12 @@ pub fn start_cluster(
 
 /// Fills the session's image store from the lab's archives.
 fn load_images(lab: &Lab, session: &Session) -> Result<(), Error> {
+    const MAX_UNPACKED_BYTES: u64 = 2 << 30;
     let store = image::Store::new(session.lab_images_dir());
+    let mut allowance = image::Allowance::new(MAX_UNPACKED_BYTES);
     for image in &lab.images {
-        let loaded = store.load(&lab.dir.join(&image.archive), image.name.as_deref());
+        let path = lab.dir.join(&image.archive);
+        let loaded = store.load_within(&path, image.name.as_deref(), &mut allowance);
         loaded.map_err(|error| Error::Failed(error.to_string()))?;
     }
     Ok(())

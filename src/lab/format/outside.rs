@@ -21,7 +21,7 @@ pub struct Download {
 }
 
 /// An archive of container images that nodes can pull. They take precedence over the user's images and
-/// the built-in ones. All archives together can have 256 MiB.
+/// the built-in ones. All archives together can have 256 MiB, and unpack to 2 GiB.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct ImageArchive {
     /// A file from `docker save`, `podman save` or skopeo, optionally gzipped, relative to the lab's

@@ -4,6 +4,7 @@
 mod items;
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
     path::{Path, PathBuf},
@@ -173,7 +174,7 @@ impl Pack {
     }
 
     /// For each lab that `seed` selects and that is not `is_usable`, a usable one that it doesn't
-    /// select: from the same pool if possible, else from another. Labs without a replacement are left
+    /// select: from the same pool if possible, else from another. If there is none, the lab is to be left
     /// out.
     pub fn replacements(&self, seed: u64, is_usable: &dyn Fn(&Item) -> bool) -> Replacements {
         let drawn = self.draw(seed);
@@ -186,26 +187,30 @@ impl Pack {
             let pool = self.pools.iter().find(|pool| pool.members.contains(at));
             let is_sibling = |other| pool.is_some_and(|pool| pool.members.contains(other));
             let place = spare.iter().position(is_sibling).unwrap_or(0);
-            if place < spare.len() {
-                let other = &self.items[spare.remove(place)];
-                replacements.insert(self.items[*at].lab.clone(), other.lab.clone());
-            }
+            let other = (place < spare.len()).then(|| self.items[spare.remove(place)].lab.clone());
+            replacements.insert(self.items[*at].lab.clone(), other);
         }
         replacements
     }
 
     /// Like [`Self::drawn`], with some labs replaced. A replacement gets the place and the weight.
+    /// The weight of a lab that is left out is shared among the others, unless none would remain.
     #[must_use]
     pub fn drawn_with(&self, seed: u64, replacements: &Replacements) -> Self {
         let mut exam = self.drawn(seed);
         for item in &mut exam.items {
-            let wanted = replacements.get(&item.lab);
+            let wanted = replacements.get(&item.lab).and_then(Option::as_ref);
             if let Some(other) = self.items.iter().find(|other| Some(&other.lab) == wanted) {
                 *item = Item {
                     weight: item.weight,
                     ..other.clone()
                 };
             }
+        }
+        let stays = |item: &Item| replacements.get(&item.lab) != Some(&None);
+        if exam.items.iter().any(stays) {
+            exam.items.retain(stays);
+            scale_weights(&mut exam.items);
         }
         exam
     }
@@ -247,6 +252,20 @@ impl Pack {
             }
         }
         seeds
+    }
+}
+
+/// Makes the weights add up to 100 again. Those that lose the most by rounding down are rounded up.
+fn scale_weights(items: &mut [Item]) {
+    let sum = items.iter().map(|item| item.weight).sum::<u32>().max(1);
+    let mut order = Vec::from_iter(0..items.len());
+    order.sort_by_key(|at| Reverse(items[*at].weight * 100 % sum));
+    for item in items.iter_mut() {
+        item.weight = item.weight * 100 / sum;
+    }
+    let missing = 100 - items.iter().map(|item| item.weight).sum::<u32>();
+    for (at, _) in order.into_iter().zip(0..missing) {
+        items[at].weight += 1;
     }
 }
 
@@ -317,5 +336,5 @@ fn validate_weights(items: &[WrittenItem], tables: &[Table<'_>]) {
 /// Explicitly set variables, by lab and name.
 pub type Overrides = BTreeMap<Name, BTreeMap<String, String>>;
 
-/// Labs of an exam, each with the lab that takes its place.
-pub type Replacements = BTreeMap<Name, Name>;
+/// Labs of an exam, each with the lab that takes its place; `None` if it is left out.
+pub type Replacements = BTreeMap<Name, Option<Name>>;

@@ -1,6 +1,6 @@
 //! Grades an exam: each lab earns its weight in proportion to the points scored in it.
 
-use lab_format::{Name, Pack};
+use lab_format::{Name, Pack, pack::Replacements};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,10 @@ pub struct ExamReport {
     pub earned_hundredths: u32,
     pub passed: bool,
     pub items: Vec<ItemReport>,
+    /// The drawn labs whose programs were missing, each with the lab that took its place, or null
+    /// if it was left out.
+    #[serde(default, skip_serializing_if = "Replacements::is_empty")]
+    pub replacements: Replacements,
     /// The weakest first.
     pub competencies: Vec<CompetencyReport>,
 }
@@ -92,6 +96,7 @@ impl ExamReport {
             passed: earned_hundredths >= pack.pass * 100,
             competencies: competencies(&items),
             items,
+            replacements: Replacements::new(),
         }
     }
 

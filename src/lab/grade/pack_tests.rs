@@ -104,13 +104,29 @@ fn unusable_labs_are_replaced_from_their_own_pool_first() {
         ("d e", "b c shipped both"),
         ("d e both", "b c shipped a"),
         ("a d shipped", "b c both e"),
-        ("a d both shipped", "b c shipped e"),
+        ("a d both shipped", "b c e"),
+        ("a b c d both shipped", "e"),
+        ("a b c d e both shipped", "b c shipped e"),
     ] {
         let is_usable = |item: &Item| !unusable.split(' ').any(|name| item.lab == name);
         let exam = pack.drawn_with(0, &pack.replacements(0, &is_usable));
         assert_eq!(names(&exam).join(" "), expected, "{unusable}");
         assert_eq!(exam.items.iter().map(|item| item.weight).sum::<u32>(), 100);
     }
+}
+
+#[test]
+fn the_weight_of_a_lab_that_is_left_out_is_shared_in_proportion() {
+    let mut pack = load(labs().path(), POOLS).unwrap().drawn(0);
+    for (item, weight) in pack.items.iter_mut().zip([10, 20, 30, 40]) {
+        item.weight = weight;
+    }
+    let replacements = pack.replacements(0, &|item| item.weight != 30);
+    let items = pack.drawn_with(0, &replacements).items;
+    assert_eq!(
+        Vec::from_iter(items.iter().map(|item| item.weight)),
+        [14, 29, 57]
+    );
 }
 
 /// Saved exams and practice codes rely on this.

@@ -2,7 +2,7 @@
 //! place, so their names never reach the file system.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
@@ -20,6 +20,8 @@ use crate::store::{Store, add_name};
 /// Far more than `docker save` writes. Their names are kept in memory.
 const MAX_MEMBERS: usize = 20_000;
 const MAX_NAMES: usize = 256;
+/// The least that a file is charged.
+const BLOCK_BYTES: u64 = 4096;
 
 struct Archive {
     file: File,
@@ -40,6 +42,37 @@ impl Read for TeeReader<'_> {
     }
 }
 
+/// A limit on the unpacked size of several archives together.
+#[derive(Debug, Clone, Copy)]
+pub struct Allowance {
+    max_bytes: u64,
+    used_bytes: u64,
+}
+
+impl Allowance {
+    pub fn new(max_bytes: u64) -> Self {
+        Self {
+            max_bytes,
+            used_bytes: 0,
+        }
+    }
+
+    fn left_bytes(self) -> u64 {
+        self.max_bytes.saturating_sub(self.used_bytes)
+    }
+
+    fn spend(&mut self, bytes: u64) -> Result<()> {
+        self.used_bytes = self.used_bytes.saturating_add(bytes);
+        match self.used_bytes > self.max_bytes {
+            true => Err(Error::other(format!(
+                "the images unpack to more than {} MiB",
+                self.max_bytes >> 20
+            ))),
+            false => Ok(()),
+        }
+    }
+}
+
 /// An index or manifest, and its name if it has one.
 type NamedEntry = (Descriptor, Option<String>);
 
@@ -47,13 +80,58 @@ impl Store {
     /// Imports the images of an archive, which may be gzipped or a pipe. `name` replaces the names
     /// in the archive, which must then hold exactly one image.
     pub fn load(&self, path: &Path, name: Option<&str>) -> Result<Vec<Image>> {
+        self.load_file(path, name, None)
+    }
+
+    /// Like [`Self::load`], but the decompressed archive and the files of its images count against
+    /// `allowance`.
+    pub fn load_within(
+        &self,
+        path: &Path,
+        name: Option<&str>,
+        allowance: &mut Allowance,
+    ) -> Result<Vec<Image>> {
+        self.load_file(path, name, Some(allowance))
+    }
+
+    fn load_file(
+        &self,
+        path: &Path,
+        name: Option<&str>,
+        mut allowance: Option<&mut Allowance>,
+    ) -> Result<Vec<Image>> {
         name.map(Reference::parse).transpose()?;
         let file = File::open(path).map_err(at("open", path))?;
-        let loaded = self.write_locked(|| self.load_archive(&Archive::read(file, self)?, name));
+        let loaded = self.write_locked(|| {
+            let archive = Archive::read(file, self, allowance.as_deref_mut())?;
+            self.load_archive(&archive, name, allowance)
+        });
         loaded.map_err(|error| error.context(&format!("failed to load {}", path.display())))
     }
 
-    fn load_archive(&self, archive: &Archive, given: Option<&str>) -> Result<Vec<Image>> {
+    /// Charges for the files that unpacking a layer would write.
+    fn measure(&self, blob: &Descriptor, allowance: &mut Allowance) -> Result<()> {
+        let limit = allowance.left_bytes().saturating_add(1);
+        let mut stream = layer::decompress(self.open_blob(blob)?)?.take(limit);
+        // A sparse file is larger than its part of the stream.
+        let mut files_bytes = 0_u64;
+        let scanned = layer::for_each_entry(&mut stream, &mut |entry| {
+            files_bytes = files_bytes.saturating_add(entry.size().max(BLOCK_BYTES));
+            match files_bytes < limit {
+                true => Ok(()),
+                false => Err(io::ErrorKind::FileTooLarge.into()),
+            }
+        });
+        allowance.spend(files_bytes.max(limit - stream.limit()))?;
+        Ok(scanned?)
+    }
+
+    fn load_archive(
+        &self,
+        archive: &Archive,
+        given: Option<&str>,
+        mut allowance: Option<&mut Allowance>,
+    ) -> Result<Vec<Image>> {
         let listed = archive.images(self)?;
         let (first, _) = listed
             .first()
@@ -80,9 +158,18 @@ impl Store {
             }
             imported.push((reference, &top.digest, import.image(top)?));
         }
-        let mut ids = Vec::new();
-        for (_, _, manifest) in &imported {
-            ids.push(self.manifest(manifest)?.config.digest.to_string());
+        let (mut ids, mut measured) = (Vec::new(), BTreeSet::new());
+        for (_, _, blob) in &imported {
+            let manifest = self.manifest(blob)?;
+            let id = manifest.config.digest.to_string();
+            if let Some(allowance) = &mut allowance
+                && measured.insert(blob.digest.to_string())
+            {
+                for layer in &manifest.layers {
+                    self.measure(layer, allowance)?;
+                }
+            }
+            ids.push(id);
         }
         self.edit(&|entries| {
             for (reference, origin, manifest) in &imported {
@@ -96,11 +183,14 @@ impl Store {
 }
 
 impl Archive {
-    fn read(input: File, store: &Store) -> Result<Self> {
+    fn read(input: File, store: &Store, allowance: Option<&mut Allowance>) -> Result<Self> {
         // The list of images may come last, so this needs a copy that can seek. It is made while
         // scanning, so that nothing is written after the first mistake.
         let file = store.temporary()?.into_file();
-        let mut input = layer::decompress(input)?.take(layer::MAX_BYTES);
+        let limit = allowance.as_ref().map_or(layer::MAX_BYTES, |allowance| {
+            allowance.left_bytes().saturating_add(1)
+        });
+        let mut input = layer::decompress(input)?.take(limit);
         let (mut members, mut links, mut refusal) = (BTreeMap::new(), Vec::new(), None);
         let mut count = 0;
         let scanned = layer::for_each_entry(&mut TeeReader(&mut input, &file), &mut |entry| {
@@ -120,6 +210,9 @@ impl Archive {
             }
             Ok(())
         });
+        if let Some(allowance) = allowance {
+            allowance.spend(limit - input.limit())?;
+        }
         scanned.map_err(|error| match refusal {
             Some(refusal) => refusal,
             None if error.raw_os_error().is_some() => error.into(),

@@ -1,10 +1,10 @@
 //! What labs get from outside: tools, downloads and images.
 
+use std::cell::Cell;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex};
 use std::{env, fs, thread};
 
 use sha2::{Digest as _, Sha256};
@@ -25,24 +25,25 @@ fn lab(home: &Home, id: &str, tables: &str, check: &str) -> PathBuf {
     dir
 }
 
-/// Serves a release of Helm whose program is bash. Returns its URL, and the checksum that it publishes.
-fn serve_release(dir: &Path) -> (String, Arc<Mutex<String>>) {
+/// Serves a release of Helm whose program is bash. Returns its URL, and the checksum that it publishes
+/// beside the archive.
+fn serve_release(dir: &Path) -> (String, String) {
     let platform = format!("linux-{}", mirror::architecture());
     fs::create_dir(dir.join(&platform)).unwrap();
     fs::copy("/bin/bash", dir.join(&platform).join("helm")).unwrap();
     let mut tar = Command::new("tar");
     let archive = tar.args(["cz", &platform]).current_dir(dir).output();
     let archive = archive.unwrap().stdout;
-    let checksum = Arc::new(Mutex::new(format!("{:x}", Sha256::digest(&archive))));
+    let checksum = format!("{:x}", Sha256::digest(&archive));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let published = Arc::clone(&checksum);
+    let published = checksum.clone();
     thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
             let lines = BufReader::new(&stream).lines().map_while(Result::ok);
             let head: String = lines.take_while(|line| !line.is_empty()).collect();
             let body = match head.contains(".tar.gz.sha256 ") {
-                true => format!("{}\n", published.lock().unwrap()).into_bytes(),
+                true => format!("{published}\n").into_bytes(),
                 false => archive.clone(),
             };
             let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", body.len());
@@ -59,13 +60,15 @@ fn tools_are_downloaded_only_on_request_and_with_the_right_checksum() {
     let search = env::var_os("PATH").unwrap_or_default();
     let search = env::split_paths(&search).filter(|dir| !dir.join("helm").exists());
     let search = env::join_paths(search).unwrap();
+    let trusted = Cell::new("");
     let kubedrill = |args: &[&str], input: &str| {
         let mut command = home.kubedrill(args);
         command
             .current_dir(home.path())
             .env("PATH", &search)
             .env("XDG_CACHE_HOME", home.path().join("cache"))
-            .env("KUBEDRILL_TOOLS_MIRROR", &url);
+            .env("KUBEDRILL_TOOLS_MIRROR", &url)
+            .env("KUBEDRILL_TOOLS_SHA256", trusted.get());
         run(&mut command, input)
     };
     let tables = format!("tools = [\"helm\"]\n{ONE_MACHINE}");
@@ -90,12 +93,22 @@ fn tools_are_downloaded_only_on_request_and_with_the_right_checksum() {
         "{exam:?}"
     );
 
-    let right = std::mem::replace(&mut *checksum.lock().unwrap(), "0".repeat(64));
+    let no_spare = pack.replace("pool = [\"one\", \"two\"]", "lab = \"one\"");
+    fs::write(home.path().join("labs/packs/trial.toml"), no_spare).unwrap();
+    let exam = kubedrill(&["exam", "labs/packs/trial.toml"], "next\n").expect(1);
+    for text in [&exam.stderr, &exam.stdout] {
+        assert!(text.contains("`needy` is left out"), "{exam:?}");
+    }
+    assert!(exam.stdout.contains("one  0/100 %"), "{exam:?}");
+    let assigned = kubedrill(&["exam", "labs/packs/trial.toml", "--assignment"], "").expect(4);
+    assert!(assigned.stderr.contains("an assignment is"), "{assigned:?}");
+
+    // The server's own checksum doesn't count.
     let damaged = kubedrill(&["tools", "fetch"], "").expect(5);
-    assert!(damaged.stderr.contains(&right), "{damaged:?}");
+    assert!(damaged.stderr.contains(&checksum), "{damaged:?}");
     assert!(kubedrill(&["tools"], "").stdout.contains("helm  missing"));
 
-    *checksum.lock().unwrap() = right;
+    trusted.set(&checksum);
     let fetched = kubedrill(&["tools", "fetch", "helm"], "").expect(0);
     assert!(fetched.stdout.contains("/cache/kubedrill/"), "{fetched:?}");
     assert_eq!(kubedrill(&["tools", "fetch"], "").expect(0).stderr, "");

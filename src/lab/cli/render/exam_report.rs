@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use grade::{ExamReport, exam_report::ItemReport, verdict::points};
+use lab_format::pack::Replacements;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{grades::verdict, tasks::MAX_LISTED_LABS};
@@ -26,6 +27,9 @@ pub fn render(exam_report: &ExamReport, page: Page) -> String {
         let _ = writeln!(competencies, "  {:>3} %  {}", one.percent(), one.competency);
     }
     let mut end = result(exam_report, page);
+    for words in replacements(&exam_report.replacements) {
+        let _ = write!(end, "\n{}", page.wrap_hanging("", "", &words));
+    }
     if page.rows.is_none() {
         let (pack, seed, provenance) =
             (&exam_report.pack, exam_report.seed, &exam_report.provenance);
@@ -61,6 +65,20 @@ pub fn render(exam_report: &ExamReport, page: Page) -> String {
         true => fit(parts, page.unlimited()),
         false => fit(parts, page),
     }
+}
+
+/// A note for each drawn lab that the exam doesn't have.
+pub fn replacements(replacements: &Replacements) -> impl Iterator<Item = String> {
+    replacements.iter().map(|(lab, other)| match other {
+        Some(other) => format!(
+            "`{other}` takes the place of `{lab}`, which needs a program that is missing: see \
+             `kubedrill tools`."
+        ),
+        None => format!(
+            "`{lab}` is left out, and the other labs are scaled to 100 %. It needs a program that \
+             is missing: see `kubedrill tools`."
+        ),
+    })
 }
 
 fn is_weak(item: &ItemReport) -> bool {

@@ -335,7 +335,7 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             let node = node.and_then(|task| task.check_nodes.get(at));
             let node = node.filter(|node| !node.is_empty());
             let node = node.map_or(String::new(), |node| format!("{node}: "));
-            let words = match found.is_empty() {
+            let words = match found.is_empty() || repeats(&check.name, found) {
                 true => format!("{node}{name}"),
                 false => format!("{node}{name}: {found}"),
             };
@@ -372,6 +372,13 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             &format!("{name}: could not check {location}: {reason}"),
         ),
     }
+}
+
+/// Whether `found` is "the A is B" and `name` is "the A of C is B", as for a check without a name.
+fn repeats(name: &str, found: &str) -> bool {
+    found.split_once(" is ").is_some_and(|(field, value)| {
+        name.starts_with(&format!("{field} of ")) && name.ends_with(&format!(" is {value}"))
+    })
 }
 
 #[cfg(test)]
@@ -546,5 +553,24 @@ mod tests {
             "          the shop.",
         ];
         assert_eq!(Vec::from_iter(text.lines()), lines);
+    }
+
+    #[test]
+    fn a_finding_is_dropped_only_if_the_name_says_the_same() {
+        for (name, found, expected) in [
+            (
+                "the type of svc/web is NodePort",
+                "the type is NodePort",
+                true,
+            ),
+            (
+                "the port of svc/web is at least 80",
+                "the port is 80",
+                false,
+            ),
+            ("the type is right", "the type is NodePort", false),
+        ] {
+            assert_eq!(repeats(name, found), expected, "{name}");
+        }
     }
 }

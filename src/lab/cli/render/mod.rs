@@ -7,7 +7,7 @@ mod response;
 mod solution;
 mod tasks;
 
-pub use exam_report::{item, render};
+pub use exam_report::{item, render, replacements};
 pub use grades::{Graded, report, score, suggest_next_lab};
 pub use response::response;
 pub use solution::{REPEAT_NOTE, step_comments};

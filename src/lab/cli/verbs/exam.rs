@@ -169,11 +169,7 @@ impl Candidate {
             self.exam.seed()
         );
         eprintln!("{}", Page::for_stdout().wrap_hanging("", "", &heading));
-        for (lab, other) in self.exam.replacements() {
-            let words = format!(
-                "`{other}` takes the place of `{lab}`, which needs a program that is missing: see \
-                 `kubedrill tools`."
-            );
+        for words in render::replacements(self.exam.replacements()) {
             eprintln!("\n{}", Page::for_stdout().wrap_hanging("", "", &words));
         }
         if !pack.intro.trim().is_empty() {

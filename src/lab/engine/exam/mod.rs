@@ -39,7 +39,7 @@ pub struct ExamRun {
 
 impl ExamRun {
     /// Draws the labs and starts the clock, deleting any unfinished attempt. If `may_replace`, labs
-    /// whose tools are missing are replaced with others of the pack.
+    /// whose tools are missing are replaced with others of the pack, or else left out.
     ///
     /// # Errors
     /// A lab can't run on this machine, which the student must learn before the clock starts.
@@ -65,7 +65,10 @@ impl ExamRun {
         let home = Home::for_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
         let lock = session.lock()?;
-        let needs = requirements(&pack)?;
+        let needs = requirements(&pack).map_err(|error| match error {
+            Error::NoLabTool { lab, tool } if !may_replace => Error::NoAssignmentTool { lab, tool },
+            other => other,
+        })?;
         session.clear()?;
         needs.into_iter().try_for_each(|one| home.check_room(one))?;
         let state = ExamState {
@@ -109,7 +112,7 @@ impl ExamRun {
         self.state.seed
     }
 
-    /// The labs that were replaced because their tools are missing.
+    /// The labs that were replaced or left out because their tools are missing.
     pub fn replacements(&self) -> &Replacements {
         &self.state.replacements
     }
@@ -213,7 +216,10 @@ impl ExamRun {
         let used = self.state.elapsed().min(self.time_limit());
         let items = self.pack.items.iter();
         let reports = items.map(|item| self.state.reports.get(&item.lab).cloned());
-        let paper = ExamReport::new(&self.pack, self.seed(), used.as_secs(), reports.collect());
+        let paper = ExamReport {
+            replacements: self.state.replacements.clone(),
+            ..ExamReport::new(&self.pack, self.seed(), used.as_secs(), reports.collect())
+        };
         let file = state::save_report(&Home::for_sessions()?.path, &paper)?;
         Ok((paper, file))
     }

@@ -108,6 +108,9 @@ fn prove_case(
 
 /// Why the grade is not `percent`; empty if it is.
 fn mismatch(report: &ExamReport, percent: u32) -> String {
+    if let Some(lab) = report.replacements.keys().next() {
+        return format!("the lab `{lab}` needs a program that is missing");
+    }
     for item in &report.items {
         match &item.report {
             None => return format!("the lab `{}` was not started", item.lab),

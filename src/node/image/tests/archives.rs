@@ -113,3 +113,37 @@ fn bad_archives_leave_nothing_behind() {
         "set one with --name",
     );
 }
+
+#[test]
+fn an_allowance_counts_unpacked_bytes() {
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut encoder, bytes).unwrap();
+        encoder.finish().unwrap()
+    };
+    let words = format!("a={}", "0".repeat(600 << 10));
+    let mut packed_layer = Sample::new(&words);
+    let config = packed_layer.0[1].0.clone();
+    let layers = vec![packed_layer.add(&format!("{}+gzip", oci::LAYER), gzip(&layer(&words)))];
+    packed_layer.add(oci::MANIFEST, Manifest { config, layers }.to_bytes());
+    packed_layer.0.remove(0);
+
+    // Each archive, and how often it fits into 1 MiB.
+    for (archive, count) in [
+        (packed_layer.archive(), 1),
+        (gzip(&Sample::new(&words.replace('0', "00")).archive()), 0),
+        (Sample::new(&"a ".repeat(300)).archive(), 0),
+    ] {
+        let ((dir, store), mut allowance) = (new_store(), crate::Allowance::new(1 << 20));
+        let path = dir.path().join("archive");
+        fs::write(&path, archive).unwrap();
+        for _ in 0..count {
+            store
+                .load_within(&path, Some("web"), &mut allowance)
+                .unwrap();
+        }
+        let refused = store.load_within(&path, Some("other"), &mut allowance);
+        assert_fails(refused, "more than 1 MiB");
+        assert!(store.find("other").unwrap().is_none());
+    }
+}
