@@ -3,6 +3,7 @@
 mod authoring;
 mod backup_restore;
 mod book;
+mod charts;
 mod cheats;
 mod class;
 mod connect;

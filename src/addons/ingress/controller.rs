@@ -39,6 +39,7 @@ impl Controller {
         let changed = Arc::new(Notify::new());
         let stores = self.watch(&client, &changed).await;
         let (mut sockets, mut logged) = (Sockets::default(), BTreeSet::new());
+        let mut conflicts = BTreeMap::new();
         let (mut health_port, mut retry) = (Some(self.health_port), MIN_RETRY_DELAY);
         loop {
             let mut cluster = Cluster::new(kube_api::time::rfc3339(component::now()));
@@ -56,6 +57,12 @@ impl Controller {
                 .for_each(|warning| klog::warning(warning));
             logged = plan.warnings;
             versions = record_events(&events, &plan.served, &versions);
+            for (key, ingress) in &plan.conflicts {
+                if !conflicts.contains_key(key) {
+                    events.warning(ingress, "Conflict", &key.1);
+                }
+            }
+            conflicts = plan.conflicts;
             if let Some(port) = health_port.take() {
                 let ok: Handler =
                     Arc::new(|_| Box::pin(async { http::Response::new("ok".into()) }));

@@ -1,7 +1,7 @@
 //! Translates Ingresses, with the semantics of ingress-nginx.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -246,7 +246,29 @@ impl<'a> Translator<'a> {
         }))
     }
 
+    /// Reports each path that is defined twice, or that an older Ingress has with another type.
+    fn report_conflicts(&mut self, host: &str, site: &Site<'_>) {
+        let (mut owners, mut seen) = (BTreeMap::new(), BTreeSet::new());
+        for (ingress, path) in &site.paths {
+            let (key, value) = (object::key(ingress.object), location(path));
+            let owner = owners.entry(value).or_insert_with(|| key.clone());
+            if seen.insert((value, text(path, "pathType"))) && *owner == key {
+                continue;
+            }
+            let message =
+                format!("host {host:?} and path {value:?} is already defined in ingress {owner}");
+            self.warn(ingress.object, &message);
+            if *owner != key {
+                self.plan.conflicts.insert(
+                    (object::uid(ingress.object).into(), message),
+                    INGRESSES.with_type_meta(ingress.object),
+                );
+            }
+        }
+    }
+
     fn host(&mut self, name: &str, mut site: Site<'_>) -> Host {
+        self.report_conflicts(name, &site);
         // One such path turns all paths of the host into regular expressions.
         let is_regex = site
             .paths
@@ -259,19 +281,12 @@ impl<'a> Translator<'a> {
             ))
         });
         let has_tls = site.certificate.is_some();
-        let (mut routes, mut owners) = (Vec::new(), BTreeMap::new());
+        let (mut routes, mut seen) = (Vec::new(), BTreeSet::new());
         for (ingress, path) in site.paths {
             let (value, kind) = (location(path), text(path, "pathType"));
-            if let Some(owner) = owners.get(&(value, kind)) {
-                self.warn(
-                    ingress.object,
-                    &format!(
-                        "host {name:?} and path {value:?} is already defined in ingress {owner}"
-                    ),
-                );
+            if !seen.insert((value, kind)) {
                 continue;
             }
-            owners.insert((value, kind), object::key(ingress.object));
             let pattern = match kind {
                 _ if is_regex => match kube_api::pattern::compile(&format!("(?i)^{value}")) {
                     Ok(regex) => Pattern::Regex(regex),

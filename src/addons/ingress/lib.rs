@@ -90,6 +90,12 @@ pub fn run_gateway(args: Vec<OsString>) -> ExitCode {
                 custom("Gateway", "gateways"),
                 custom("HTTPRoute", "httproutes"),
                 custom("ReferenceGrant", "referencegrants"),
+                Arc::new(Resource::custom(
+                    &format!("{}/v1alpha2", gateway::NGINX_GROUP),
+                    "NginxProxy",
+                    "nginxproxies",
+                    json!({}),
+                )),
             ],
             health_port: 8081,
             translate: Box::new(move |cluster| gateway::translate(cluster, &settings)),

@@ -1,6 +1,6 @@
 //! The output of a translation: what to serve, write and log.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kube_api::object;
 use serde_json::Value;
@@ -25,6 +25,9 @@ pub struct Plan {
     pub warnings: BTreeSet<String>,
     /// The Ingresses that are served. Each new version of one gets an Event.
     pub served: Vec<Value>,
+    /// The Ingresses that ingress-nginx's webhook would have refused, by UID and reason. Each gets
+    /// an Event when it first appears.
+    pub conflicts: BTreeMap<(String, String), Value>,
 }
 
 impl Plan {

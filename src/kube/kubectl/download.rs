@@ -37,9 +37,13 @@ async fn follow(url: &str) -> Outcome<String> {
             let body = body.map_err(|error| Error::Message(error.to_string()))?;
             return Ok(String::from_utf8_lossy(&body).into_owned());
         } else {
+            // The lab's own server says why it lacks a file.
+            let note = response.headers().get("kubedrill-note");
+            let note = note.and_then(|note| Some(format!("\nNote: {}.", note.to_str().ok()?)));
             return fail(format!(
-                "unable to read URL {url:?}, server reported {status}, status code={}",
-                status.as_u16()
+                "unable to read URL {url:?}, server reported {status}, status code={}{}",
+                status.as_u16(),
+                note.unwrap_or_default()
             ));
         }
     }

@@ -1,14 +1,14 @@
-//! The manifests of cluster add-ons, which labs install and students download.
+//! The manifests of cluster add-ons, which labs install and students download, and Helm's installer.
 
 /// One file of an add-on.
 pub struct Manifest {
     /// The add-on's name in `[cluster]`. Every cluster has `kube-proxy` and `coredns`, and only
-    /// students install `tigera-operator`, `local-path-provisioner` and `metrics-server-release`.
+    /// students install those with other names.
     pub addon: &'static str,
     /// Where its project publishes it, without `https://`. `*` stands for the rest of a path
     /// segment, such as a version. Empty if it can't be downloaded.
     pub urls: &'static [&'static str],
-    /// YAML. Without URLs, it may use the placeholders that [`Manifest::render`] fills in.
+    /// YAML, or a script. Without URLs, it may use the placeholders that [`Manifest::render`] fills in.
     pub text: &'static str,
     /// A shell condition that holds once the add-on works; empty if a finished rollout is enough.
     /// It runs on a control plane, with the nodes' addresses in `$NODE_IPS`.
@@ -142,6 +142,12 @@ pub const MANIFESTS: &[Manifest] = &[
         text: include_str!("addons/load-balancer.yaml"),
         ready: "",
     },
+    Manifest {
+        addon: "metallb",
+        urls: &["raw.githubusercontent.com/metallb/metallb/*/config/manifests/metallb-native.yaml"],
+        text: include_str!("addons/metallb.yaml"),
+        ready: "",
+    },
     // Storage
     Manifest {
         addon: "local-path-provisioner",
@@ -168,7 +174,10 @@ pub const MANIFESTS: &[Manifest] = &[
             "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/cloud/deploy.yaml",
             "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/baremetal/deploy.yaml",
         ],
-        text: include_str!("addons/ingress-nginx.yaml"),
+        text: concat!(
+            include_str!("addons/ingress-nginx-rbac.yaml"),
+            include_str!("addons/ingress-nginx.yaml")
+        ),
         ready: "",
     },
     Manifest {
@@ -184,8 +193,35 @@ pub const MANIFESTS: &[Manifest] = &[
         addon: "gateway",
         urls: &[
             "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/deploy/default/deploy.yaml",
+            "raw.githubusercontent.com/nginxinc/nginx-gateway-fabric/*/deploy/default/deploy.yaml",
         ],
-        text: include_str!("addons/nginx-gateway.yaml"),
+        text: concat!(
+            include_str!("addons/nginx-gateway-crds.yaml"),
+            "---\n",
+            include_str!("addons/nginx-gateway.yaml")
+        ),
+        ready: "",
+    },
+    Manifest {
+        addon: "nginx-gateway-fabric",
+        urls: &[
+            "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/deploy/crds.yaml",
+            "raw.githubusercontent.com/nginxinc/nginx-gateway-fabric/*/deploy/crds.yaml",
+        ],
+        text: include_str!("addons/nginx-gateway-crds.yaml"),
+        ready: "",
+    },
+    // The second file continues the GatewayClass that ends the first.
+    Manifest {
+        addon: "nginx-gateway-fabric",
+        urls: &[
+            "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/deploy/nodeport/deploy.yaml",
+            "raw.githubusercontent.com/nginxinc/nginx-gateway-fabric/*/deploy/nodeport/deploy.yaml",
+        ],
+        text: concat!(
+            include_str!("addons/nginx-gateway.yaml"),
+            include_str!("addons/nginx-gateway-node-port.yaml")
+        ),
         ready: "",
     },
     // Certificates, which only students and setup steps install
@@ -210,6 +246,16 @@ pub const MANIFESTS: &[Manifest] = &[
             "---\n",
             include_str!("addons/cert-manager.yaml")
         ),
+        ready: "",
+    },
+    // Tools
+    Manifest {
+        addon: "helm",
+        urls: &[
+            "raw.githubusercontent.com/helm/helm/*/scripts/get-helm-3",
+            "raw.githubusercontent.com/helm/helm/*/scripts/get-helm-4",
+        ],
+        text: include_str!("addons/get-helm.sh"),
         ready: "",
     },
     // Remote bases for Kustomize, each of which names one of the manifests above

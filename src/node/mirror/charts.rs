@@ -22,11 +22,12 @@ struct Repository {
 
 struct Chart {
     name: &'static str,
-    /// What it installs.
-    installs: &'static str,
+    description: &'static str,
+    /// A template for what the notes say after the description.
+    notes: &'static str,
     /// Each with its application's version, the newest first.
     versions: &'static [(&'static str, &'static str)],
-    /// Paths and texts.
+    /// Paths and texts, besides [`COMMON`].
     files: &'static [(&'static str, &'static str)],
     /// Replacements to make in the files, in order.
     words: &'static [(&'static str, &'static str)],
@@ -38,24 +39,33 @@ macro_rules! files {
     };
 }
 
-const WEB_SERVER: &[(&str, &str)] = files![
+const COMMON: &[(&str, &str)] = files![
     "common" / "templates/_helpers.tpl",
+    "common" / "templates/NOTES.txt",
+    "common" / "templates/warnings.yaml",
+];
+
+const WEB_SERVER: &[(&str, &str)] = files![
     "web" / "values.yaml",
-    "web" / "templates/NOTES.txt",
     "web" / "templates/deployment.yaml",
+    "web" / "templates/hpa.yaml",
+    "web" / "templates/ingress.yaml",
     "web" / "templates/page.yaml",
+    "web" / "templates/pdb.yaml",
     "web" / "templates/service.yaml",
 ];
 
 const WITH_CRDS: &[(&str, &str)] = files![
-    "common" / "templates/_helpers.tpl",
     "argo" / "values.yaml",
-    "argo" / "templates/NOTES.txt",
     "argo" / "templates/crds.yaml",
     "argo" / "templates/server.yaml",
 ];
 
-const ONLY_CRDS: &str = "its main CRDs and a placeholder server, but no controller";
+const WEB_NOTES: &str = "\nThe Service {{ include \"chart.fullname\" . }} in the namespace \
+    {{ .Release.Namespace }} answers on port {{ .Values.service.ports.http }}.";
+const ONLY_CRDS: &str = "kubedrill's stand-in for this chart. It installs its main CRDs and a \
+    placeholder server, but no controller.";
+const ONLY_CRDS_NOTES: &str = "Objects of its kinds are stored, but nothing acts on them.";
 
 const REPOSITORIES: &[Repository] = &[
     Repository {
@@ -64,24 +74,31 @@ const REPOSITORIES: &[Repository] = &[
         charts: &[
             Chart {
                 name: "apache",
-                installs: "the built-in httpd",
+                description: "kubedrill's stand-in for this chart. It installs the built-in httpd.",
+                notes: WEB_NOTES,
                 versions: &[("11.4.0", "2.4.65"), ("11.3.0", "2.4.63")],
                 files: WEB_SERVER,
                 words: &[
                     ("@IMAGE@", "httpd"),
+                    ("@HOST@", "example.local"),
                     ("@ROOT@", "/usr/local/apache2/htdocs"),
                 ],
             },
             Chart {
                 name: "nginx",
-                installs: "the built-in nginx",
+                description: "kubedrill's stand-in for this chart. It installs the built-in nginx.",
+                notes: WEB_NOTES,
                 versions: &[
                     ("22.3.0", "1.29.3"),
                     ("20.0.0", "1.28.0"),
                     ("19.1.0", "1.27.5"),
                 ],
                 files: WEB_SERVER,
-                words: &[("@IMAGE@", "nginx"), ("@ROOT@", "/usr/share/nginx/html")],
+                words: &[
+                    ("@IMAGE@", "nginx"),
+                    ("@HOST@", "nginx.local"),
+                    ("@ROOT@", "/usr/share/nginx/html"),
+                ],
             },
         ],
     },
@@ -91,7 +108,8 @@ const REPOSITORIES: &[Repository] = &[
         charts: &[
             Chart {
                 name: "argo-cd",
-                installs: ONLY_CRDS,
+                description: ONLY_CRDS,
+                notes: ONLY_CRDS_NOTES,
                 versions: &[
                     ("9.1.0", "v3.2.0"),
                     ("8.0.0", "v3.0.0"),
@@ -102,7 +120,8 @@ const REPOSITORIES: &[Repository] = &[
             },
             Chart {
                 name: "argo-workflows",
-                installs: ONLY_CRDS,
+                description: ONLY_CRDS,
+                notes: ONLY_CRDS_NOTES,
                 versions: &[
                     ("0.46.0", "v3.7.4"),
                     ("0.45.0", "v3.6.0"),
@@ -112,6 +131,20 @@ const REPOSITORIES: &[Repository] = &[
                 words: &[("@KINDS@", r#""Workflow" "WorkflowTemplate" "CronWorkflow""#)],
             },
         ],
+    },
+    // Many tasks only add this repository. Helm wouldn't show the reason for a 404.
+    Repository {
+        classic: Some("helm.nginx.com/stable"),
+        oci: None,
+        charts: &[Chart {
+            name: "nginx-ingress",
+            description: "kubedrill lacks this chart. Use ingress-nginx from \
+                https://kubernetes.github.io/ingress-nginx.",
+            notes: "",
+            versions: &[("2.3.0", "5.2.0")],
+            files: &[("templates/refusal.yaml", "{{ fail .Chart.Description }}\n")],
+            words: &[],
+        }],
     },
     addons::CERT_MANAGER,
     addons::INGRESS_NGINX,
@@ -156,7 +189,7 @@ impl Package {
         json!({
             "apiVersion": "v2",
             "name": self.chart.name,
-            "description": format!("kubedrill's stand-in for this chart. It installs {}.", self.chart.installs),
+            "description": self.chart.description,
             "type": "application",
             "version": self.version,
             "appVersion": self.app_version,
@@ -166,9 +199,16 @@ impl Package {
     fn archive(&self) -> Vec<u8> {
         let path = |path: &str| format!("{}/{path}", self.chart.name);
         let mut files = vec![(path("Chart.yaml"), yaml_lines(&self.metadata()).concat())];
+        for (name, text) in COMMON {
+            files.push((path(name), text.replace("@NOTES@", self.chart.notes)));
+        }
         for (name, text) in self.chart.files {
             let words = self.chart.words.iter();
             let text = words.fold(text.to_string(), |text, (from, to)| text.replace(from, to));
+            // Templates can't read values.yaml itself.
+            if *name == "values.yaml" {
+                files.push((path("known-values.yaml"), text.clone()));
+            }
             files.push((path(name), text));
         }
         pack(&files)
@@ -251,13 +291,16 @@ impl Repository {
         let chart = self.charts.iter().find(|chart| chart.name == name)?;
         match path.split_once('/')? {
             ("tags", "list") => {
-                let tags = Vec::from_iter(chart.versions.iter().map(|(version, _)| version));
+                // Helm finds the newest version only among tags without a `v`.
+                let versions = chart.versions.iter();
+                let tags = Vec::from_iter(versions.map(|(tag, _)| tag.trim_start_matches('v')));
                 let list = json!({"name": format!("{owner}/{name}"), "tags": tags});
                 Some((JSON, list.to_string().into_bytes()))
             }
             ("manifests", wanted) => chart.packages().find_map(|package| {
                 let (manifest, _) = package.artifact();
-                (package.version == wanted || digest(&manifest) == wanted)
+                let tags = [package.version, package.version.trim_start_matches('v')];
+                (tags.contains(&wanted) || digest(&manifest) == wanted)
                     .then_some((OCI_MANIFEST, manifest))
             }),
             ("blobs", wanted) => {
@@ -293,6 +336,10 @@ mod tests {
                     let get =
                         |path: &str| get(&format!("{registry}/{}/{path}", package.chart.name));
                     let manifest = get(&format!("manifests/{}", package.version));
+                    let tag = package.version.trim_start_matches('v');
+                    let tags = String::from_utf8(get("tags/list")).unwrap();
+                    assert!(tags.contains(&format!("{tag:?}")), "{tags}");
+                    assert_eq!(get(&format!("manifests/{tag}")), manifest);
                     assert_eq!(get(&format!("manifests/{}", digest(&manifest))), manifest);
                     let manifest: Value = serde_json::from_slice(&manifest).unwrap();
                     let layer = manifest["layers"][0]["digest"].as_str().unwrap();
@@ -309,6 +356,27 @@ mod tests {
             for (from, _) in chart.words {
                 let is_used = chart.files.iter().any(|(_, text)| text.contains(from));
                 assert!(is_used, "{}: {from}", chart.name);
+            }
+        }
+    }
+
+    /// A value in values.yaml gets no warning, so it must have an effect.
+    #[test]
+    fn templates_use_every_value() {
+        for chart in REPOSITORIES.iter().flat_map(|one| one.charts) {
+            let files = chart.files.iter().chain(COMMON);
+            let (values, templates): (Vec<&(_, _)>, Vec<_>) =
+                files.partition(|(name, _)| *name == "values.yaml");
+            let templates = templates.into_iter().chain(chart.words);
+            let templates = String::from_iter(templates.map(|(_, text)| *text));
+            for line in values.iter().flat_map(|(_, text)| text.lines()) {
+                let Some((key, _)) = line.trim().split_once(':') else {
+                    continue;
+                };
+                let is_used = [format!(".{key}"), format!("{key:?}")]
+                    .iter()
+                    .any(|form| templates.contains(form));
+                assert!(key.starts_with('#') || is_used, "{}: {key}", chart.name);
             }
         }
     }

@@ -7,6 +7,7 @@
 pub mod addons;
 mod archive;
 mod charts;
+mod lacking;
 mod release;
 
 use std::collections::BTreeSet;
@@ -26,12 +27,13 @@ pub fn download(url: &str) -> Lookup {
     release::look_up(url, release::architecture())
 }
 
-/// The hosts of all URLs that are served.
+/// The hosts of all URLs that are served, or refused with a reason.
 pub fn hosts() -> BTreeSet<&'static str> {
     let manifests = addons::MANIFESTS.iter();
     let urls = manifests.flat_map(|manifest| manifest.urls.iter().copied());
     let releases = release::BASE_URLS.map(|(url, _)| url.trim_start_matches("https://"));
     let urls = urls.chain(releases).chain(charts::addresses());
+    let urls = urls.chain(lacking::addresses());
     urls.filter_map(|url| url.split('/').next()).collect()
 }
 

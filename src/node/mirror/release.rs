@@ -1,6 +1,6 @@
 //! The URLs that the mirror serves.
 
-use crate::{BINARY, TEXT, addons, archive, charts};
+use crate::{BINARY, TEXT, addons, archive, charts, lacking};
 
 /// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
 const MINORS: [(u32, u32, &[&str]); 4] = [
@@ -53,7 +53,7 @@ pub fn look_up(url: &str, machine: &str) -> Lookup {
             bytes: manifest.text.into(),
             media_type: TEXT,
             redirected: url.starts_with("https://github.com/"),
-            note: "this manifest is served by the lab, and is the same for every version".into(),
+            note: "this file is served by the lab, and is the same for every version".into(),
         });
     }
     if let Some((media_type, bytes)) = charts::find(url.trim_start_matches("https://")) {
@@ -64,11 +64,8 @@ pub fn look_up(url: &str, machine: &str) -> Lookup {
             note: "the lab's charts are small stand-ins for the real ones".into(),
         });
     }
-    if url.starts_with("https://raw.githubusercontent.com/projectcalico/calico/") {
-        return Lookup::Refused(
-            "kubedrill has only Calico's calico.yaml, operator-crds.yaml, tigera-operator.yaml and \
-             custom-resources.yaml".into(),
-        );
+    if let Some(reason) = lacking::reason(url.trim_start_matches("https://")) {
+        return Lookup::Refused(reason.into());
     }
     let served = BASE_URLS
         .iter()

@@ -20,6 +20,14 @@ fn traffic_reaches_the_right_pods() {
     );
 }
 
+#[test]
+fn metallb_assigns_and_announces_addresses() {
+    run_on(
+        "workers = 0\nspare = 1\nnetwork = 'ptp'",
+        include_str!("services/metallb.rows"),
+    );
+}
+
 /// Runs `reference.sh` with upstream kube-proxy and Debian's nft, or with ours.
 fn transcript(is_reference: bool) -> Transcript {
     let lab = Lab::start("workers = 0\nnetwork = 'none'");

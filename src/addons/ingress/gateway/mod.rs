@@ -17,6 +17,7 @@ use crate::table::{Api, Port, Route};
 use conditions::{Checked, Conditions, refuse};
 use listener::Listener;
 pub use reference::GROUP;
+pub use service::NGINX_GROUP;
 use service::{Exposure, Services};
 
 /// Published in the GatewayClass, sorted. The conformance suite tests what is listed here.
@@ -108,7 +109,7 @@ impl<'a> Translator<'a> {
         if text(class, "spec.controllerName") != self.controller {
             return;
         }
-        let accepted = require_unset(class, "spec.parametersRef", "InvalidParameters");
+        let accepted = service::settings(self.cluster, class).map(drop);
         let accepted = self
             .conditions("GatewayClass", class, &class["status"])
             .check("Accepted", &accepted, "The GatewayClass is accepted");
@@ -126,7 +127,7 @@ impl<'a> Translator<'a> {
             Some(class) if text(class, "spec.controllerName") != self.controller => {
                 "belongs to another controller"
             }
-            Some(class) if !at(class, "spec.parametersRef").is_null() => "is not accepted",
+            Some(class) if service::settings(self.cluster, class).is_err() => "is not accepted",
             Some(_) => {
                 let listeners = list(gateway, "spec.listeners")
                     .iter()

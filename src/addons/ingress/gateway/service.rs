@@ -11,10 +11,12 @@ use kube_api::object::{self, at, list, text};
 use serde_json::{Value, json};
 
 use super::conditions::{Checked, refuse};
-use super::reference::GROUP;
+use super::reference::{self, GROUP};
 use crate::cluster::{self, Cluster, SERVICE_NAME};
 use crate::plan::{Plan, Verb};
 
+/// The API group of NginxProxy.
+pub const NGINX_GROUP: &str = "gateway.nginx.org";
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 const MANAGER: &str = "nginx-gateway";
 /// Above the health port, and below the ephemeral ports.
@@ -41,6 +43,41 @@ pub struct Exposure<'a> {
 fn gateway_uid(service: &Value) -> Option<&str> {
     let owner = object::controller_of(service)?;
     (object::label(service, MANAGED_BY) == MANAGER).then(|| text(owner, "uid"))
+}
+
+/// What the NginxProxy of a GatewayClass says about Services; null if there is none.
+pub fn settings<'a>(cluster: &'a Cluster, class: &Value) -> Checked<&'a Value> {
+    let parameters = at(class, "spec.parametersRef");
+    if parameters.is_null() {
+        return Ok(&Value::Null);
+    }
+    if !reference::refers_to(parameters, NGINX_GROUP, "NginxProxy") {
+        return refuse(
+            "InvalidParameters",
+            "spec.parametersRef must refer to an NginxProxy",
+        );
+    }
+    let key = reference::key(class, parameters);
+    match cluster.get("NginxProxy", &key) {
+        Some(proxy) => Ok(at(proxy, "spec.kubernetes.service")),
+        None => refuse(
+            "InvalidParameters",
+            &format!("NginxProxy {key:?} does not exist"),
+        ),
+    }
+}
+
+/// The spec of a Gateway's Service. Unless `settings` has a type, the user may change it.
+fn spec(settings: &Value, existing: Option<&Value>, mut ports: Vec<Value>) -> Value {
+    let current = existing.map_or("LoadBalancer", |service| text(service, "spec.type"));
+    let kind = settings["type"].as_str().unwrap_or(current);
+    for wanted in list(settings, "nodePorts") {
+        let port = (ports.iter_mut()).find(|port| port["port"] == wanted["listenerPort"]);
+        if let Some(port) = port.filter(|_| kind != "ClusterIP") {
+            port["nodePort"] = wanted["port"].clone();
+        }
+    }
+    json!({"type": kind, "ports": ports})
 }
 
 impl<'a> Services<'a> {
@@ -123,9 +160,10 @@ impl<'a> Services<'a> {
             ports.push(json!({"name": name, "port": port, "targetPort": target}));
             slice_ports.push(json!({"name": name, "port": target}));
         }
-        // The user may change the type, for example to NodePort.
-        let kind = existing.map_or("LoadBalancer", |service| text(service, "spec.type"));
-        service["spec"] = json!({"type": kind, "ports": ports});
+        let class = text(gateway, "spec.gatewayClassName");
+        let class = self.cluster.get("GatewayClass", class);
+        let settings = settings(self.cluster, class.unwrap_or(&Value::Null))?;
+        service["spec"] = spec(settings, existing, ports);
         let earlier_writes = plan.writes.len();
         plan.ensure("Service", existing, service);
         let Some(service) = existing else {

@@ -213,6 +213,26 @@ fields: |
   Service app/gateway-withdot-nginx /spec/type -> LoadBalancer
   Service app/gone-nginx /spec -> not found
 ---
+case: the NginxProxy of a class decides about its Services
+objects:
+- NginxProxy: system/config
+  spec: {kubernetes: {service: {type: NodePort, nodePorts: [{port: 30081, listenerPort: 81}, {port: 30080, listenerPort: 80}]}}}
+- {NginxProxy: system/inner, spec: {kubernetes: {service: {type: ClusterIP, nodePorts: [{port: 30080, listenerPort: 80}]}}}}
+- {GatewayClass: nginx, spec: {controllerName: ours, parametersRef: &ref {group: gateway.nginx.org, kind: NginxProxy, namespace: system, name: config}}}
+- {GatewayClass: inner, spec: {controllerName: ours, parametersRef: {<<: *ref, name: inner}}}
+- {GatewayClass: missing, spec: {controllerName: ours, parametersRef: {<<: *ref, name: typo}}}
+- {GatewayClass: other-kind, spec: {controllerName: ours, parametersRef: {<<: *ref, kind: ConfigMap}}}
+- {Gateway: app/inner, spec: {gatewayClassName: inner, listeners: [{name: http, port: 80, protocol: HTTP}]}}
+fields: |
+  GatewayClass nginx /status -> Accepted
+  Service app/gw-nginx /spec/type -> NodePort
+  Service app/gw-nginx /spec/ports/0/nodePort -> 30080
+  Service app/inner-nginx /spec/type -> ClusterIP
+  Service app/inner-nginx /spec/ports/0/nodePort -> null
+  GatewayClass missing /status -> Accepted=False/InvalidParameters
+  GatewayClass other-kind /status -> Accepted=False/InvalidParameters
+warnings: ['NginxProxy "system/typo" does not exist', must refer to an NginxProxy]
+---
 case: no address until the controller's Pod is ready
 objects: [{EndpointSlice: system/c}]
 fields: |

@@ -51,6 +51,15 @@ requests: |
   http://blog.test/ -> (b:8) /
 warnings: [already defined in ingress app/older]
 ---
+case: a path that another Ingress has with another type is reported, but served
+objects:
+- {Ingress: app/older, spec: {ingressClassName: nginx, rules: [{http: {paths: [{path: /x, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}]}}]}}
+- {Ingress: app/newer, spec: {ingressClassName: nginx, rules: [{http: {paths: [{path: /x, pathType: Exact, backend: {service: {name: b, port: {number: 80}}}}]}}]}}
+requests: |
+  http://any/x -> (b:8) /x
+  http://any/x/y -> (a:8) /x/y
+warnings: ['app/newer: host "" and path "/x" is already defined in ingress app/older']
+---
 case: classes
 objects:
 - {Ingress: app/a, spec: &spec {defaultBackend: {service: {name: a, port: {number: 80}}}}}

@@ -19,6 +19,7 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gatewayclasses/status, gateways/status, httproutes/status]
   verbs: [update]
+- {apiGroups: [gateway.nginx.org], resources: [nginxproxies], verbs: [list, watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -68,4 +69,5 @@ spec:
 apiVersion: gateway.networking.k8s.io/v1
 kind: GatewayClass
 metadata: {name: nginx}
-spec: {controllerName: gateway.nginx.org/nginx-gateway-controller}
+spec:
+  controllerName: gateway.nginx.org/nginx-gateway-controller

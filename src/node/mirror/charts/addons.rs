@@ -2,19 +2,10 @@
 
 use super::{Chart, Repository};
 
-const INSTALLS: &str = "kubedrill's own add-on";
+const DESCRIPTION: &str =
+    "kubedrill's stand-in for this chart. It installs kubedrill's own add-on.";
 const NAMESPACE: &str = "namespace: {{ .Release.Namespace }}";
 const TAG: &str = ":{{ .Chart.AppVersion }}";
-
-macro_rules! values {
-    ($text:literal) => {
-        concat!(
-            "# This is kubedrill's stand-in for the chart. It has only the values below, and the\n",
-            "# names of its objects don't depend on the release.\n\n",
-            $text
-        )
-    };
-}
 
 /// The replacement that removes a manifest's Namespace, which is Helm's business.
 macro_rules! without_namespace {
@@ -30,22 +21,42 @@ macro_rules! without_namespace {
     };
 }
 
+/// The metadata of a Pod template, with the values under `$values`. `$labels` is a YAML map.
+macro_rules! pod_metadata {
+    ($values:literal, $labels:literal) => {
+        concat!(
+            "    metadata:\n      labels: {{ merge (fromYaml \"",
+            $labels,
+            "\") ",
+            $values,
+            ".podLabels | toJson }}\n      annotations: {{ toJson ",
+            $values,
+            ".podAnnotations }}\n"
+        )
+    };
+}
+
+/// The fields of a Pod's spec that choose its node, with the values under `$values`.
+macro_rules! placement {
+    ($values:literal) => {
+        concat!(
+            "      {{- include \"chart.placement\" ",
+            $values,
+            " | trim | nindent 6 }}\n"
+        )
+    };
+}
+
 pub(super) const CERT_MANAGER: Repository = Repository {
     classic: Some("charts.jetstack.io"),
     oci: Some("quay.io/jetstack/charts"),
     charts: &[Chart {
         name: "cert-manager",
-        installs: INSTALLS,
+        description: DESCRIPTION,
+        notes: "",
         versions: &[("v1.19.1", "v1.19.1"), ("v1.18.2", "v1.18.2")],
         files: &[
-            (
-                "values.yaml",
-                values!(
-                    "crds:\n  # Whether to install the CustomResourceDefinitions.\n  enabled: false\n  \
-                     # Whether they stay when the release is uninstalled.\n  keep: true\n\n\
-                     # The old name of crds.enabled.\ninstallCRDs: false\n"
-                ),
-            ),
+            ("values.yaml", include_str!("cert-manager/values.yaml")),
             (
                 "templates/crds.yaml",
                 concat!(
@@ -56,7 +67,11 @@ pub(super) const CERT_MANAGER: Repository = Repository {
             ),
             (
                 "templates/controller.yaml",
-                include_str!("../addons/cert-manager.yaml"),
+                concat!(
+                    include_str!("../addons/cert-manager.yaml"),
+                    "          resources: {{ toJson .Values.resources }}\n",
+                    placement!(".Values")
+                ),
             ),
         ],
         words: &[
@@ -64,13 +79,26 @@ pub(super) const CERT_MANAGER: Repository = Repository {
             ("namespace: cert-manager", NAMESPACE),
             (
                 "namespace=cert-manager",
-                "namespace={{ .Release.Namespace }}",
+                "namespace={{ .Values.clusterResourceNamespace | default .Release.Namespace }}",
             ),
             (":v1.19.1", TAG),
             (
                 ".cert-manager.io\n  labels:",
                 ".cert-manager.io\n  {{- if .Values.crds.keep }}\n  \
                  annotations: {helm.sh/resource-policy: keep}\n  {{- end }}\n  labels:",
+            ),
+            (
+                "  template:\n",
+                "  replicas: {{ .Values.replicaCount }}\n  template:\n",
+            ),
+            (
+                "    metadata:\n      labels: {app: cert-manager, app.kubernetes.io/name: cert-manager, \
+                 app.kubernetes.io/instance: cert-manager}\n",
+                pod_metadata!(
+                    ".Values",
+                    "{app: cert-manager, app.kubernetes.io/name: cert-manager, \
+                     app.kubernetes.io/instance: cert-manager}"
+                ),
             ),
         ],
     }],
@@ -81,41 +109,34 @@ pub(super) const INGRESS_NGINX: Repository = Repository {
     oci: None,
     charts: &[Chart {
         name: "ingress-nginx",
-        installs: INSTALLS,
+        description: DESCRIPTION,
+        notes: "",
         versions: &[("4.14.0", "1.14.0"), ("4.13.0", "1.13.0")],
         files: &[
+            ("values.yaml", include_str!("ingress-nginx/values.yaml")),
             (
-                "values.yaml",
-                values!(
-                    "controller:\n  service:\n    type: LoadBalancer\n    \
-                     # By default, the cluster picks them.\n    nodePorts:\n      \
-                     http: \"\"\n      https: \"\"\n"
-                ),
+                "templates/class.yaml",
+                include_str!("ingress-nginx/templates/class.yaml"),
             ),
             (
                 "templates/controller.yaml",
-                include_str!("../addons/ingress-nginx.yaml"),
+                include_str!("ingress-nginx/templates/controller.yaml"),
+            ),
+            (
+                "templates/rbac.yaml",
+                include_str!("../addons/ingress-nginx-rbac.yaml"),
+            ),
+            (
+                "templates/service.yaml",
+                include_str!("ingress-nginx/templates/service.yaml"),
             ),
         ],
         words: &[
             without_namespace!("ingress-nginx"),
             ("namespace: ingress-nginx", NAMESPACE),
             (
-                "service=ingress-nginx/",
-                "service={{ .Release.Namespace }}/",
-            ),
-            (":v1.14.0", ":v{{ .Chart.AppVersion }}"),
-            (
-                "type: LoadBalancer\n  ports",
-                "type: {{ .Values.controller.service.type }}\n  ports",
-            ),
-            (
-                ", nodePort: 30080",
-                "{{ with .Values.controller.service.nodePorts.http }}, nodePort: {{ . }}{{ end }}",
-            ),
-            (
-                ", nodePort: 30443",
-                "{{ with .Values.controller.service.nodePorts.https }}, nodePort: {{ . }}{{ end }}",
+                "name: ingress-nginx",
+                "name: {{ include \"chart.fullname\" . }}",
             ),
         ],
     }],
@@ -126,13 +147,11 @@ pub(super) const METRICS_SERVER: Repository = Repository {
     oci: None,
     charts: &[Chart {
         name: "metrics-server",
-        installs: INSTALLS,
+        description: DESCRIPTION,
+        notes: "",
         versions: &[("3.13.0", "0.8.0"), ("3.12.2", "0.7.2")],
         files: &[
-            (
-                "values.yaml",
-                values!("# More arguments, such as --kubelet-insecure-tls.\nargs: []\n"),
-            ),
+            ("values.yaml", include_str!("metrics-server/values.yaml")),
             (
                 "templates/server.yaml",
                 concat!(
@@ -150,6 +169,22 @@ pub(super) const METRICS_SERVER: Repository = Repository {
             ),
             ("namespace: kube-system", NAMESPACE),
             (":v0.8.0", ":v{{ .Chart.AppVersion }}"),
+            (
+                "  template:\n",
+                "  replicas: {{ .Values.replicas }}\n  template:\n",
+            ),
+            (
+                "    metadata:\n      labels:\n        k8s-app: metrics-server\n",
+                pod_metadata!(".Values", "{k8s-app: metrics-server}"),
+            ),
+            (
+                "      nodeSelector:\n        kubernetes.io/os: linux\n",
+                placement!(".Values"),
+            ),
+            (
+                "resources:\n          requests: {cpu: 100m, memory: 200Mi}",
+                "resources: {{ toJson .Values.resources }}",
+            ),
         ],
     }],
 };
@@ -159,16 +194,22 @@ pub(super) const NGINX_GATEWAY: Repository = Repository {
     oci: Some("ghcr.io/nginx/charts"),
     charts: &[Chart {
         name: "nginx-gateway-fabric",
-        installs: INSTALLS,
+        description: DESCRIPTION,
+        notes: "",
         versions: &[("2.2.0", "2.2.0"), ("2.1.0", "2.1.0")],
         files: &[
+            ("values.yaml", include_str!("nginx-gateway/values.yaml")),
             (
-                "values.yaml",
-                values!("nginxGateway:\n  gatewayClassName: nginx\n"),
+                "crds/nginxproxies.yaml",
+                include_str!("../addons/nginx-gateway-crds.yaml"),
             ),
             (
                 "templates/controller.yaml",
-                include_str!("../addons/nginx-gateway.yaml"),
+                concat!(
+                    include_str!("../addons/nginx-gateway.yaml"),
+                    include_str!("../addons/nginx-gateway-node-port.yaml"),
+                    "      nodePorts: {{ toJson (default list .Values.nginx.service.nodePorts) }}\n"
+                ),
             ),
         ],
         words: &[
@@ -182,6 +223,27 @@ pub(super) const NGINX_GATEWAY: Repository = Repository {
             (
                 "{name: nginx}",
                 "{name: {{ .Values.nginxGateway.gatewayClassName }} }",
+            ),
+            ("type: NodePort", "type: {{ .Values.nginx.service.type }}"),
+            (
+                "  template:\n",
+                "  replicas: {{ .Values.nginxGateway.replicas }}\n  template:\n",
+            ),
+            (
+                "    metadata: {labels: *labels}\n",
+                pod_metadata!(
+                    ".Values.nginxGateway",
+                    "{app.kubernetes.io/name: nginx-gateway, app.kubernetes.io/instance: nginx-gateway}"
+                ),
+            ),
+            (
+                "      # For labs without a worker.\n      \
+                 tolerations: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]\n",
+                placement!(".Values.nginxGateway"),
+            ),
+            (
+                "        readinessProbe:\n",
+                "        resources: {{ toJson .Values.nginxGateway.resources }}\n        readinessProbe:\n",
             ),
         ],
     }],

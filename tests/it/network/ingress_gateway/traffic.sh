@@ -39,6 +39,8 @@ expect 'Location: https://shop.test/api' "visit $ingress http://shop.test/api"
 expect '502 Bad Gateway' "visit $ingress https://shop.test/closed"
 expect '503 Service Temporarily Unavailable' "visit $ingress https://shop.test/typo"
 expect 'no object matching key "default/typo"' 'kubectl logs -n ingress-nginx deploy/ingress-nginx-controller'
+kubectl create ingress twin --class nginx --rule 'shop.test/closed=echo:8080'
+expect 'path "/closed" is already defined in ingress default/shop' 'kubectl describe ingress twin'
 
 expect True 'kubectl get gateway shop'
 gateway=$(kubectl get gateway shop -o jsonpath='{.status.addresses[0].value}')
@@ -49,4 +51,6 @@ kubectl patch gateway shop --type merge -p '{"spec": {"listeners": [{"name": "ht
 expect 'Hostname: echo' "visit $gateway http://shop.test:443/"
 kubectl delete httproute shop
 expect '404 Not Found' "visit $gateway http://shop.test:443/"
+kubectl apply -f https://raw.githubusercontent.com/nginx/nginx-gateway-fabric/v2.2.0/deploy/nodeport/deploy.yaml
+expect NodePort 'kubectl get service shop-nginx'
 echo all "answered"

@@ -15,3 +15,5 @@ server:
   service:
     # ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
+    # For the type NodePort. By default, the cluster picks one.
+    nodePortHttp: ""

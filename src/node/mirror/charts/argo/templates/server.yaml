@@ -53,3 +53,6 @@ spec:
     - name: http
       port: 80
       targetPort: http
+      {{- if and (eq .Values.server.service.type "NodePort") .Values.server.service.nodePortHttp }}
+      nodePort: {{ .Values.server.service.nodePortHttp }}
+      {{- end }}

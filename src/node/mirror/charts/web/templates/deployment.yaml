@@ -6,7 +6,9 @@ metadata:
   labels:
     {{- include "chart.labels" . | nindent 4 }}
 spec:
+  {{- if not .Values.autoscaling.enabled }}
   replicas: {{ .Values.replicaCount }}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "chart.selector" . | nindent 6 }}
@@ -38,9 +40,12 @@ spec:
           env:
             {{- toYaml . | nindent 12 }}
           {{- end }}
-          {{- with .Values.resources }}
+          {{- if .Values.resources }}
           resources:
-            {{- toYaml . | nindent 12 }}
+            {{- toYaml .Values.resources | nindent 12 }}
+          {{- else if .Values.autoscaling.enabled }}
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
           {{- end }}
       {{- if .Values.page }}
           volumeMounts:
@@ -51,11 +56,6 @@ spec:
           configMap:
             name: {{ include "chart.fullname" . }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
+      {{- with include "chart.placement" .Values }}
+      {{- trim . | nindent 6 }}
       {{- end }}

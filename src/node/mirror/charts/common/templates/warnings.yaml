@@ -1,0 +1,2 @@
+{{- /* For "helm template", which shows no notes. */ -}}
+{{ include "chart.warnings" . | replace "\n" "\n# " }}
