@@ -37,6 +37,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "load-balancer" => load_balancer::run,
         "metrics-server" => metrics_server::run,
         "mirror-server" => |args| finish(mirror_server::run(&words(&args[1..]))),
+        "iptables" => |args| finish(kube_proxy::run_iptables(&words(&args[1..]))),
         "iptables-save" => |args| finish(kube_proxy::run_iptables_save(&words(&args[1..]))),
         "ip" => network::run_ip,
         "ss" => network::run_ss,

@@ -289,6 +289,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "base/go",
             "base/net",
+            "base/posix",
             "kube/api",
             "kube/client",
             "kube/component",

@@ -42,7 +42,7 @@ on_node() {
   done
 
   for pod in client server; do
-    kubectl run $pod --image=busybox --overrides='{"spec":{"nodeName":"controlplane"}}' -- python3 -c '
+    kubectl run $pod --image=nicolaka/netshoot --overrides='{"spec":{"nodeName":"controlplane"}}' -- python3 -c '
 import socket
 server = socket.create_server(("", 80), backlog=4096)
 while True: server.accept()[0].close()'

@@ -29,10 +29,7 @@ pub fn run(args: &[String]) -> Result<u8, String> {
         [word] if word.starts_with("--table=") => word.strip_prefix("--table="),
         _ => return Err(USAGE.into()),
     };
-    let tables =
-        network::nft_output("list tables").map_err(|why| format!("iptables-save: {why}"))?;
-    if tables.contains(&format!("table ip {TABLE}\n")) {
-        let listing = network::nft_output(&format!("list table {TABLE}"))?;
+    if let Some(listing) = read_table().map_err(|why| format!("iptables-save: {why}"))? {
         for (name, text) in translate(&Listing::parse(&listing)) {
             if wanted.is_none_or(|wanted| wanted == name) {
                 println!("# Translated by kubedrill from `nft list table {TABLE}`\n{text}");
@@ -41,6 +38,27 @@ pub fn run(args: &[String]) -> Result<u8, String> {
     }
     let _ = Command::new(HOST_PROGRAM).args(args).exec();
     Ok(0)
+}
+
+/// kube-proxy's table as `nft` lists it, if it exists.
+fn read_table() -> Result<Option<String>, String> {
+    let exists = network::nft_output("list tables")?.contains(&format!("table ip {TABLE}\n"));
+    let list = || network::nft_output(&format!("list table {TABLE}"));
+    exists.then(list).transpose()
+}
+
+/// What `iptables-save` shows of one table; `None` if there is no such table.
+pub(crate) fn saved(table: &str) -> Result<Option<String>, String> {
+    let listing = read_table()?.unwrap_or_default();
+    let mut tables = translate(&Listing::parse(&listing)).into_iter();
+    let translated = tables.find(|(name, _)| *name == table);
+    let empty: &[&str] = match table {
+        "mangle" => &["PREROUTING", "INPUT", "FORWARD", "OUTPUT", "POSTROUTING"],
+        "raw" => &["PREROUTING", "OUTPUT"],
+        "security" => &["INPUT", "FORWARD", "OUTPUT"],
+        _ => return Ok(translated.map(|(_, text)| text)),
+    };
+    Ok(Some(Rules::default().print(table, empty)))
 }
 
 /// The lines of each chain, set and map that `nft` lists.

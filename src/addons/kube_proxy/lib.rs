@@ -6,6 +6,7 @@ mod config;
 mod conntrack;
 mod health;
 mod iptables;
+mod iptables_list;
 mod rules;
 mod services;
 
@@ -34,6 +35,7 @@ use serde_json::Value;
 use config::Config;
 use health::Health;
 pub use iptables::run as run_iptables_save;
+pub use iptables_list::run as run_iptables;
 
 const NAME: &str = "kube-proxy";
 const RETRY_PERIOD: Duration = Duration::from_secs(30);

@@ -14,6 +14,9 @@ use crate::reference::Reference;
 /// An empty file in every built-in image, on which the runtime mounts kubedrill.
 pub const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
 
+/// The file that lists the host's programs that an image may use, if not all. The sandbox reads it.
+const COMMANDS: &str = "/usr/local/share/kubedrill/commands";
+
 /// The time of all built-in images and their files. It is fixed so that all nodes get the same IDs.
 const CREATED: (&str, u64) = ("2026-01-01T00:00:00Z", 1_767_225_600);
 
@@ -85,6 +88,8 @@ pub(crate) struct Recipe {
     version: String,
     /// The recipe and its ancestors, base first.
     parts: Vec<&'static Value>,
+    /// Whether the tag has replaced its base, as in `nginx:alpine`.
+    is_variant: bool,
 }
 
 impl Recipe {
@@ -96,15 +101,17 @@ impl Recipe {
             return None;
         }
         let own = for_repository(reference)?;
-        let mut parts = vec![own];
+        let (mut parts, mut is_variant) = (vec![own], false);
         while let Some(base) = string(parts[0], "from") {
             let is_alpine = base == "debian" && reference.tag.contains("alpine");
+            is_variant |= is_alpine;
             parts.insert(0, &RECIPES[if is_alpine { "alpine" } else { base }]);
         }
         Some(Self {
             image,
             version: version(&reference.tag, &strings(own, "versions")),
             parts,
+            is_variant,
         })
     }
 
@@ -156,6 +163,17 @@ impl Recipe {
         env
     }
 
+    /// The host's programs that the image has, separated by spaces; `None` if it has all.
+    fn commands(&self) -> Option<String> {
+        let lists = self
+            .parts
+            .iter()
+            .filter_map(|part| string(part, "commands"));
+        let listed = Vec::from_iter(lists.flat_map(str::split_whitespace)).join(" ");
+        (!listed.is_empty() && !self.is_variant)
+            .then(|| format!("{listed} {}\n", self.inherited("from_host").join(" ")))
+    }
+
     /// The image's OCI configuration.
     pub fn spec(&self, layer: &Digest) -> String {
         let own = self.own_part();
@@ -202,6 +220,13 @@ impl Recipe {
         for (key, path) in [("users", "/etc/passwd"), ("groups", "/etc/group")] {
             layer.file(path, &(self.inherited(key).join("\n") + "\n"))?;
         }
+        if let Some(commands) = self.commands() {
+            layer.file(COMMANDS, &commands)?;
+            // Scripts name them as `/bin/wget`, too.
+            for name in self.inherited("busybox") {
+                layer.link(&format!("/usr/bin/{name}"), &format!("../local/bin/{name}"))?;
+            }
+        }
         for line in self.inherited("directories") {
             let mut words = line.split(' ');
             let path = words.next().unwrap_or_default();
@@ -228,6 +253,10 @@ impl Recipe {
         }
         for path in strings(part, "busybox") {
             layer.file(path, &format!("#!{PROGRAM} busybox\n"))?;
+        }
+        for name in strings(part, "installers") {
+            let script = include_str!("recipes/install.sh").replace("@PROGRAM@", PROGRAM);
+            layer.file(name, &self.expand(part, &script))?;
         }
         let refuse = |name: &str, why: &str| {
             format!(

@@ -19,8 +19,11 @@ pub fn full_name(image: &str) -> String {
     }
 }
 
-/// Repositories that mirror Docker Hub, and what they stand for.
-const MIRRORS: [(&str, &str); 8] = [
+/// Repositories that mirror others, and what they stand for.
+const MIRRORS: [(&str, &str); 11] = [
+    ("gcr.io/google-containers/", "k8s.gcr.io/"),
+    ("gcr.io/google_containers/", "k8s.gcr.io/"),
+    ("ghcr.io/nginxinc/", "docker.io/nginxinc/"),
     ("mirror.gcr.io/", "docker.io/"),
     ("registry-1.docker.io/", "docker.io/"),
     ("registry.hub.docker.com/", "docker.io/"),
@@ -34,7 +37,7 @@ const MIRRORS: [(&str, &str); 8] = [
     ),
 ];
 
-/// The name on Docker Hub of an image from one of its mirrors; any other image's own full name.
+/// The original name of an image from a mirror; any other image's own full name.
 pub fn original_name(image: &str) -> String {
     Reference::parse(image).map_or_else(|_| full_name(image), |name| name.original().to_string())
 }

@@ -10,6 +10,8 @@ use kube_api::flags::{Flags, Kind, Table};
 use kube_api::{object, quantity::Quantity};
 use serde_json::Value;
 
+use crate::settings;
+
 /// The kubelet's settings, from its flags and its configuration file.
 #[derive(Debug, Clone)]
 pub struct Config {
@@ -212,48 +214,6 @@ fn set_feature_gates(flags: &Flags, config: &Value) -> Result<(), String> {
     })
 }
 
-/// The fields of the file that hold durations.
-const DURATIONS: &[&str] = &[
-    "authentication.webhook.cacheTTL",
-    "authorization.webhook.cacheAuthorizedTTL",
-    "authorization.webhook.cacheUnauthorizedTTL",
-    "cpuCFSQuotaPeriod",
-    "cpuManagerReconcilePeriod",
-    "evictionPressureTransitionPeriod",
-    "fileCheckFrequency",
-    "httpCheckFrequency",
-    "imageMaximumGCAge",
-    "imageMinimumGCAge",
-    "nodeStatusReportFrequency",
-    "nodeStatusUpdateFrequency",
-    "runtimeRequestTimeout",
-    "shutdownGracePeriod",
-    "shutdownGracePeriodCriticalPods",
-    "streamingConnectionIdleTimeout",
-    "syncFrequency",
-    "volumeStatsAggPeriod",
-];
-
-fn check_durations(config: &Value) -> Result<(), String> {
-    for field in DURATIONS {
-        let found = match object::at(config, field) {
-            Value::Null => continue,
-            Value::String(text) => {
-                go::parse_duration(text)?;
-                continue;
-            }
-            Value::Bool(_) => "bool",
-            Value::Number(_) => "number",
-            Value::Array(_) => "array",
-            Value::Object(_) => "object",
-        };
-        return Err(format!(
-            "json: cannot unmarshal {found} into Go struct field KubeletConfiguration.{field} of type string"
-        ));
-    }
-    Ok(())
-}
-
 /// Parses the configuration file.
 ///
 /// # Errors
@@ -277,9 +237,9 @@ fn decode(text: &str, path: &Path) -> Result<Value, String> {
         ("", _) => Err(failed(format!(
             "Object 'apiVersion' is missing in '{config}'"
         ))),
-        ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration") => {
-            check_durations(&config).map(|()| config).map_err(failed)
-        }
+        ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration") => settings::check_types(&config)
+            .map(|()| config)
+            .map_err(failed),
         _ => Err(failed(format!(
             "no kind {kind:?} is registered for version {version:?} in scheme \
              \"k8s.io/kubernetes/pkg/kubelet/apis/config/scheme/scheme.go:33\""
@@ -352,6 +312,7 @@ impl Config {
             .get("config")
             .map_or(Ok(Value::Null), |path| load(path.as_ref()))?;
         set_feature_gates(flags, &config)?;
+        settings::check_ranges(&config)?;
         let mut warnings = FLAGS.warnings(component::version().release, "kubelet", flags);
         warnings.extend(kube_api::ignored::kubelet_warnings(&config));
         for warning in warnings {

@@ -19,6 +19,7 @@ mod pods;
 mod probe;
 mod runtime;
 mod server;
+mod settings;
 mod spec;
 mod state;
 mod status;

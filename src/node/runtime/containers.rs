@@ -41,7 +41,7 @@ pub fn create(runtime: &Runtime, request: CreateContainerRequest) -> Result<Id> 
             .failed_to(&format!("reserve container name {name:?}"));
     }
     let _trees = runtime.trees.read();
-    let container = spec::container(runtime, &pod, config)?;
+    let container = spec::container(runtime, &pod, config, request.sandbox_config)?;
     let id = container.id().to_owned();
     runtime
         .containers

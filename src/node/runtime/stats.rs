@@ -24,13 +24,13 @@ fn cpu(usage: Usage, nano_cores: u64) -> CpuUsage {
 }
 
 fn memory(usage: Usage, limit_bytes: u64) -> MemoryUsage {
-    let used = number(usage.memory_bytes);
+    let used = number(usage.working_set_bytes);
     MemoryUsage {
         timestamp: now_nanos(),
         working_set_bytes: used,
-        available_bytes: number(limit_bytes.saturating_sub(usage.memory_bytes)),
+        available_bytes: number(limit_bytes.saturating_sub(usage.working_set_bytes)),
         usage_bytes: used,
-        rss_bytes: used,
+        rss_bytes: number(usage.memory_bytes),
     }
 }
 
@@ -105,6 +105,7 @@ fn measure_pod(runtime: &Runtime, processes: &Processes, pod: &Pod) -> PodSandbo
             .get(container.id())
             .map_or(0, |counter| counter.total_nanos);
         total.memory_bytes += usage.memory_bytes;
+        total.working_set_bytes += usage.working_set_bytes;
         total.processes += usage.processes;
         let cores = stats
             .cpu

@@ -86,7 +86,8 @@ const PROGRAMS: &[&str] = &[
 ];
 
 /// The additional commands on Kubernetes nodes.
-const KUBERNETES_PROGRAMS: [&str; 7] = [
+const KUBERNETES_PROGRAMS: [&str; 8] = [
+    "iptables",
     "iptables-save",
     "etcdctl",
     "etcdutl",

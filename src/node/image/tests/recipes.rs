@@ -46,7 +46,7 @@ fn every_recipe_contains_its_command() {
 #[test]
 fn recipes_have_no_unknown_keys() {
     let known = "names from versions limitation entrypoint cmd user working_dir stop_signal env ports \
-        volumes users groups directories programs busybox from_host unavailable files links";
+        volumes users groups directories programs busybox from_host unavailable installers commands files links";
     for (name, recipe) in crate::recipe::RECIPES.iter() {
         for key in recipe.as_table().unwrap().keys() {
             assert!(known.split(' ').any(|known| known == key), "{name}.{key}");
@@ -81,11 +81,56 @@ fn the_tag_selects_version_and_base() {
 }
 
 #[test]
+fn small_images_list_their_commands() {
+    let (_dir, store) = new_store();
+    for (name, expected) in [
+        ("busybox", Some("awk ps")),
+        ("alpine", Some("awk getent ps")),
+        ("curlimages/curl", Some("awk curl getent ps")),
+        ("nicolaka/netshoot", Some("awk curl getent jq ps")),
+        ("nginx", None),
+        ("nginx:alpine", None),
+    ] {
+        let tree = store.unpack(&pull(&store, name).unwrap()).unwrap();
+        let list = fs::read_to_string(tree.join("usr/local/share/kubedrill/commands"));
+        let found = list.ok().map(|list| {
+            let mut names = vec!["awk", "curl", "getent", "jq", "ps"];
+            names.retain(|name| list.split_whitespace().any(|listed| listed == *name));
+            names.join(" ")
+        });
+        assert_eq!(found.as_deref(), expected, "{name}");
+    }
+}
+
+#[test]
+fn a_loaded_image_wins_over_a_built_in_one() {
+    let ((_host_dir, host), (_node_dir, node)) = (new_store(), new_store());
+    let name = "registry.k8s.io/e2e-test-images/busybox:1.37.0-1";
+    let other = Sample::new("mine").load(&host, name).unwrap();
+    let sources = Sources {
+        shared: vec![host],
+        recipes: true,
+        ..Sources::default()
+    };
+    assert_eq!(node.pull(name, &sources).unwrap().id, other.id);
+}
+
+#[test]
 fn mirrors_have_the_same_images() {
     let (_dir, store) = new_store();
     for (mirrored, original) in [
         ("mirror.gcr.io/library/nginx:1.27", "nginx:1.27"),
         ("mirror.gcr.io/busybox", "busybox"),
+        ("gcr.io/google-containers/busybox:1.27", "busybox:1.27"),
+        ("gcr.io/google_containers/pause:3.1", "k8s.gcr.io/pause:3.1"),
+        (
+            "registry.k8s.io/e2e-test-images/busybox:1.36.1-1",
+            "busybox:1.36.1",
+        ),
+        (
+            "ghcr.io/nginxinc/nginx-unprivileged",
+            "nginxinc/nginx-unprivileged",
+        ),
         ("public.ecr.aws/docker/library/redis:7", "redis:7"),
         ("public.ecr.aws/nginx/nginx:alpine", "nginx:alpine"),
         (

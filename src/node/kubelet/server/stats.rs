@@ -57,7 +57,7 @@ impl Meter {
             time_ns,
             cpu_nanos: cpu.total_nanos,
             nano_cores,
-            memory_bytes: usage.memory_bytes,
+            memory_bytes: usage.working_set_bytes,
         }
     }
 

@@ -10,7 +10,7 @@ use super::{RETRY, Worker, stop};
 use crate::{
     backoff,
     logs::Log,
-    spec::container::Inputs,
+    spec::{self, container::Inputs},
     state::{self, Applied, Problem, Reason},
 };
 
@@ -115,9 +115,19 @@ impl Worker {
             .await;
         let config = config
             .map_err(|why| self.record_failure(index, Reason::CreateContainerConfigError, &why))?;
+        // Made anew, because a privileged ephemeral container changes it. Any problem with the
+        // DNS settings was reported when the sandbox was created.
+        let dns = spec::dns::config(&self.context.config, &self.pod, &|_, _| {});
+        let sandbox_config = spec::sandbox::config(
+            &self.context,
+            &self.pod,
+            self.sandbox_attempt.saturating_sub(1),
+            dns.unwrap_or_default(),
+        );
         let request = v1::CreateContainerRequest {
             pod_sandbox_id: sandbox.into(),
             config: Some(config),
+            sandbox_config: Some(sandbox_config),
         };
         let created = self
             .runtime()

@@ -23,12 +23,27 @@ const SIGNALS: &str = "ABRT ALRM BUS CHLD CHLD CONT FPE HUP ILL INT IO ABRT KILL
 const SIGRTMIN: i32 = 34;
 const SIGRTMAX: i32 = 64;
 
-/// The record of a new container.
-pub fn container(runtime: &Runtime, pod: &Pod, mut config: ContainerConfig) -> Result<Container> {
+/// The record of a new container. As in containerd, whether it may be privileged depends on
+/// `sandbox`, the configuration in the request, and not on the one that the Pod was created with.
+pub fn container(
+    runtime: &Runtime,
+    pod: &Pod,
+    mut config: ContainerConfig,
+    sandbox: Option<PodSandboxConfig>,
+) -> Result<Container> {
     let image = images::resolve(runtime, config.image.as_ref())?;
     let linux = config.linux.take().unwrap_or_default();
     let context = linux.security_context.unwrap_or_default();
-    let spec = generate(runtime, pod, &mut config, &context, &image)?;
+    let sandbox = sandbox.and_then(|sandbox| sandbox.linux?.security_context);
+    let allows_privileged = sandbox.is_some_and(|sandbox| sandbox.privileged);
+    let spec = generate(
+        runtime,
+        pod,
+        &mut config,
+        &context,
+        &image,
+        allows_privileged,
+    )?;
     let groups = spec.confinement.groups.iter();
     let user = LinuxContainerUser {
         uid: spec.uid.into(),
@@ -91,10 +106,11 @@ fn generate(
     config: &mut ContainerConfig,
     context: &LinuxContainerSecurityContext,
     image: &Image,
+    allows_privileged: bool,
 ) -> Result<ContainerSpec> {
     let id = new_id()?;
     let what = format!("generate container {id:?} spec");
-    if context.privileged && !pod.security().privileged {
+    if context.privileged && !allows_privileged {
         return Err("no privileged container allowed in sandbox").failed_to(&what);
     }
     if !config.devices.is_empty() || !config.cdi_devices.is_empty() {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{self, Read as _};
 use std::os::fd::AsFd as _;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use nix::mount::MsFlags;
@@ -20,6 +21,13 @@ const BORROWED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
 
 /// An image that hides the node's bash, but needs it as its shell, has an empty file here.
 const SHELL: &str = "/usr/local/lib/shell";
+
+/// An image that has only some of the programs in the node's `/usr/bin` and `/usr/sbin` lists them here.
+const COMMANDS: &str = "/usr/local/share/kubedrill/commands";
+
+/// Those directories, and where such an image gets them instead. They stay at the same depth,
+/// because programs may look for their libraries in `../lib`.
+const HIDDEN: [(&str, &str); 2] = [("/usr/bin", "/usr/.bin"), ("/usr/sbin", "/usr/.sbin")];
 
 /// Reads up to 1 MiB of a text file in an unpacked image. Symlinks stay within the image.
 pub fn read_in_image(tree: &Path, path: &str) -> io::Result<String> {
@@ -43,8 +51,19 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
         return Ok(writable);
     }
     top_level_links(root)?;
+    let commands = read_in_image(&image.tree, COMMANDS).ok();
     for name in BORROWED {
         let path = Path::new("/usr").join(name);
+        if let Some(commands) = &commands
+            && let Some((_, hidden)) = HIDDEN.iter().find(|(dir, _)| path == Path::new(dir))
+        {
+            if path.is_dir() {
+                borrow_as(root, &path, Path::new(hidden))?;
+                mount_commands(image, root, name, commands)?;
+                writable.push(path);
+            }
+            continue;
+        }
         let own = image.tree.join("usr").join(name);
         let needs_mount_point = spec.cwd.starts_with(&path)
             || spec
@@ -78,6 +97,36 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
     Ok(writable)
 }
 
+/// Mounts `/usr/NAME` with the image's own files, and links to those `commands` that the node has there.
+fn mount_commands(image: &ImageRoot, root: &Path, name: &str, commands: &str) -> Result<()> {
+    let (path, changes) = (Path::new("/usr").join(name), image.changes.join(name));
+    // In memory, because hundreds of files on disk would slow down each start.
+    let links = changes.join("links");
+    ensure_dir(&links, 0o755)?;
+    new("tmpfs", &links, BASE_FLAGS, "mode=755,size=1m")?;
+    for command in commands.split_whitespace().filter(|one| !one.contains('/')) {
+        // Resolved, because `awk` may lead to a program that isn't listed.
+        let Ok(program) = path.join(command).canonicalize() else {
+            continue;
+        };
+        let moved = HIDDEN.iter().find_map(|(dir, hidden)| {
+            Some(Path::new(hidden).join(program.strip_prefix(dir).ok()?))
+        });
+        match symlink(moved.unwrap_or(program), links.join(command)) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            linked => linked.with_context(|| format!("link {command}"))?,
+        }
+    }
+    let own = image.tree.join("usr").join(name);
+    let lowers: &[&Path] = if own.is_dir() {
+        &[&own, &links]
+    } else {
+        &[&links]
+    };
+    let target = ensure_target(root, &path, true)?;
+    overlay(lowers, &changes, &path_of(&target))
+}
+
 /// Links the image's programs to the node's replacement binaries, where it has any.
 fn link_replacements(root: &Path) -> Result<()> {
     for binary in fs::read_dir(Path::new(LIBRARY).join("bin"))
@@ -88,7 +137,7 @@ fn link_replacements(root: &Path) -> Result<()> {
         let dir = ensure_target(root, Path::new("/usr/local/bin"), true)?;
         let link = path_of(&dir).join(binary.file_name());
         if fs::remove_file(&link).is_ok() {
-            std::os::unix::fs::symlink(binary.path(), link).context("link a replacement binary")?;
+            symlink(binary.path(), link).context("link a replacement binary")?;
         }
     }
     Ok(())

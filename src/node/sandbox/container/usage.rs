@@ -14,13 +14,22 @@ use crate::sys;
 /// `USER_HZ` is 100.
 const TICK_NANOS: u64 = 10_000_000;
 
+/// How much of its mapped files counts for a container even if others share them. Its libraries are
+/// the host's, so its share of them is next to nothing, while a real image has its own.
+const OWN_FILES_BYTES: u64 = 1 << 20;
+
+/// The lines of `smaps_rollup` that make up [`Usage::memory_bytes`].
+const MEMORY_KEYS: [&str; 2] = ["\nPss_Anon:", "\nPss_Shmem:"];
+
 /// What a container's processes use.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Usage {
     /// User and system time, including that of children they have waited for.
     pub cpu_nanos: u64,
-    /// Anonymous and shared memory. The page cache isn't counted.
+    /// Anonymous and shared memory, to which limits apply.
     pub memory_bytes: u64,
+    /// That, and the files that they have mapped. The rest of the page cache isn't counted.
+    pub working_set_bytes: u64,
     /// How many processes there are.
     pub processes: u64,
 }
@@ -97,9 +106,11 @@ impl Processes {
 }
 
 fn measure(processes: &[PathBuf]) -> Usage {
+    let rollups = read_all(processes, "smaps_rollup");
     Usage {
         cpu_nanos: processes.iter().filter_map(|dir| cpu_nanos(dir)).sum(),
-        memory_bytes: proportional_bytes(processes),
+        memory_bytes: sum_bytes(&rollups, &MEMORY_KEYS),
+        working_set_bytes: working_set_bytes(&rollups),
         processes: processes.len() as u64,
     }
 }
@@ -125,24 +136,29 @@ fn cpu_nanos(process: &Path) -> Option<u64> {
     Some(Duration::from(own).as_nanos() as u64 + ticks? * TICK_NANOS)
 }
 
-fn proportional_bytes(processes: &[PathBuf]) -> u64 {
-    sum_bytes(processes, "smaps_rollup", ["\nPss_Anon:", "\nPss_Shmem:"])
+fn read_all(processes: &[PathBuf], file: &str) -> Vec<String> {
+    processes.iter().map(|dir| read(dir, file)).collect()
+}
+
+fn working_set_bytes(rollups: &[String]) -> u64 {
+    let sum = |key| sum_bytes(rollups, &[key]);
+    let mapped = sum("\nRss:").saturating_sub(sum("\nAnonymous:"));
+    sum_bytes(rollups, &MEMORY_KEYS) + sum("\nPss_File:").max(mapped.min(OWN_FILES_BYTES))
 }
 
 /// Adds up lines such as `RssAnon: 12 kB`.
-fn sum_bytes(processes: &[PathBuf], file: &str, keys: [&str; 2]) -> u64 {
+fn sum_bytes(texts: &[String], keys: &[&str]) -> u64 {
     let mut total_kib = 0;
-    for process in processes {
-        let text = read(process, file);
-        let value = |key| {
-            text.split_once(key)?
+    for text in texts {
+        let value = |key: &&str| {
+            text.split_once(*key)?
                 .1
                 .split_whitespace()
                 .next()?
                 .parse::<u64>()
                 .ok()
         };
-        total_kib += keys.into_iter().filter_map(value).sum::<u64>();
+        total_kib += keys.iter().filter_map(value).sum::<u64>();
     }
     total_kib * 1024
 }
@@ -174,12 +190,15 @@ impl Members {
 
     /// A cheap upper bound of the memory in use: it counts shared pages once for each process.
     pub(super) fn resident_bytes(&self) -> u64 {
-        sum_bytes(&self.list(), "status", ["\nRssAnon:", "\nRssShmem:"])
+        sum_bytes(
+            &read_all(&self.list(), "status"),
+            &["\nRssAnon:", "\nRssShmem:"],
+        )
     }
 
     /// See [`Usage::memory_bytes`].
     pub(super) fn proportional_bytes(&self) -> u64 {
-        proportional_bytes(&self.list())
+        sum_bytes(&read_all(&self.list(), "smaps_rollup"), &MEMORY_KEYS)
     }
 
     /// Kills them all, including those forked meanwhile. Gives up after about two seconds.
@@ -194,6 +213,24 @@ impl Members {
                 let _ = sys::pidfd_signal(process.as_fd(), libc::SIGKILL);
             }
             std::thread::sleep(Duration::from_millis(2));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_working_set_includes_mapped_files() {
+        for (rss_kib, file_share_kib, expected_kib) in
+            [(9000, 400, 1324), (9000, 5000, 5300), (800, 20, 800)]
+        {
+            let rollup = format!(
+                "[rollup]\nRss: {rss_kib} kB\nPss_Anon: 300 kB\nPss_File: {file_share_kib} kB\n\
+                 Pss_Shmem: 0 kB\nAnonymous: 300 kB\n"
+            );
+            assert_eq!(working_set_bytes(&[rollup]), expected_kib * 1024);
         }
     }
 }

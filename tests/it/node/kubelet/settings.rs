@@ -24,6 +24,7 @@ fn a_misconfigured_kubelet_logs_the_cause() {
         sed -i 's/containerd.sock/cri-dockerd.sock/' $config; broken socket
         sed -i 's/^kind: .*/kind: KubeletConfig/' $config; broken kind
         sed -i '/^kind: /d' $config; broken no-kind
+        echo 'maxPods: many' >> $config; broken type
         : > $config; broken empty
         sed -i 's/--node-ip/--max-pods=30 --node-ip/' $flags; broken refused
         echo "== tuned"; sed -i 's/--node-ip/--max-pods=110 --v=2 --fail-swap-on --node-ip/' $flags
@@ -44,6 +45,7 @@ fn a_misconfigured_kubelet_logs_the_cause() {
             "empty",
             "kubelet config file \\\"/var/lib/kubelet/config.yaml\\\" was empty",
         ),
+        ("type", "KubeletConfiguration.maxPods of type int32"),
         ("refused", "flag --max-pods is not supported"),
         ("tuned", "active\n"),
     ] {

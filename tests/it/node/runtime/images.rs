@@ -158,6 +158,36 @@ fn commands_end_with_their_message() {
                 "Completed 0",
                 "no bash",
             ),
+            (
+                "busybox:1.35",
+                &[
+                    "sh",
+                    "-c",
+                    "command -v curl python3 perl getent || /bin/echo 6 | awk '{ print $1 * 7 }'",
+                ],
+                "Completed 0",
+                "42",
+            ),
+            (
+                "alpine:3.20",
+                &[
+                    "sh",
+                    "-c",
+                    "command -v curl perl dash telnet apt || getent passwd 0",
+                ],
+                "Completed 0",
+                "root:x:0:0",
+            ),
+            (
+                "alpine:3.21",
+                &[
+                    "sh",
+                    "-c",
+                    "apk add --no-cache bash curl && bash -c 'curl -sS 127.0.0.1:1'",
+                ],
+                "Error 7",
+                "curl: (7)",
+            ),
             ("bash:5", &["-c", "echo {1..3}"], "Completed 0", "1 2 3"),
             (
                 "registry.k8s.io/e2e-test-images/agnhost:2.39",
@@ -189,9 +219,13 @@ fn commands_end_with_their_message() {
             ),
             (
                 "ubuntu",
-                &["apt", "update"],
+                &[
+                    "sh",
+                    "-c",
+                    "apt update && apt-get install -y dnsutils && type dig && apt install emacs",
+                ],
                 "Error 127",
-                "apt: not available in kubedrill's built-in ubuntu",
+                "apt: emacs: not available in kubedrill's built-in ubuntu",
             ),
             (
                 "alpine",

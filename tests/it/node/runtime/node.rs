@@ -242,6 +242,7 @@ impl Cri {
             &CreateContainerRequest {
                 pod_sandbox_id: pod.id.clone(),
                 config: Some(config),
+                sandbox_config: self::pod("any", NamespaceMode::Container).config,
             },
         )?;
         self.try_call(START_CONTAINER, &id).map(|_| id)
