@@ -1,6 +1,9 @@
 # Metrics take a few seconds to appear after Pods have started.
 eventually 'kubectl -n sky top pods --no-headers | wc -l | grep -x 6'
 
+# Starting takes CPU time too. The numbers have settled when only one Pod is still busy.
+eventually 'kubectl -n sky top pods --no-headers | grep -c " [01]m " | grep -x 5'
+
 # task: cpu
 # The first line is the Pod that uses the most, whatever it requests.
 kubectl -n sky top pods -l tier=batch --sort-by=cpu

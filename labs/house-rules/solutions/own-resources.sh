@@ -1,19 +1,21 @@
 # task: board
-# Put board in order first, with resources of its own.
+# Put board in order first, with resources of its own. The quota will have no room for a third Pod
+# of this size, so a rollout must remove an old one first.
 kubectl -n $space patch deploy board -p '
 spec:
+  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}
   template:
     spec:
       containers:
       - name: web
-        resources: {requests: {cpu: 100m}, limits: {memory: 256Mi}}
+        resources: {requests: {cpu: 200m}, limits: {memory: 256Mi}}
         securityContext: {privileged: false}'
 kubectl -n $space rollout status deploy/board --timeout=120s
 
 # task: quota
 # `cpu` is short for `requests.cpu`. Unlike `pods`, `count/pods` also counts finished ones.
 kubectl -n $space create quota budget --hard=count/pods=$pods,cpu=0.5,limits.memory=1024Mi
-kubectl -n $space wait quota/budget --for=jsonpath='{.status.used.cpu}'=200m --timeout=120s
+kubectl -n $space wait quota/budget --for=jsonpath='{.status.used.limits\.memory}'=512Mi --timeout=120s
 
 # task: defaults
 # `default` is the limit, and `defaultRequest` the request.
