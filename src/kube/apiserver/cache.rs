@@ -5,7 +5,7 @@
 //! future revision and the cache serves stale data until the process restarts. Kubernetes does the
 //! same (etcd client watches resume by revision; `storage/cacher`, 1.37).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -16,17 +16,32 @@ use tokio::sync::{mpsc, watch};
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
+use crate::cached::Cached;
 use crate::etcd::{Etcd, EtcdError, progress_request};
 
 /// A change to one object.
 #[derive(Clone)]
 pub struct Event {
     /// `None` if the object is new.
-    pub before: Option<Arc<Value>>,
+    pub before: Option<Cached>,
     /// `None` if it was deleted.
-    pub after: Option<Arc<Value>>,
+    pub after: Option<Cached>,
     pub revision: i64,
     size_bytes: usize,
+}
+
+impl Event {
+    /// A Pod's node before and after.
+    fn nodes(&self) -> impl Iterator<Item = &str> {
+        self.before.iter().chain(&self.after).map(Cached::node)
+    }
+}
+
+/// The watches of one node's Pods, which other Pods' events neither wake nor expire.
+struct NodeWatches {
+    changed: watch::Sender<i64>,
+    /// The node's events after this revision are all in the history.
+    oldest: i64,
 }
 
 /// Limits on the recent events that are kept for watches.
@@ -36,20 +51,68 @@ const HISTORY_BYTES: usize = 16 << 20;
 /// own notifications, every 5 s for each cache, would be most of an idle server's traffic.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
+#[derive(Default)]
 struct State {
-    objects: BTreeMap<String, Arc<Value>>,
+    objects: BTreeMap<String, Cached>,
     revision: i64,
     /// Events after this revision are all in `history`.
     oldest: i64,
     history: VecDeque<Event>,
     history_bytes: usize,
+    by_node: HashMap<String, NodeWatches>,
     ready: bool,
     progress: Option<mpsc::Sender<pb::WatchRequest>>,
+}
+
+impl State {
+    /// Adds an event to the history, and drops the oldest ones.
+    fn record(&mut self, event: Event) {
+        for node in event.nodes() {
+            if let Some(watches) = self.by_node.get(node) {
+                watches.changed.send_replace(event.revision);
+            }
+        }
+        self.history_bytes += event.size_bytes;
+        self.history.push_back(event);
+        while (self.history.len() > HISTORY_EVENTS || self.history_bytes > HISTORY_BYTES)
+            && let Some(gone) = self.history.pop_front()
+        {
+            self.oldest = gone.revision;
+            self.history_bytes -= gone.size_bytes;
+            for node in gone.nodes() {
+                if let Some(watches) = self.by_node.get_mut(node) {
+                    watches.oldest = gone.revision;
+                }
+            }
+        }
+    }
+
+    fn subscribe_to_node(&mut self, node: &str) -> watch::Receiver<i64> {
+        (self.by_node).retain(|_, watches| !watches.changed.is_closed());
+        let watches = self.by_node.entry(node.to_owned());
+        let watches = watches.or_insert_with(|| NodeWatches {
+            changed: watch::Sender::new(0),
+            oldest: self.oldest,
+        });
+        watches.changed.subscribe()
+    }
+
+    fn events_after(&self, since: i64, node: Option<&str>) -> Result<(Vec<Event>, i64), i64> {
+        let watches = node.and_then(|node| self.by_node.get(node));
+        if since < watches.map_or(self.oldest, |watches| watches.oldest) {
+            return Err(self.oldest);
+        }
+        let first = (self.history).partition_point(|event| event.revision <= since);
+        let is_wanted = |event: &&Event| node.is_none_or(|node| event.nodes().any(|on| on == node));
+        let events = self.history.range(first..).filter(is_wanted);
+        Ok((events.cloned().collect(), self.revision))
+    }
 }
 
 /// The cache for one prefix. It starts on first use.
 pub struct Cache {
     prefix: String,
+    packed_kind: Option<&'static str>,
     etcd: Etcd,
     /// The task that feeds it; `None` if it was stopped before it started.
     feeder: OnceLock<Option<tokio::task::AbortHandle>>,
@@ -58,9 +121,9 @@ pub struct Cache {
 }
 
 /// A list at a revision.
-pub struct Listing {
-    /// Keys and objects in key order.
-    pub items: Vec<Arc<Value>>,
+pub struct Listing<T> {
+    /// Objects in key order.
+    pub items: Vec<T>,
     /// The list's revision.
     pub revision: i64,
 }
@@ -102,21 +165,15 @@ fn numbers_fit_schema(value: &Value) -> bool {
 }
 
 impl Cache {
-    /// A cache of the keys that begin with `prefix` (with its trailing slash).
-    pub fn new(prefix: String, etcd: Etcd) -> Arc<Cache> {
+    /// A cache of the keys that begin with `prefix` (with its trailing slash). Objects of
+    /// `packed_kind` are kept as text.
+    pub fn new(prefix: String, packed_kind: Option<&'static str>, etcd: Etcd) -> Arc<Cache> {
         Arc::new(Cache {
             prefix,
+            packed_kind,
             etcd,
             feeder: OnceLock::new(),
-            state: Mutex::new(State {
-                objects: BTreeMap::new(),
-                revision: 0,
-                oldest: 0,
-                history: VecDeque::new(),
-                history_bytes: 0,
-                ready: false,
-                progress: None,
-            }),
+            state: Mutex::default(),
             reached: watch::channel(0).0,
         })
     }
@@ -187,7 +244,7 @@ impl Cache {
                 let key = String::from_utf8_lossy(&kv.key).into_owned();
                 start = format!("{key}\0");
                 if let Some(value) = decode(kv) {
-                    objects.insert(key, Arc::new(value));
+                    objects.insert(key, Cached::new(value, self.packed_kind));
                 }
             }
             if !page.more {
@@ -200,6 +257,10 @@ impl Cache {
         state.oldest = revision;
         state.history.clear();
         state.history_bytes = 0;
+        for watches in state.by_node.values_mut() {
+            watches.oldest = revision;
+            watches.changed.send_replace(revision);
+        }
         state.ready = true;
         self.reached.send_replace(revision);
         Ok(())
@@ -245,24 +306,18 @@ impl Cache {
             } else {
                 // Values that can't be decrypted or decoded are skipped.
                 let opened = self.etcd.decrypt(kv.clone()).ok();
-                let Some(value) = opened.as_ref().and_then(decode).map(Arc::new) else {
+                let Some(value) = opened.as_ref().and_then(decode) else {
                     continue;
                 };
-                (state.objects.insert(key, Arc::clone(&value)), Some(value))
+                let value = Cached::new(value, self.packed_kind);
+                (state.objects.insert(key, value.clone()), Some(value))
             };
-            state.history_bytes += kv.value.len();
-            state.history.push_back(Event {
+            state.record(Event {
                 before,
                 after,
                 revision: kv.mod_revision,
                 size_bytes: kv.value.len(),
             });
-            while (state.history.len() > HISTORY_EVENTS || state.history_bytes > HISTORY_BYTES)
-                && let Some(gone) = state.history.pop_front()
-            {
-                state.oldest = gone.revision;
-                state.history_bytes -= gone.size_bytes;
-            }
         }
         if events.is_empty() {
             reached = reached.max(revision);
@@ -303,13 +358,20 @@ impl Cache {
     }
 
     /// The objects whose keys begin with `prefix`.
-    pub fn list(&self, prefix: &str) -> Listing {
+    pub fn list(&self, prefix: &str) -> Listing<Arc<Value>> {
+        let Listing { items, revision } = self.list_cached(prefix);
+        let items = items.into_iter().map(|item| item.value()).collect();
+        Listing { items, revision }
+    }
+
+    /// Like [`Cache::list`], without parsing them.
+    pub fn list_cached(&self, prefix: &str) -> Listing<Cached> {
         let state = self.state.lock();
         let items = state
             .objects
             .range(prefix.to_string()..)
             .take_while(|(key, _)| key.starts_with(prefix))
-            .map(|(_, value)| Arc::clone(value))
+            .map(|(_, value)| value.clone())
             .collect();
         Listing {
             items,
@@ -319,7 +381,8 @@ impl Cache {
 
     /// One object by key.
     pub fn get(&self, key: &str) -> Option<Arc<Value>> {
-        self.state.lock().objects.get(key).cloned()
+        let found = self.state.lock().objects.get(key).cloned();
+        found.as_ref().map(Cached::value)
     }
 
     /// Signals each time the cache makes progress.
@@ -327,19 +390,50 @@ impl Cache {
         self.reached.subscribe()
     }
 
-    /// The events after `since`, and the revision up to which they are complete. An error carries
-    /// the oldest revision that can still be asked for.
-    pub fn events_after(&self, since: i64) -> Result<(Vec<Event>, i64), i64> {
-        let state = self.state.lock();
-        if since < state.oldest {
-            return Err(state.oldest);
+    /// Signals each time a Pod on this node changes.
+    pub fn subscribe_to_node(&self, node: &str) -> watch::Receiver<i64> {
+        self.state.lock().subscribe_to_node(node)
+    }
+
+    /// The events after `since`, and the revision up to which they are complete; with a `node`,
+    /// only those of its Pods. An error carries the oldest revision that can still be asked for.
+    pub fn events_after(&self, since: i64, node: Option<&str>) -> Result<(Vec<Event>, i64), i64> {
+        self.state.lock().events_after(since, node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add_pods(state: &mut State, node: &str, count: usize) {
+        for _ in 0..count {
+            state.revision += 1;
+            let pod = serde_json::json!({"spec": {"nodeName": node}});
+            state.record(Event {
+                before: None,
+                after: Some(Cached::new(pod, None)),
+                revision: state.revision,
+                size_bytes: 1,
+            });
         }
-        let first = state
-            .history
-            .partition_point(|event| event.revision <= since);
-        Ok((
-            state.history.range(first..).cloned().collect(),
-            state.revision,
-        ))
+    }
+
+    #[test]
+    fn only_its_own_events_wake_or_expire_the_watch_of_a_node() {
+        let mut state = State::default();
+        let count = |state: &State, node| state.events_after(0, node).map(|found| found.0.len());
+        let signal = state.subscribe_to_node("a");
+        add_pods(&mut state, "b", HISTORY_EVENTS + 1);
+        assert!(!signal.has_changed().unwrap());
+        assert_eq!(count(&state, None), Err(1));
+        let _late = state.subscribe_to_node("b");
+        assert_eq!(count(&state, Some("b")), Err(1));
+
+        add_pods(&mut state, "a", 1);
+        assert!(signal.has_changed().unwrap());
+        assert_eq!(count(&state, Some("a")), Ok(1));
+        add_pods(&mut state, "b", HISTORY_EVENTS);
+        assert!(count(&state, Some("a")).is_err());
     }
 }

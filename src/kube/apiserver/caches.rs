@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube_api::resources::{Registry, Resource};
+use kube_api::resources::{EVENTS, NODES, PODS, Registry, Resource};
 use net::BoxFuture;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -31,9 +31,15 @@ impl Caches {
     pub fn for_resource(&self, resource: &Resource) -> Arc<Cache> {
         let prefix = resource.key_prefix("");
         let mut caches = self.by_prefix.lock();
-        let cache = caches
-            .entry(prefix.clone())
-            .or_insert_with(|| Cache::new(prefix, self.etcd.clone()));
+        let cache = caches.entry(prefix).or_insert_with_key(|prefix| {
+            let mut packed = [(&PODS, "Pod"), (&NODES, "Node"), (&EVENTS, "Event")].into_iter();
+            let packed = packed.find(|(kind, _)| kind.key_prefix("") == *prefix);
+            Cache::new(
+                prefix.clone(),
+                packed.map(|found| found.1),
+                self.etcd.clone(),
+            )
+        });
         Arc::clone(cache)
     }
 

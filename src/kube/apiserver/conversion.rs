@@ -13,6 +13,7 @@ use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use crate::app::App;
+use crate::cached::Cached;
 use crate::status::Failure;
 use crate::webhook::Webhook;
 
@@ -59,6 +60,22 @@ pub async fn all_to_served(
     let converted = Box::pin(call(app, kind, hook, sent, &wanted)).await?;
     for (slot, object) in others.into_iter().zip(converted) {
         *slot = Arc::new(object);
+    }
+    Ok(())
+}
+
+/// Like [`all_to_served`], for objects from a watch cache.
+pub async fn cached_to_served(
+    app: &App,
+    kind: &Resource,
+    objects: &mut [Cached],
+) -> Result<(), Failure> {
+    if webhook(kind).is_some() {
+        let mut values = Vec::from_iter(objects.iter().map(Cached::value));
+        all_to_served(app, kind, &mut values).await?;
+        for (slot, value) in objects.iter_mut().zip(values) {
+            *slot = Cached::Parsed(value);
+        }
     }
     Ok(())
 }

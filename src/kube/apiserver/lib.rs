@@ -11,6 +11,7 @@ mod authn;
 mod authz;
 mod bootstrap;
 mod cache;
+mod cached;
 mod caches;
 mod config_file;
 mod conversion;

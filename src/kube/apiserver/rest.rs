@@ -106,7 +106,10 @@ pub fn page_not_found() -> HandlerResult {
 /// A response of JSON.
 pub fn json_response(code: u16, value: &Value) -> Response<Body> {
     // kubectl compares the data of a ControllerRevision byte by byte with what Go would write.
-    let text = go::json::compact(value) + "\n";
+    json_text_response(code, go::json::compact(value) + "\n")
+}
+
+fn json_text_response(code: u16, text: String) -> Response<Body> {
     let headers = [
         ("content-type", "application/json"),
         ("cache-control", "no-cache, private"),

@@ -124,9 +124,11 @@ async fn is_related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
         let found = caches.find(kind, &wanted.namespace, name).await;
         return found.is_some_and(|found| text(&found, "spec.nodeName") == node);
     }
-    let mut pods = caches.list(&PODS, "").await.unwrap_or_default();
+    let all = caches.synced(&PODS).await.list_cached("").items;
+    let own = all.iter().filter(|pod| pod.node() == node);
+    let mut pods = Vec::from_iter(own.map(|pod| pod.value()));
     // A node creates mirror Pods itself, so their references grant nothing.
-    pods.retain(|pod| text(pod, "spec.nodeName") == node && !references::is_mirror(pod));
+    pods.retain(|pod| !references::is_mirror(pod));
     let claimed = |namespace: &str, claim: &str| {
         pods.iter().any(|pod| {
             object::namespace(pod) == namespace

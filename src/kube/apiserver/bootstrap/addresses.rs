@@ -50,9 +50,9 @@ pub async fn maintain(app: Arc<App>) {
     loop {
         let mut revision = services.revision();
         let follow = async {
-            while let Ok((events, reached)) = services.events_after(revision) {
+            while let Ok((events, reached)) = services.events_after(revision, None) {
                 for (ip, service) in events.iter().flat_map(affected) {
-                    sync(&app, ip, service).await?;
+                    sync(&app, &ip, &service).await?;
                 }
                 revision = reached;
                 if progress.changed().await.is_err() {
@@ -72,12 +72,13 @@ pub async fn maintain(app: Arc<App>) {
 }
 
 /// The addresses that a Service has given up or taken.
-fn affected(event: &Event) -> Vec<(&str, &Value)> {
+fn affected(event: &Event) -> Vec<(String, Arc<Value>)> {
     let [before, after] = [&event.before, &event.after].map(|service| {
-        let service = service.as_deref()?;
-        Some((cluster_ip(service)?, service))
+        let service = service.as_ref()?.value();
+        let ip = cluster_ip(&service)?.to_owned();
+        Some((ip, service))
     });
-    match before.map(|(ip, _)| ip) == after.map(|(ip, _)| ip) {
+    match before.as_ref().map(|(ip, _)| ip) == after.as_ref().map(|(ip, _)| ip) {
         true => Vec::new(),
         false => before.into_iter().chain(after).collect(),
     }

@@ -1,6 +1,5 @@
 //! ComponentStatuses, which are computed for each request.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use kube_api::resources::Resource;
@@ -11,6 +10,7 @@ use serde_json::json;
 
 use super::list_options::ListOptions;
 use super::{Context, HandlerResult};
+use crate::cached::Cached;
 use crate::status::Failure;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,11 +48,11 @@ pub async fn statuses(context: &Context, resource: &Resource) -> HandlerResult {
             Err(why) => json!({"type": "Healthy", "status": "False", field: why}),
         };
         let status = json!({"metadata": {"name": name}, "conditions": [condition]});
-        items.push(Arc::new(resource.with_type_meta(&status)));
+        items.push(Cached::new(resource.with_type_meta(&status), None));
     }
     items.retain(|item| options.matches(item));
     match (context.info.verb.as_str(), items.first()) {
-        ("get", Some(found)) => context.object(resource, 200, found),
+        ("get", Some(found)) => context.object(resource, 200, &found.value()),
         ("get", None) => {
             let name = &context.info.name;
             Err(Failure::new(

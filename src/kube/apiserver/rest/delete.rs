@@ -37,7 +37,7 @@ pub async fn delete_collection(
     let (items, metadata) = super::list::select(context, resource).await?;
     let options = read_options(context, resource, bytes)?;
     for item in &items {
-        let (namespace, name) = (object::namespace(item), object::name(item));
+        let (namespace, name) = (item.namespace(), item.name());
         match delete_one(context, resource, namespace, name, &options).await {
             Err(failure) if failure.code != 404 => return Err(failure),
             _ => {}

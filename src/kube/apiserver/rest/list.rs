@@ -17,6 +17,7 @@ use super::options::resource_version;
 use super::{Context, HandlerResult};
 use crate::app::App;
 use crate::cache::Cache;
+use crate::cached::Cached;
 use crate::conversion;
 use crate::etcd::EtcdError;
 use crate::status::Failure;
@@ -59,7 +60,7 @@ pub async fn list(context: &Context, resource: &Resource) -> HandlerResult {
 pub async fn select(
     context: &Context,
     resource: &Resource,
-) -> Result<(Vec<Arc<Value>>, Value), Failure> {
+) -> Result<(Vec<Cached>, Value), Failure> {
     let app = &context.app;
     let mut page = Page {
         options: ListOptions::parse(context, resource)?,
@@ -113,7 +114,7 @@ pub async fn select(
 struct Page {
     options: ListOptions,
     prefix: String,
-    items: Vec<Arc<Value>>,
+    items: Vec<Cached>,
     revision: i64,
     /// How many objects follow the last item, selected or not.
     remaining: usize,
@@ -125,7 +126,7 @@ impl Page {
     }
 
     /// Considers the next object; `None` stands for one that can't be decoded.
-    fn offer(&mut self, object: Option<Arc<Value>>) {
+    fn offer(&mut self, object: Option<Cached>) {
         if !self.is_full() {
             self.remaining = self.remaining.saturating_sub(1);
             self.items
@@ -139,8 +140,8 @@ impl Page {
         resource: &Resource,
         cache: &Cache,
     ) -> Result<(), Failure> {
-        let mut listed = cache.list(&self.prefix);
-        conversion::all_to_served(app, resource, &mut listed.items).await?;
+        let mut listed = cache.list_cached(&self.prefix);
+        conversion::cached_to_served(app, resource, &mut listed.items).await?;
         (self.revision, self.remaining) = (listed.revision, listed.items.len());
         for object in listed.items {
             self.offer(Some(object));
@@ -183,7 +184,7 @@ impl Page {
                 }
                 let mut object = crate::cache::decode(pair).map(Arc::new);
                 conversion::all_to_served(&context.app, resource, object.as_mut_slice()).await?;
-                self.offer(object);
+                self.offer(object.map(Cached::Parsed));
                 key = format!("{}\0", String::from_utf8_lossy(&pair.key));
             }
             if !batch.more || self.is_full() {
@@ -197,7 +198,7 @@ impl Page {
         let Some(last) = self.items.last().filter(|_| self.remaining > 0) else {
             return metadata;
         };
-        let key = resource.key(object::namespace(last), object::name(last));
+        let key = resource.key(last.namespace(), last.name());
         let key = key.strip_prefix(&self.prefix).unwrap_or(&key);
         if self.options.fields.required_value("metadata.name") != Some(key) {
             metadata["continue"] = token(self.revision, &format!("{key}\0")).into();

@@ -5,9 +5,9 @@
 use kube_api::resources::Resource;
 use kube_api::selector::{FieldSelector, LabelSelector};
 use kube_api::validate::FieldError;
-use serde_json::Value;
 
 use super::{Context, options};
+use crate::cached::Cached;
 use crate::request::parse_bool;
 use crate::status::Failure;
 
@@ -121,8 +121,8 @@ impl ListOptions {
     }
 
     /// Whether the selectors match a stored object.
-    pub fn matches(&self, object: &Value) -> bool {
-        self.labels.matches(&object["metadata"]["labels"]) && self.fields.matches(object)
+    pub fn matches(&self, object: &Cached) -> bool {
+        object.matches(&self.labels, &self.fields)
     }
 }
 

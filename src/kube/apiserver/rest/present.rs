@@ -1,14 +1,22 @@
 //! Objects and lists in the form that the client accepts: whole, as tables, or only their metadata.
 
-use std::sync::Arc;
+use std::convert::Infallible;
+use std::iter::once;
 
-use kube_api::protobuf::encode_list;
+use kube_api::protobuf::{MAGIC, encode_list};
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Context, HandlerResult, formatted_response, protobuf_response, view};
+use super::{
+    Body, Context, HandlerResult, formatted_response, json_text_response, protobuf_response, view,
+};
+use crate::cached::Cached;
+use crate::protobuf;
 use crate::request::{Format, Representation};
 use crate::status::Failure;
+
+/// How many objects of a list are encoded at a time.
+const ITEMS_PER_PART: usize = 32;
 
 impl Context {
     /// Responds with a stored object.
@@ -33,33 +41,36 @@ impl Context {
         }
     }
 
-    /// Responds with a list of stored objects.
-    pub fn list(
-        &self,
-        resource: &Resource,
-        items: &[Arc<Value>],
-        metadata: Value,
-    ) -> HandlerResult {
-        // Objects that need no conversion aren't copied.
-        if self.accept.format == Format::Protobuf
-            && self.accept.shape == Representation::Plain
+    /// Whether the client gets whole objects, without any conversion.
+    pub fn wants_as_stored(&self, resource: &Resource) -> bool {
+        self.accept.shape == Representation::Plain
+            && !view::is_scale(self)
+            && resource.custom.is_none()
             && resource.stored_version() == resource
-            && let Some(list) = encode_list(resource, &metadata, &mut items.iter().map(Arc::as_ref))
-        {
-            return Ok(protobuf_response(200, list.bytes));
+    }
+
+    /// Responds with a list of stored objects.
+    pub fn list(&self, resource: &Resource, items: &[Cached], metadata: Value) -> HandlerResult {
+        if self.wants_as_stored(resource) {
+            if self.accept.format == Format::Json {
+                let parts = json_list(resource, items.to_vec(), &metadata);
+                if items.len() <= ITEMS_PER_PART {
+                    return Ok(json_text_response(200, parts.collect()));
+                }
+                let body = Body::from_stream(tokio_stream::iter(parts.map(Ok::<_, Infallible>)));
+                return Ok(json_text_response(200, String::new()).map(|_| body));
+            }
+            if self.accept.format == Format::Protobuf
+                && let Some(bytes) = protobuf_list(resource, items, &metadata)
+            {
+                return Ok(protobuf_response(200, bytes));
+            }
         }
-        let shown = items.iter().map(|object| resource.to_served(object));
+        let shown = items.iter().map(|item| resource.to_served(&item.value()));
         let list = |api_version: String, kind: &str, items: Value| {
             let mut list = json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": metadata});
             list["items"] = items;
             list
-        };
-        let untyped = |mut item: Value| {
-            if let Some(fields) = item.as_object_mut() {
-                fields.remove("kind");
-                fields.remove("apiVersion");
-            }
-            item
         };
         let value = match &self.accept.shape {
             Representation::Plain => match &resource.custom {
@@ -79,7 +90,7 @@ impl Context {
             Representation::MetadataList(version) => {
                 let items = items
                     .iter()
-                    .map(|item| partial_metadata(version, item))
+                    .map(|item| partial_metadata(version, &item.value()))
                     .collect();
                 list(
                     format!("meta.k8s.io/{version}"),
@@ -119,6 +130,63 @@ impl Context {
     }
 }
 
+fn untyped(mut item: Value) -> Value {
+    if let Some(fields) = item.as_object_mut() {
+        fields.remove("kind");
+        fields.remove("apiVersion");
+    }
+    item
+}
+
+/// A list in JSON, in parts that are written on demand. Packed objects aren't parsed.
+fn json_list(
+    resource: &Resource,
+    items: Vec<Cached>,
+    metadata: &Value,
+) -> impl Iterator<Item = String> + use<> {
+    let head = format!(r#"{{"apiVersion":"{}","items":["#, resource.api_version());
+    let (kind, metadata) = (&resource.kind, go::json::compact(metadata));
+    let tail = format!("],\"kind\":\"{kind}List\",\"metadata\":{metadata}}}\n");
+    let parts = (0..items.len()).step_by(ITEMS_PER_PART).map(move |start| {
+        let mut text = String::new();
+        for (index, item) in (start..).zip(&items[start..]).take(ITEMS_PER_PART) {
+            if index > 0 {
+                text.push(',');
+            }
+            match item {
+                Cached::Packed(packed) => text += &packed.item,
+                Cached::Parsed(value) => text += &go::json::compact(&untyped(Value::clone(value))),
+            }
+        }
+        text
+    });
+    once(head).chain(parts).chain(once(tail))
+}
+
+/// A list in protobuf. Only a few objects are parsed at a time.
+fn protobuf_list(resource: &Resource, items: &[Cached], metadata: &Value) -> Option<Vec<u8>> {
+    // The envelope's type and content, which is the metadata followed by the items.
+    let encode = |items: &[Cached]| {
+        let values = Vec::from_iter(items.iter().map(Cached::value));
+        let list = encode_list(resource, metadata, &mut values.iter().map(|value| &**value))?;
+        let (type_meta, rest) = protobuf::split_first(list.bytes.strip_prefix(MAGIC)?)?;
+        Some((type_meta.to_vec(), protobuf::split_first(rest)?.0.to_vec()))
+    };
+    let (type_meta, mut content) = encode(&[])?;
+    let metadata_bytes = content.len();
+    for some in items.chunks(ITEMS_PER_PART) {
+        content.extend_from_slice(encode(some)?.1.get(metadata_bytes..)?);
+    }
+    // The content is large, so the envelope is put around it in place.
+    let mut head = MAGIC.to_vec();
+    protobuf::message(&mut head, 1, &type_meta);
+    protobuf::header(&mut head, 2, content.len());
+    content.splice(..0, head);
+    protobuf::string(&mut content, 3, "");
+    protobuf::string(&mut content, 4, "");
+    Some(content)
+}
+
 fn partial_metadata(version: &str, object: &Value) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": format!("meta.k8s.io/{version}"),
         "metadata": object["metadata"]})
@@ -131,4 +199,30 @@ fn mismatch(wanted: &str, why: &str, resource: &Resource, found: &str) -> Failur
         "you requested PartialObjectMetadata{wanted}, but the requested object {why} (*{go_type}{found})"
     );
     Failure::new(406, "NotAcceptable", message)
+}
+
+#[cfg(test)]
+mod tests {
+    use kube_api::resources::PODS;
+
+    use super::*;
+
+    #[test]
+    fn a_list_is_the_same_if_written_in_parts() {
+        let pod =
+            |n| json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("<{n}")}});
+        let metadata = json!({"resourceVersion": "7"});
+        for count in [0, 1, 50] {
+            let pods = Vec::from_iter((0..count).map(pod));
+            let kinds = [Some("Pod"), None].into_iter().cycle();
+            let items = pods.iter().zip(kinds);
+            let items = Vec::from_iter(items.map(|(pod, kind)| Cached::new(pod.clone(), kind)));
+            let whole = encode_list(&PODS, &metadata, &mut pods.iter()).unwrap();
+            assert_eq!(protobuf_list(&PODS, &items, &metadata), Some(whole.bytes));
+            let whole = json!({"apiVersion": "v1", "kind": "PodList", "metadata": metadata,
+                "items": Vec::from_iter(pods.into_iter().map(untyped))});
+            let text = String::from_iter(json_list(&PODS, items, &metadata));
+            assert_eq!(text, go::json::compact(&whole) + "\n");
+        }
+    }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kube_api::resources::Resource;
+use kube_api::resources::{PODS, Resource};
 use kube_api::{object, protobuf};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
@@ -18,7 +18,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use super::list_options::ListOptions;
 use super::{Body, Context, HandlerResult, json_response};
 use crate::cache::Event;
-use crate::conversion::all_to_served;
+use crate::cached::{Cached, NODE_NAME};
+use crate::conversion::cached_to_served;
 use crate::request::{Format, Representation};
 use crate::status::Failure;
 
@@ -102,20 +103,28 @@ impl Watcher {
                 .app
                 .cache_at(&self.resource, self.revision)
                 .await?;
-            let mut listed = cache.list(&self.resource.key_prefix(&self.context.info.namespace));
-            all_to_served(&self.context.app, &self.resource, &mut listed.items).await?;
+            let prefix = self.resource.key_prefix(&self.context.info.namespace);
+            let mut listed = cache.list_cached(&prefix);
+            cached_to_served(&self.context.app, &self.resource, &mut listed.items).await?;
             for object in listed.items {
                 if self.options.matches(&object) {
-                    self.emit("ADDED", &object).await?;
+                    self.emit_cached("ADDED", &object).await?;
                 }
             }
             self.revision = listed.revision;
             self.bookmark(json!({"annotations": {"k8s.io/initial-events-end": "true"}}))
                 .await?;
         }
-        let (mut progress, mut bookmark) = (cache.subscribe(), self.next_bookmark());
+        let node = self.options.fields.required_value(NODE_NAME);
+        let node = node.filter(|_| self.resource.is(&PODS)).map(String::from);
+        let mut progress = match &node {
+            Some(node) => cache.subscribe_to_node(node),
+            None => cache.subscribe(),
+        };
+        let mut bookmark = self.next_bookmark();
         loop {
-            let (events, reached) = cache.events_after(self.revision).map_err(|oldest| {
+            let found = cache.events_after(self.revision, node.as_deref());
+            let (events, reached) = found.map_err(|oldest| {
                 Failure::expired(format!(
                     "too old resource version: {} ({oldest})",
                     self.revision
@@ -162,28 +171,39 @@ impl Watcher {
         Ok(())
     }
 
+    async fn emit_cached(&mut self, kind: &str, object: &Cached) -> Result<(), Failure> {
+        if let Cached::Packed(packed) = object
+            && self.context.accept.format == Format::Json
+            && self.context.wants_as_stored(&self.resource)
+        {
+            let line = format!("{{\"type\":\"{kind}\",\"object\":{}}}\n", packed.json());
+            let _ = self.out.send(line.into()).await;
+            return Ok(());
+        }
+        self.emit(kind, &object.value()).await
+    }
+
     /// An object that enters or leaves the selection is added or deleted for this watch.
     async fn event(&mut self, event: &Event) -> Result<(), Failure> {
         let namespace = &self.context.info.namespace;
         let everywhere = namespace.is_empty() || !self.resource.namespaced;
         let mut states = [&event.before, &event.after].map(|state| {
-            let is_here =
-                |object: &&Arc<Value>| everywhere || object::namespace(object) == namespace;
+            let is_here = |object: &&Cached| everywhere || object.namespace() == namespace;
             state.as_ref().filter(is_here).cloned()
         });
         for state in &mut states {
-            all_to_served(&self.context.app, &self.resource, state.as_mut_slice()).await?;
+            cached_to_served(&self.context.app, &self.resource, state.as_mut_slice()).await?;
         }
-        let selected = |object: &&Value| self.options.matches(object);
+        let selected = |object: &&Cached| self.options.matches(object);
         let states = states
             .each_ref()
-            .map(|state| state.as_deref().filter(selected));
+            .map(|state| state.as_ref().filter(selected));
         match states {
             [None, None] => Ok(()),
-            [None, Some(after)] => self.emit("ADDED", after).await,
-            [Some(_), Some(after)] => self.emit("MODIFIED", after).await,
+            [None, Some(after)] => self.emit_cached("ADDED", after).await,
+            [Some(_), Some(after)] => self.emit_cached("MODIFIED", after).await,
             [Some(before), None] => {
-                let mut last = before.clone();
+                let mut last = Arc::unwrap_or_clone(before.value());
                 object::set(
                     &mut last,
                     "metadata.resourceVersion",
