@@ -19,6 +19,7 @@ pub struct Informer {
     /// The kind.
     pub resource: Arc<Resource>,
     query: String,
+    trim: fn(&mut Value),
     items: RwLock<BTreeMap<String, Arc<Value>>>,
     handlers: RwLock<Vec<Handler>>,
     synced: watch::Sender<bool>,
@@ -32,9 +33,15 @@ const MAX_TOMBSTONES: usize = 512;
 impl Informer {
     /// An empty store; `query` narrows list and watch (`fieldSelector=…`).
     pub fn new(resource: &Arc<Resource>, query: &str) -> Arc<Informer> {
+        Self::trimmed(resource, query, |_| {})
+    }
+
+    /// Like [`Informer::new`], but `trim` removes what isn't needed from each object first.
+    pub fn trimmed(resource: &Arc<Resource>, query: &str, trim: fn(&mut Value)) -> Arc<Informer> {
         Arc::new(Informer {
             resource: Arc::clone(resource),
             query: query.to_string(),
+            trim,
             items: RwLock::new(BTreeMap::new()),
             handlers: RwLock::new(Vec::new()),
             synced: watch::channel(false).0,
@@ -84,7 +91,8 @@ impl Informer {
         }
     }
 
-    fn put(&self, object: Value) {
+    fn put(&self, mut object: Value) {
+        (self.trim)(&mut object);
         let object = Arc::new(object);
         let old = self
             .items
@@ -100,7 +108,8 @@ impl Informer {
     }
 
     /// Never goes back to an older version; only a new list does, as after a restore of etcd.
-    fn put_if_newer(&self, object: Value, is_own_write: bool) {
+    fn put_if_newer(&self, mut object: Value, is_own_write: bool) {
+        (self.trim)(&mut object);
         let version = |o: &Value| object::resource_version(o).parse::<u64>().unwrap_or(0);
         let (key, object) = (object::key(&object), Arc::new(object));
         // The watch must not get in between the check and the insertion: its update would be lost.

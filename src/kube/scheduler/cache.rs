@@ -93,7 +93,9 @@ pub struct NodeInfo {
     pub pods: BTreeMap<String, Arc<PodInfo>>,
     pub requested: Amounts,
     pub scored_requested: Amounts,
-    labels: BTreeMap<String, String>,
+    labels: Vec<(String, String)>,
+    /// The number of Pods by the ID of their group.
+    groups: BTreeMap<u64, i64>,
 }
 
 impl NodeInfo {
@@ -102,7 +104,14 @@ impl NodeInfo {
     }
 
     pub fn label(&self, key: &str) -> Option<&str> {
-        self.labels.get(key).map(String::as_str)
+        let found = self.labels.iter().find(|(name, _)| name == key);
+        found.map(|(_, value)| value.as_str())
+    }
+
+    /// The number of Pods in these groups, whose IDs must be sorted.
+    pub fn count(&self, groups: &[u64]) -> i64 {
+        let counted = (self.groups.iter()).filter(|(id, _)| groups.binary_search(id).is_ok());
+        counted.map(|(_, count)| count).sum()
     }
 
     fn update(&mut self, json: Arc<Value>) {
@@ -122,13 +131,16 @@ impl NodeInfo {
         self.json = json;
     }
 
-    fn add(&mut self, pod: &Arc<PodInfo>) {
+    fn add(&mut self, Assigned { pod, group, .. }: &Assigned) {
+        *self.groups.entry(*group).or_default() += 1;
         self.pods.insert(pod.key.clone(), Arc::clone(pod));
         self.requested.add(&pod.requests, 1);
         self.scored_requested.add(&pod.scored_requests, 1);
     }
 
-    fn remove(&mut self, pod: &PodInfo) {
+    fn remove(&mut self, Assigned { pod, group, .. }: &Assigned) {
+        self.groups.entry(*group).and_modify(|count| *count -= 1);
+        self.groups.retain(|_, count| *count > 0);
         self.pods.remove(&pod.key);
         self.requested.add(&pod.requests, -1);
         self.scored_requested.add(&pod.scored_requests, -1);
@@ -137,6 +149,7 @@ impl NodeInfo {
 
 /// Pods with the same namespace, labels and affinity, such as those of a ReplicaSet.
 pub struct Group {
+    pub id: u64,
     pub sample: Arc<PodInfo>,
     /// By the name of the node.
     pub counts: HashMap<String, i64>,
@@ -146,6 +159,8 @@ pub struct Group {
 pub struct Assigned {
     pub pod: Arc<PodInfo>,
     pub node: String,
+    /// The ID of its group.
+    group: u64,
 }
 
 impl Assigned {
@@ -164,6 +179,7 @@ pub struct Cache {
     assigned: HashMap<String, Assigned>,
     plain_groups: HashMap<String, Group>,
     groups_with_terms: HashMap<String, Group>,
+    next_group_id: u64,
 }
 
 impl Cache {
@@ -173,7 +189,7 @@ impl Cache {
         let node = self.nodes.entry(name.to_owned()).or_insert_with(|| {
             let mut node = NodeInfo::default();
             let here = self.assigned.values().filter(|found| found.node == name);
-            here.for_each(|found| node.add(&found.pod));
+            here.for_each(|found| node.add(found));
             node
         });
         node.update(json);
@@ -190,25 +206,31 @@ impl Cache {
     /// Puts a Pod on a node. Returns its previous version.
     pub fn assign(&mut self, pod: Arc<PodInfo>, node: &str) -> Option<Assigned> {
         let old = self.remove(&pod.key);
-        if let Some(node) = self.nodes.get_mut(node) {
-            node.add(&pod);
-        }
+        let id = self.next_group_id;
+        self.next_group_id += 1;
         let group = self.groups_for(&pod).entry(pod.group.clone());
         let group = group.or_insert_with(|| Group {
+            id,
             sample: Arc::clone(&pod),
             counts: HashMap::new(),
         });
         *group.counts.entry(node.to_owned()).or_default() += 1;
-        let node = node.to_owned();
-        self.assigned
-            .insert(pod.key.clone(), Assigned { pod, node });
+        let assigned = Assigned {
+            pod,
+            node: node.to_owned(),
+            group: group.id,
+        };
+        if let Some(node) = self.nodes.get_mut(node) {
+            node.add(&assigned);
+        }
+        self.assigned.insert(assigned.pod.key.clone(), assigned);
         old
     }
 
     pub fn remove(&mut self, key: &str) -> Option<Assigned> {
         let old = self.assigned.remove(key)?;
         if let Some(node) = self.nodes.get_mut(&old.node) {
-            node.remove(&old.pod);
+            node.remove(&old);
         }
         let groups = self.groups_for(&old.pod);
         let counts = &mut groups.get_mut(&old.pod.group)?.counts;

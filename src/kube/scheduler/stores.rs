@@ -2,8 +2,22 @@
 
 use std::sync::Arc;
 
-use kube_api::resources;
-use kube_client::Informer;
+use kube_api::{object, resources};
+use kube_client::{Informer, Pod};
+use serde_json::Value;
+
+/// What the plugins read of the spec of a Pod that has a node.
+const BOUND_SPEC_FIELDS: &[&str] = &[
+    "affinity",
+    "containers",
+    "hostNetwork",
+    "initContainers",
+    "nodeName",
+    "overhead",
+    "priority",
+    "resources",
+    "volumes",
+];
 
 pub struct Stores {
     pub pods: Arc<Informer>,
@@ -22,8 +36,8 @@ pub struct Stores {
 impl Stores {
     pub fn new() -> Self {
         Self {
-            pods: Informer::new(&resources::PODS, ""),
-            nodes: Informer::new(&resources::NODES, ""),
+            pods: Informer::trimmed(&resources::PODS, "", trim_pod),
+            nodes: Informer::trimmed(&resources::NODES, "", trim_node),
             namespaces: Informer::new(&resources::NAMESPACES, ""),
             claims: Informer::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
             classes: Informer::new(&resources::STORAGE_CLASSES, ""),
@@ -50,5 +64,46 @@ impl Stores {
             &self.replica_sets,
             &self.stateful_sets,
         ]
+    }
+}
+
+fn trim_node(node: &mut Value) {
+    object::remove(node, "metadata.managedFields");
+}
+
+/// Of a Pod that has a node, keeps only what can matter to other Pods. Any other Pod stays whole,
+/// because its status is written back.
+fn trim_pod(pod: &mut Value) {
+    object::remove(pod, "metadata.managedFields");
+    if Pod(pod).node_name().is_none() {
+        return;
+    }
+    object::remove(pod, "metadata.annotations");
+    object::remove(pod, "metadata.ownerReferences");
+    keep_fields(&mut pod["spec"], BOUND_SPEC_FIELDS);
+    retain(pod, "/status/conditions", |condition| {
+        condition["type"] == "DisruptionTarget" || condition["type"] == "PodResizePending"
+    });
+    retain(pod, "/spec/volumes", |volume| {
+        volume["persistentVolumeClaim"].is_object() || volume["ephemeral"].is_object()
+    });
+    for path in ["/spec/containers", "/spec/initContainers"] {
+        let containers = pod.pointer_mut(path).and_then(Value::as_array_mut);
+        for container in containers.into_iter().flatten() {
+            keep_fields(container, &["name", "ports", "resources", "restartPolicy"]);
+        }
+    }
+}
+
+fn keep_fields(object: &mut Value, names: &[&str]) {
+    if let Value::Object(fields) = object {
+        fields.retain(|name, _| names.contains(&name.as_str()));
+    }
+}
+
+fn retain(object: &mut Value, pointer: &str, keep: fn(&Value) -> bool) {
+    if let Some(Value::Array(items)) = object.pointer_mut(pointer) {
+        items.retain(keep);
+        items.shrink_to_fit();
     }
 }

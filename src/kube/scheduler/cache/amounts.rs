@@ -8,18 +8,25 @@ use serde_json::{Value, json};
 
 /// Millicores of CPU, and whole units of other resources. Sums of these can't overflow.
 #[derive(Default, PartialEq)]
-pub struct Amounts(BTreeMap<String, i128>);
+pub struct Amounts {
+    // A decision reads the first three for every node.
+    cpu: i128,
+    memory: i128,
+    pods: i128,
+    others: BTreeMap<String, i128>,
+}
 
 impl Amounts {
     pub fn new(quantities: pod_resources::Amounts) -> Self {
-        let amounts = quantities.into_iter().map(|(name, quantity)| {
+        let mut amounts = Self::default();
+        for (name, quantity) in quantities {
             let amount = match name.as_str() {
                 "cpu" => quantity.milli(),
                 _ => quantity.value(),
             };
-            (name, i128::from(amount))
-        });
-        Self(amounts.collect())
+            *amounts.get_mut(&name) = amount.into();
+        }
+        amounts
     }
 
     /// A Pod's requests with a default for each missing one, so that such Pods spread too.
@@ -30,17 +37,39 @@ impl Amounts {
         Self::new(pod_resources::requests_in_use(pod, &DEFAULTS))
     }
 
+    #[inline]
     pub fn get(&self, name: &str) -> i128 {
-        self.0.get(name).copied().unwrap_or(0)
+        match name {
+            "cpu" => self.cpu,
+            "memory" => self.memory,
+            "pods" => self.pods,
+            _ => self.others.get(name).copied().unwrap_or(0),
+        }
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&String, &i128)> {
-        self.0.iter()
+    fn get_mut(&mut self, name: &str) -> &mut i128 {
+        match name {
+            "cpu" => &mut self.cpu,
+            "memory" => &mut self.memory,
+            "pods" => &mut self.pods,
+            _ => self.others.entry(name.to_owned()).or_default(),
+        }
+    }
+
+    /// The amounts by name. Some may be zero.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, i128)> {
+        let common = [
+            ("cpu", self.cpu),
+            ("memory", self.memory),
+            ("pods", self.pods),
+        ];
+        let others = self.others.iter();
+        (common.into_iter()).chain(others.map(|(name, amount)| (name.as_str(), *amount)))
     }
 
     pub fn add(&mut self, other: &Self, sign: i128) {
-        for (name, amount) in &other.0 {
-            *self.0.entry(name.clone()).or_default() += sign * amount;
+        for (name, amount) in other.iter() {
+            *self.get_mut(name) += sign * amount;
         }
     }
 }

@@ -23,14 +23,14 @@ impl Fit {
         let count = node.pods.len() as i128 + i128::from(added);
         let too_many_pods = count >= node.allocatable.get("pods");
         let (mut insufficient, mut fits_empty_node) = (Vec::new(), true);
-        for (name, &wanted) in pod.requests.iter() {
+        for (name, wanted) in pod.requests.iter() {
             let mut taken = node.requested.get(name);
             for (other, sign) in changes {
                 taken += other.requests.get(name) * i128::from(*sign);
             }
             let allocatable = node.allocatable.get(name);
             if wanted > 0 && taken + wanted > allocatable && !self.ignores(name) {
-                insufficient.push(name.clone());
+                insufficient.push(name.to_owned());
                 fits_empty_node &= wanted <= allocatable;
             }
         }

@@ -1,6 +1,6 @@
 //! The plugin PodTopologySpread.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use kube_api::object::{self, at, int, list, text};
 use kube_api::selector::LabelSelector;
@@ -37,17 +37,13 @@ impl Constraint<'_> {
             && (!self.honors_taints || tolerates_node(context.pod, node))
     }
 
-    /// The number of matching Pods by the name of their node.
-    fn count_by_node<'a>(&self, context: Context<'a>) -> HashMap<&'a str, i64> {
-        let mut counts = HashMap::new();
-        for group in context.cache.groups() {
-            if self.counts(context.pod, &group.sample) {
-                for (node, count) in &group.counts {
-                    *counts.entry(node.as_str()).or_default() += count;
-                }
-            }
-        }
-        counts
+    /// The sorted IDs of the groups whose Pods count.
+    fn groups(&self, context: Context<'_>) -> Vec<u64> {
+        let groups = context.cache.groups();
+        let counted = groups.filter(|group| self.counts(context.pod, &group.sample));
+        let mut ids = Vec::from_iter(counted.map(|group| group.id));
+        ids.sort_unstable();
+        ids
     }
 }
 
@@ -127,13 +123,12 @@ impl<'a> Filter<'a> {
     pub fn new(context: Context<'a>) -> Self {
         let constraints = constraints(context, "DoNotSchedule");
         let count = |constraint: &Constraint<'a>| {
-            let by_node = constraint.count_by_node(context);
+            let groups = constraint.groups(context);
             let mut by_domain = HashMap::new();
             for node in context.cache.nodes.values() {
                 if has_all_keys(&constraints, node) && constraint.includes(context, node) {
                     let domain = node.label(constraint.key).unwrap_or("");
-                    let count = by_node.get(node.name.as_str()).unwrap_or(&0);
-                    *by_domain.entry(domain).or_insert(0) += count;
+                    *by_domain.entry(domain).or_insert(0) += node.count(&groups);
                 }
             }
             let lowest = by_domain.values().fold([i64::MAX; 2], |[a, b], &count| {
@@ -183,23 +178,34 @@ pub fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
     let is_scored = |node: &NodeInfo| is_lenient || has_all_keys(&constraints, node);
     let mut penalties = Vec::from_iter(nodes.iter().map(|node| is_scored(node).then_some(0.0)));
     for constraint in &constraints {
+        let groups = constraint.groups(context);
+        let count_on = |node: &NodeInfo| match node.count(&groups) {
+            count @ 1.. if is_scored(node) && constraint.includes(context, node) => count,
+            _ => 0,
+        };
         let scored = nodes.iter().filter(|node| is_scored(node));
-        let mut by_domain: HashMap<&str, i64> =
-            scored.map(|node| (domain(constraint, node), 0)).collect();
-        for (name, count) in constraint.count_by_node(context) {
-            if let Some(node) = context.cache.nodes.get(name)
-                && let Some(sum) = by_domain.get_mut(domain(constraint, node))
-                && is_scored(node)
-                && constraint.includes(context, node)
-            {
-                *sum += count;
+        // Nodes without the label share a domain.
+        let domain = |node| NodeInfo::label(node, constraint.key).unwrap_or("");
+        let mut by_domain = BTreeMap::new();
+        let domains = if constraint.key == HOSTNAME {
+            scored.count()
+        } else {
+            by_domain.extend(scored.map(|node| (domain(node), 0)));
+            for node in context.cache.nodes.values() {
+                if let count @ 1.. = count_on(node)
+                    && let Some(sum) = by_domain.get_mut(domain(node))
+                {
+                    *sum += count;
+                }
             }
-        }
-        let weight = (by_domain.len() as f64 + 2.0).ln();
+            by_domain.len()
+        };
+        let weight = (domains as f64 + 2.0).ln();
         for (node, penalty) in nodes.iter().zip(&mut penalties) {
-            if let (Some(penalty), Some(_)) = (penalty, node.label(constraint.key)) {
-                let count = by_domain.get(domain(constraint, node)).unwrap_or(&0);
-                *penalty += *count as f64 * weight + (constraint.max_skew - 1) as f64;
+            if let (Some(penalty), Some(label)) = (penalty, node.label(constraint.key)) {
+                let count = by_domain.get(label).copied();
+                let count = count.unwrap_or_else(|| count_on(node));
+                *penalty += count as f64 * weight + (constraint.max_skew - 1) as f64;
             }
         }
     }
@@ -213,12 +219,4 @@ pub fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
         Some(penalty) => 100 * (high + low - penalty) / high,
     };
     penalties.into_iter().map(scale).collect()
-}
-
-/// The domain in which a node is scored. Those without the label share one.
-fn domain<'a>(constraint: &Constraint<'_>, node: &'a NodeInfo) -> &'a str {
-    match constraint.key {
-        HOSTNAME => &node.name,
-        key => node.label(key).unwrap_or(""),
-    }
 }
