@@ -20,6 +20,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "apt" | "apt-cache" | "apt-get" => |args| packages::run_apt(&words(&args)),
         "cert-manager" => cert_manager::run,
         "containerd" => |args| finish(runtime::run(&words(&args[1..]))),
+        load::SUBCOMMAND => |args| finish(load::run(&words(&args[1..]))),
         "coredns" | "dig" | "host" | "nslookup" => |args| finish(named(coredns::run, &args)),
         "crictl" => |args| crictl::run(&words(&args[1..])),
         "etcd" => |args| with_etcd_version(etcd, args),

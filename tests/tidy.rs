@@ -95,6 +95,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("kube/api", &["base/go", "kube/pki"]),
     ("kube/kustomize", &["base/go", "kube/api"]),
+    ("kube/load", &["kube/api", "kube/client"]),
     ("kube/cel", &["base/go", "kube/api"]),
     ("kube/streaming", &["base/go", "base/net"]),
     (
@@ -321,6 +322,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
+            "kube/load",
             "kube/pki",
             "lab/format",
             "lab/grade",

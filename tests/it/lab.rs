@@ -2,6 +2,7 @@
 
 mod authoring;
 mod backup_restore;
+mod bench;
 mod book;
 mod charts;
 mod cheats;

@@ -506,6 +506,28 @@ pub struct Bench {
     /// Number of submissions to grade in parallel [default: as for `grade`]
     #[arg(long, requires = "submissions")]
     pub jobs: Option<NonZeroUsize>,
+    /// Measure only the API server and the scheduler, with simulated nodes
+    #[arg(long, conflicts_with_all = ["lab", "submissions"])]
+    pub control_plane: bool,
+    /// Number of simulated nodes
+    #[arg(long, default_value_t = 500, requires = "control_plane")]
+    pub nodes: u32,
+    /// Number of Pods to schedule
+    #[arg(long, default_value_t = 5000, requires = "control_plane")]
+    pub pods: u32,
+    /// Compare with the kube-apiserver and kube-scheduler in this directory
+    #[arg(long, value_name = "DIR", value_parser = parse_upstream, requires = "control_plane")]
+    pub upstream: Option<PathBuf>,
+    /// Output format of --control-plane
+    #[arg(long, value_enum, default_value = "text", requires = "control_plane")]
+    pub format: Format,
+}
+
+fn parse_upstream(text: &str) -> Result<PathBuf, String> {
+    for name in engine::bench::PROGRAMS {
+        parse_executable(&format!("{text}/{name}")).map_err(|why| format!("{name}: {why}"))?;
+    }
+    fs::canonicalize(text).map_err(|error| error.to_string())
 }
 
 #[derive(Debug, Subcommand)]

@@ -230,10 +230,22 @@ pub fn run_step(
 
 /// Runs a command with the default timeout, and returns its standard output.
 pub fn output_of(sandbox: &Sandbox, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
+    let step = format!("`{}`", exec.argv.join(" "));
+    output_within(sandbox, node, &step, exec, input, TIMEOUT_SECONDS)
+}
+
+/// Like [`run_step`], but returns the standard output.
+pub fn output_within(
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: &str,
+    seconds: u32,
+) -> Result<String, Error> {
     let io_error = Error::io("run a command on", node);
     let mut file = tempfile::tempfile().map_err(io_error)?;
-    let (stdout, step) = (Some(&file), format!("`{}`", exec.argv.join(" ")));
-    run_into(stdout, sandbox, node, &step, exec, input, TIMEOUT_SECONDS)?;
+    run_into(Some(&file), sandbox, node, step, exec, input, seconds)?;
     limits::tail(&mut file, MAX_OUTPUT_BYTES).map_err(io_error)
 }
 

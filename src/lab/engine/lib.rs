@@ -4,6 +4,7 @@
 //! front end can use it. Probes and scoring belong in `grade`, and the format in `lab_format`.
 #![forbid(unsafe_code)]
 
+pub mod bench;
 mod bootstrap;
 pub mod breaks;
 pub mod control;

@@ -1,6 +1,7 @@
 //! `bench`: measures how long students wait on this machine.
 
 mod class;
+mod control_plane;
 
 use std::{
     path::Path,
@@ -21,6 +22,9 @@ use crate::{
 };
 
 pub fn run(args: &Bench) -> Result<u8, Error> {
+    if args.control_plane {
+        return control_plane::run(args);
+    }
     let dir = find::lab(&args.lab)?;
     if !args.submissions.is_empty() {
         return class::run(&dir, args);
