@@ -27,7 +27,13 @@ fn the_api_server_accepts_every_field_of_the_job() {
         let created = server.send(&Request::new("APPLY", &path, job.stdout));
         let stored = created.json();
         assert_eq!(created.status, 201, "{stored}");
-        assert_eq!(created.headers.get("warning"), None);
+        // The Job is meant for real clusters, where this field has an effect.
+        let warning = "299 - \"spec.template.spec.securityContext.fsGroupChangePolicy has no effect \
+                       in kubedrill: the kubelet doesn't read it\"";
+        assert_eq!(
+            Vec::from_iter(created.headers.get_all("warning")),
+            [warning]
+        );
         let arguments = stored["spec"]["template"]["spec"]["containers"][0]["args"].as_array();
         assert_eq!(arguments.and_then(|all| all.last()), Some(&expected.into()));
     }
