@@ -4,6 +4,8 @@
 //! decoding gives the JSON that Go writes, with or without zero values as the struct tags say.
 //! Source of the envelope: apimachinery `runtime/serializer/protobuf` (v0.37).
 
+use std::borrow::Borrow;
+
 use serde_json::{Map, Value};
 
 use crate::object::text;
@@ -100,7 +102,7 @@ pub fn encode(object: &Value) -> Option<Encoded> {
 pub fn encode_list(
     resource: &Resource,
     metadata: &Value,
-    items: &mut dyn Iterator<Item = &Value>,
+    items: impl Iterator<Item = impl Borrow<Value>>,
 ) -> Option<Encoded> {
     let (api_version, kind) = (resource.api_version(), format!("{}List", resource.kind));
     let list = messages::root(&api_version, &kind)?;
@@ -109,7 +111,7 @@ pub fn encode_list(
     };
     Some(envelope(&api_version, &kind, |encoder| {
         encoder.value(head.number, head.kind, metadata);
-        items.for_each(|item| encoder.value(body.number, body.kind, item));
+        items.for_each(|item| encoder.value(body.number, body.kind, item.borrow()));
     }))
 }
 

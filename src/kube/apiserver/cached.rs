@@ -51,7 +51,7 @@ impl Cached {
             value["kind"] == *kind
                 && value["apiVersion"] == "v1"
                 && value["metadata"].is_object()
-                && is_within(&value, go::json::MAX_DEPTH)
+                && go::json::depth(&value) <= go::json::MAX_DEPTH
         }) else {
             return Self::Parsed(Arc::new(value));
         };
@@ -121,15 +121,6 @@ impl Cached {
 fn parse(text: &str) -> Value {
     // The text was written here, from a value that isn't too deep for the parser.
     serde_json::from_slice(text.as_bytes()).unwrap_or_default()
-}
-
-fn is_within(value: &Value, depth: usize) -> bool {
-    let fits = |inner| depth > 0 && is_within(inner, depth - 1);
-    match value {
-        Value::Array(items) => items.iter().all(fits),
-        Value::Object(fields) => fields.values().all(fits),
-        _ => true,
-    }
 }
 
 #[cfg(test)]

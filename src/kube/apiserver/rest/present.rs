@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::iter::once;
 
-use kube_api::protobuf::{MAGIC, encode_list};
+use kube_api::protobuf::encode_list;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
@@ -11,11 +11,10 @@ use super::{
     Body, Context, HandlerResult, formatted_response, json_text_response, protobuf_response, view,
 };
 use crate::cached::Cached;
-use crate::protobuf;
 use crate::request::{Format, Representation};
 use crate::status::Failure;
 
-/// How many objects of a list are encoded at a time.
+/// How many objects of a list in JSON are written at a time.
 const ITEMS_PER_PART: usize = 32;
 
 impl Context {
@@ -163,28 +162,9 @@ fn json_list(
     once(head).chain(parts).chain(once(tail))
 }
 
-/// A list in protobuf. Only a few objects are parsed at a time.
+/// A list in protobuf. Only one object is parsed at a time.
 fn protobuf_list(resource: &Resource, items: &[Cached], metadata: &Value) -> Option<Vec<u8>> {
-    // The envelope's type and content, which is the metadata followed by the items.
-    let encode = |items: &[Cached]| {
-        let values = Vec::from_iter(items.iter().map(Cached::value));
-        let list = encode_list(resource, metadata, &mut values.iter().map(|value| &**value))?;
-        let (type_meta, rest) = protobuf::split_first(list.bytes.strip_prefix(MAGIC)?)?;
-        Some((type_meta.to_vec(), protobuf::split_first(rest)?.0.to_vec()))
-    };
-    let (type_meta, mut content) = encode(&[])?;
-    let metadata_bytes = content.len();
-    for some in items.chunks(ITEMS_PER_PART) {
-        content.extend_from_slice(encode(some)?.1.get(metadata_bytes..)?);
-    }
-    // The content is large, so the envelope is put around it in place.
-    let mut head = MAGIC.to_vec();
-    protobuf::message(&mut head, 1, &type_meta);
-    protobuf::header(&mut head, 2, content.len());
-    content.splice(..0, head);
-    protobuf::string(&mut content, 3, "");
-    protobuf::string(&mut content, 4, "");
-    Some(content)
+    encode_list(resource, metadata, items.iter().map(Cached::value)).map(|list| list.bytes)
 }
 
 fn partial_metadata(version: &str, object: &Value) -> Value {
@@ -217,7 +197,7 @@ mod tests {
             let kinds = [Some("Pod"), None].into_iter().cycle();
             let items = pods.iter().zip(kinds);
             let items = Vec::from_iter(items.map(|(pod, kind)| Cached::new(pod.clone(), kind)));
-            let whole = encode_list(&PODS, &metadata, &mut pods.iter()).unwrap();
+            let whole = encode_list(&PODS, &metadata, pods.iter()).unwrap();
             assert_eq!(protobuf_list(&PODS, &items, &metadata), Some(whole.bytes));
             let whole = json!({"apiVersion": "v1", "kind": "PodList", "metadata": metadata,
                 "items": Vec::from_iter(pods.into_iter().map(untyped))});
