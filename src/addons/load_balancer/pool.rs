@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, ops::RangeInclusive, sync::Arc};
 
+use ipnet::Ipv4Net;
 use kube_api::object::{list, text};
 use serde_json::Value;
 
@@ -30,10 +31,8 @@ pub fn parse_range(range: &str) -> Option<RangeInclusive<Ipv4Addr>> {
         return Some(first.trim().parse().ok()?..=last.trim().parse().ok()?);
     }
     let (ip, length) = range.split_once('/')?;
-    let length = length.parse().ok().filter(|length| *length <= 32)?;
-    let host_bits = Ipv4Addr::from(u32::MAX.checked_shr(length).unwrap_or(0));
-    let ip: Ipv4Addr = ip.parse().ok()?;
-    Some(ip & !host_bits..=ip | host_bits)
+    let network = Ipv4Net::new(ip.parse().ok()?, length.parse().ok()?).ok()?;
+    Some(network.network()..=network.broadcast())
 }
 
 impl Pool {
