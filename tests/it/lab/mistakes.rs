@@ -126,6 +126,11 @@ fn command_line_errors_are_reported() {
             "not an executable file",
         ),
         (
+            vec!["verify", lab, "--only", "nothing"],
+            2,
+            "no case has `nothing` in its name",
+        ),
+        (
             vec!["grade", lab, "--etcdctl", "/gone", "none.sh"],
             2,
             "No such file or directory",

@@ -117,6 +117,12 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
         exams.extend(exam::load(pack, request.seed)?);
     }
     let (work, optional) = plan(request)?;
+    if work.is_empty() && exams.is_empty() && !request.only.is_empty() {
+        return Err(Error::Usage(format!(
+            "no case has `{}` in its name; without --only, `verify` prints every name",
+            request.only
+        )));
+    }
     let missing = tools::missing_for(work.iter().map(|job| job.scenario.script.as_str()));
     if !missing.programs.is_empty() {
         let what = "a script in these labs".to_owned();
