@@ -270,6 +270,19 @@ impl Running {
         self.wait();
     }
 
+    /// Waits for the exit of a command that runs several labs. Each piece of output gets a timeout of
+    /// its own.
+    #[track_caller]
+    pub fn wait_while_printing(self) -> Ended {
+        while !self.has_closed_output() {
+            let before = self.output();
+            eventually("the command's next output", || {
+                ensure(self.has_closed_output() || self.output() != before, &before)
+            });
+        }
+        self.wait()
+    }
+
     /// Waits for its exit.
     #[track_caller]
     pub fn wait(mut self) -> Ended {

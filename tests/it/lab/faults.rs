@@ -91,7 +91,8 @@ says = "found"
     let free = "ssh -n controlplane2 systemctl disable --now old-api\n\
                 ssh -n controlplane2 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/\n\
                 while ssh -n controlplane2 crictl ps -q --name kube-apiserver | grep -q .; do sleep 0.1; done\n\
-                ssh -n controlplane2 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/\n";
+                ssh -n controlplane2 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/\n\
+                eventually 'ssh -n controlplane2 kubectl get --raw /readyz'\n";
     fs::write(dir.join("line.sh"), mend).expect("written");
     fs::write(dir.join("mend.sh"), format!("{mend}{free}")).expect("written");
     // All cases but the one across breaks, at the same time.
@@ -100,7 +101,7 @@ says = "found"
         (Running::start(verify.arg(&dir)), cases)
     });
     for (verify, cases) in runs {
-        let ended = verify.wait().expect(0);
+        let ended = verify.wait_while_printing().expect(0);
         let summary = format!("{cases} passed, 0 failed");
         assert!(ended.stdout.contains(&summary), "{ended:?}");
     }

@@ -13,7 +13,6 @@ use std::process::Command;
 use std::{env, fs};
 
 use serde_json::{Value, json};
-use testkit::{ensure, eventually};
 
 use self::{github::GitHub, gitlab::GitLab};
 use crate::support::{Home, Running, copy_tree, program, run};
@@ -115,18 +114,7 @@ impl World {
             .env("TMPDIR", env::temp_dir())
             .envs([("HOME", home), ("KUBEDRILL_HOME", home)])
             .envs([("CALLS", home.join("calls")), ("BUILT", home.join("built"))]);
-        let running = Running::start(&mut bash);
-        // A step runs several labs, so each piece of output gets a timeout of its own.
-        while !running.has_closed_output() {
-            let before = running.output();
-            eventually("a step's next output", || {
-                ensure(
-                    running.has_closed_output() || running.output() != before,
-                    &before,
-                )
-            });
-        }
-        let ended = running.wait();
+        let ended = Running::start(&mut bash).wait_while_printing();
         *log += &(ended.stdout + &ended.stderr);
         ended.status == 0
     }

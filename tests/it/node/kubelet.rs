@@ -117,20 +117,22 @@ fn manifest_errors_are_reported() {
         r#"
         cp kube-scheduler.yaml /root/good.yaml
         pod='kubectl -n kube-system get pod kube-scheduler-controlplane'
+        until_ok "$pod"
         echo '  bad: [' >> kube-scheduler.yaml
         until_ok "! $pod"
         echo "== broken"; journalctl -u kubelet --no-pager | grep 'manifest file'
         sed 's/--leader-elect=true/--no-such-flag=true/' /root/good.yaml > kube-scheduler.yaml
-        until_ok "$pod | grep CrashLoopBackOff"
-        echo "== crash"; $pod -o jsonpath='{.status.containerStatuses[0]}'; echo
+        until_ok "$pod -o jsonpath='{.status.containerStatuses[0]}' | grep CrashLoopBackOff >/root/crash"
+        echo "== crash"; cat /root/crash
         until_ok 'kubectl -n kube-system get events | grep "Back-off restarting"'
         echo "== events"; kubectl -n kube-system get events | grep kube-scheduler
-        echo "== logs"; crictl logs $(newest kube-scheduler)
+        echo "== logs"; crash_log kube-scheduler
         sed 's/    - kube-scheduler$/    - kube-skeduler/' /root/good.yaml > kube-scheduler.yaml
         until_ok "$pod | grep RunContainerError"
         echo "== command"; $pod -o jsonpath='{.status.containerStatuses[0]}'; echo
         sed 's#path: /etc/kubernetes/scheduler.conf#path: /etc/kubernetes/manifests#; s/FileOrCreate/File/' /root/good.yaml > kube-scheduler.yaml
         until_ok 'kubectl -n kube-system get events | grep FailedMount'
+        until_ok "$pod | grep ContainerCreating"
         echo "== mount"; kubectl -n kube-system get events | grep FailedMount; $pod
         sed 's/      name: kubeconfig/      name: kubekonfig/' /root/good.yaml > kube-scheduler.yaml
         until_ok 'journalctl -u kubelet --no-pager | grep kubekonfig'
@@ -289,6 +291,7 @@ fn a_restarted_kubelet_adopts_running_containers() {
 fn crictl_and_kubectl_reach_into_containers() {
     let text = on_control_plane(
         r#"
+        until_ok 'kubectl -n kube-system get pod etcd-controlplane | grep Running'
         echo "== exec"; crictl exec $(newest etcd) etcdctl version
         echo piped | crictl exec -i $(newest etcd) cat
         crictl exec $(newest etcd) sh -c 'exit 3'

@@ -48,6 +48,7 @@ fn failing_probes_restart_containers_and_take_them_out_of_endpoints() {
         kubectl exec ready -- rm /tmp/fine
         until_ok 'kubectl get pod ready --no-headers | grep 0/1'
         until_ok '[ $(kubectl get endpoints web -o jsonpath="{{.subsets[0].addresses[*].ip}}" | wc -w) = 1 ]'
+        until_ok 'kubectl get endpointslices -l kubernetes.io/service-name=web -o jsonpath="{{.items[0].endpoints[*].conditions.ready}}" | grep false'
         echo "== unready"; kubectl get pod ready --no-headers
         kubectl get endpoints web -o jsonpath='{{.subsets[0].addresses[*].targetRef.name}} {{.subsets[0].notReadyAddresses[*].targetRef.name}}'; echo
         kubectl get endpointslices -l kubernetes.io/service-name=web -o jsonpath='{{range .items[0].endpoints[*]}}{{.targetRef.name}}={{.conditions.ready}} {{end}}'; echo
@@ -57,14 +58,17 @@ fn failing_probes_restart_containers_and_take_them_out_of_endpoints() {
         kubectl get pod alive -o jsonpath='{{.status.containerStatuses[0].lastState.terminated}}'; echo
         events alive
         kubectl exec ready -- touch /tmp/fine
-        kubectl exec alive -- rm /tmp/fine
+        # The back-off lasts only ten seconds, so a watch records it.
+        kubectl get pod alive -w -o jsonpath='{{.status.containerStatuses[0]}}{{"\n"}}' >/root/alive 2>&1 &
+        until_ok 'grep restartCount /root/alive'
+        until_ok 'kubectl exec alive -- rm /tmp/fine'
         until_ok 'kubectl get pod ready --no-headers | grep 1/1'
         until_ok '[ $(kubectl get endpoints web -o jsonpath="{{.subsets[0].addresses[*].ip}}" | wc -w) = 2 ]'
         until_ok 'events ready | grep Unhealthy'
         echo "== ready"; kubectl get pod ready --no-headers; events ready
-        until_ok 'kubectl get pod alive --no-headers | grep CrashLoopBackOff'
+        until_ok 'grep CrashLoopBackOff /root/alive'; kill $!
         until_ok 'events alive | grep BackOff'
-        echo "== backoff"; kubectl get pod alive -o jsonpath='{{.status.containerStatuses[0]}}'; echo
+        echo "== backoff"; grep -m1 CrashLoopBackOff /root/alive
         events alive
         for pod in port http slow; do
           until_ok "kubectl get pod $pod --no-headers | grep CrashLoopBackOff"
