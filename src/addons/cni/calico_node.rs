@@ -1,15 +1,15 @@
 //! `calico-node`: routes between the nodes' Pod CIDRs, and enforces NetworkPolicies.
 
-use std::{collections::BTreeMap, ffi::OsString, fs, process::ExitCode, sync::Arc, time::Duration};
+use std::{ffi::OsString, fs, process::ExitCode, sync::Arc, time::Duration};
 
 use ipnet::Ipv4Net;
 use kube_api::{
-    object::{key, list, resource_version, text},
+    object::text,
     resources::{NAMESPACES, NETWORK_POLICIES, PODS},
 };
 use kube_client::Informer;
 use network::{
-    daemon::Watcher,
+    daemon::{self, Watcher},
     nft::{Installer, parse_cidr},
 };
 use parking_lot::Mutex;
@@ -18,7 +18,7 @@ use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     net::{UnixListener, UnixStream},
     sync::Notify,
-    time::{sleep, timeout},
+    time::timeout,
 };
 
 use crate::{
@@ -162,13 +162,14 @@ impl Daemon {
         let request = request
             .as_object()
             .ok_or("the request is not a JSON object")?;
+        let catch_up = |store| daemon::catch_up(&self.agent.client, store, "");
         let update = async {
             match request.get("add") {
                 Some(pod) => self.publish_address(pod).await?,
-                None => self.catch_up(&self.pods).await?,
+                None => catch_up(&self.pods).await?,
             }
-            self.catch_up(&self.namespaces).await?;
-            self.catch_up(&self.policies).await
+            catch_up(&self.namespaces).await?;
+            catch_up(&self.policies).await
         };
         update.await.map_err(|error| error.to_string())?;
         self.install()
@@ -192,31 +193,4 @@ impl Daemon {
         );
         Ok(())
     }
-
-    /// Waits until a store has every change that was made before the call.
-    async fn catch_up(&self, store: &Informer) -> kube_client::Result<()> {
-        let mut pause = Duration::from_millis(2);
-        while !is_up_to_date(
-            store,
-            &self.agent.client.list(&store.resource, "", "").await?,
-        ) {
-            sleep(pause).await;
-            pause = (pause * 2).min(Duration::from_millis(500));
-        }
-        Ok(())
-    }
-}
-
-/// Whether a store has all of a list's objects, and otherwise only ones that are newer than the list.
-fn is_up_to_date(store: &Informer, listed: &Value) -> bool {
-    let version = |object: &Value| resource_version(object).parse::<u64>().unwrap_or(0);
-    let mut held: BTreeMap<String, u64> = store
-        .all()
-        .iter()
-        .map(|object| (key(object), version(object)))
-        .collect();
-    list(listed, "items")
-        .iter()
-        .all(|item| held.remove(&key(item)) >= Some(version(item)))
-        && held.values().all(|extra| *extra > version(listed))
 }

@@ -1,4 +1,4 @@
-//! kube-proxy's HTTP ports: its health, its mode, and the `healthCheckNodePort` of each Service.
+//! kube-proxy's HTTP ports: its health, its mode, `/sync`, and the `healthCheckNodePort` of each Service.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,7 +11,11 @@ use http::{HeaderValue, Response, StatusCode, header::CONTENT_TYPE};
 use net::http::{Body, Handler, Server};
 use parking_lot::Mutex;
 use serde_json::json;
-use tokio::{net::TcpListener, task::JoinHandle};
+use tokio::{
+    net::TcpListener,
+    sync::{mpsc, oneshot},
+    task::JoinHandle,
+};
 
 use super::{config::Config, services::ServicePort};
 
@@ -34,19 +38,23 @@ pub struct Health {
 /// Answers a request, given its port and path; `None` means 404.
 type Route = fn(&State, u16, &str) -> Option<Response<Body>>;
 
+/// A request for `/sync`. Answer it once the kernel has the rules for what the API has now.
+pub type SyncRequest = oneshot::Sender<()>;
+
 impl Health {
-    pub fn start(config: &Config) -> Self {
+    pub fn start(config: &Config, sync_requests: mpsc::Sender<SyncRequest>) -> Self {
         let health = Health::default();
         health.serve(config.healthz_address, "Healthz server failed", healthz);
-        health.serve(
-            config.metrics_address,
-            "Metrics server failed",
-            |_, _, path| match path {
-                "/proxyMode" => Some(Response::new("nftables".into())),
-                "/healthz" => Some(Response::new("ok".into())),
-                _ => None,
-            },
-        );
+        let others = health.handler(config.metrics_address, |_, _, path| match path {
+            "/proxyMode" => Some(Response::new("nftables".into())),
+            "/healthz" => Some(Response::new("ok".into())),
+            _ => None,
+        });
+        let handler: Handler = Arc::new(move |request| match request.uri().path() {
+            "/sync" => Box::pin(sync(sync_requests.clone())),
+            _ => others(request),
+        });
+        listen(config.metrics_address, "Metrics server failed", handler);
         health
     }
 
@@ -82,10 +90,13 @@ impl Health {
         *self.state.lock() = state;
     }
 
-    /// Serves in the background. While the port is taken, it logs `failure` and retries.
     fn serve(&self, address: SocketAddr, failure: &'static str, route: Route) -> JoinHandle<()> {
+        listen(address, failure, self.handler(address, route))
+    }
+
+    fn handler(&self, address: SocketAddr, route: Route) -> Handler {
         let state = Arc::clone(&self.state);
-        let handler: Handler = Arc::new(move |request| {
+        Arc::new(move |request| {
             let response = route(&state.lock(), address.port(), request.uri().path());
             let missing = || {
                 respond(
@@ -95,17 +106,33 @@ impl Health {
                 )
             };
             Box::pin(std::future::ready(response.unwrap_or_else(missing)))
-        });
-        tokio::spawn(async move {
-            loop {
-                let cause = match TcpListener::bind(address).await {
-                    Ok(listener) => return Server::default().listen(listener, None, handler).await,
-                    Err(error) => format!("listen tcp {address}: bind: {}", go::errno(&error)),
-                };
-                go::klog::error_s(failure, &[("err", &cause)]);
-                tokio::time::sleep(Duration::from_secs(5)).await;
-            }
         })
+    }
+}
+
+/// Serves in the background. While the port is taken, it logs `failure` and retries.
+fn listen(address: SocketAddr, failure: &'static str, handler: Handler) -> JoinHandle<()> {
+    tokio::spawn(async move {
+        loop {
+            let cause = match TcpListener::bind(address).await {
+                Ok(listener) => return Server::default().listen(listener, None, handler).await,
+                Err(error) => format!("listen tcp {address}: bind: {}", go::errno(&error)),
+            };
+            go::klog::error_s(failure, &[("err", &cause)]);
+            tokio::time::sleep(Duration::from_secs(5)).await;
+        }
+    })
+}
+
+async fn sync(requests: mpsc::Sender<SyncRequest>) -> Response<Body> {
+    let (request, answer) = oneshot::channel();
+    match requests.send(request).await.is_ok() && answer.await.is_ok() {
+        true => Response::new("ok".into()),
+        false => respond(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "text/plain",
+            "not synced\n".into(),
+        ),
     }
 }
 

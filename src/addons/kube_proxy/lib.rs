@@ -27,18 +27,21 @@ use kube_api::{
 };
 use kube_client::{Client, Informer};
 use network::{
-    daemon::{Watcher, local_addresses},
+    daemon::{Watcher, catch_up, local_addresses},
     nft::{Installer, parse_cidr},
 };
 use serde_json::Value;
+use tokio::{sync::mpsc, time::timeout};
 
 use config::Config;
-use health::Health;
+use health::{Health, SyncRequest};
 pub use iptables::run as run_iptables_save;
 pub use iptables_list::run as run_iptables;
 
 const NAME: &str = "kube-proxy";
 const RETRY_PERIOD: Duration = Duration::from_secs(30);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+const SERVICES_QUERY: &str = "labelSelector=%21service.kubernetes.io%2Fservice-proxy-name";
 const ROUTE_LOCALNET: &str = "/proc/sys/net/ipv4/conf/all/route_localnet";
 
 /// The `kube-proxy` program.
@@ -72,6 +75,7 @@ async fn serve(flags: &Flags) -> Result<(), String> {
     let mut proxy = Proxy::start(config)
         .await
         .inspect_err(|error| klog::error_s("Error running ProxyServer", &[("err", error)]))?;
+    let mut request: Option<SyncRequest> = None;
     loop {
         let start = Instant::now();
         if let Err(error) = proxy.sync() {
@@ -81,8 +85,13 @@ async fn serve(flags: &Flags) -> Result<(), String> {
                 &[("retryingTime", &format!("{RETRY_PERIOD:?}"))],
             );
             proxy.health.sync_failed();
-            let _ = tokio::time::timeout(RETRY_PERIOD, proxy.watcher.changed()).await;
+            drop(request);
+            request = proxy.next_reason_to_sync(RETRY_PERIOD).await;
             continue;
+        }
+        if let Some(request) = request {
+            // The client may have given up.
+            let _ = request.send(());
         }
         let elapsed = start.elapsed();
         if verbose {
@@ -93,7 +102,7 @@ async fn serve(flags: &Flags) -> Result<(), String> {
         }
         // Batches a burst of changes, without the full second of `minSyncPeriod`.
         tokio::time::sleep(elapsed).await;
-        let _ = tokio::time::timeout(Installer::RESYNC_PERIOD, proxy.watcher.changed()).await;
+        request = proxy.next_reason_to_sync(Installer::RESYNC_PERIOD).await;
     }
 }
 
@@ -118,7 +127,9 @@ fn node_ip(node: &Value) -> Option<Ipv4Addr> {
 
 struct Proxy {
     config: Config,
+    client: Client,
     watcher: Watcher,
+    sync_requests: mpsc::Receiver<SyncRequest>,
     nodes: Arc<Informer>,
     services: Arc<Informer>,
     slices: Arc<Informer>,
@@ -130,7 +141,8 @@ struct Proxy {
 impl Proxy {
     /// Returns once the caches are filled. Until then, the previous process's rules stay in place.
     async fn start(config: Config) -> Result<Self, String> {
-        let mut watcher = Watcher::new(connect(&config.kubeconfig)?);
+        let client = connect(&config.kubeconfig)?;
+        let mut watcher = Watcher::new(client.clone());
         let name = kube_api::request::escape(&config.node);
         let nodes = watcher.watch(&NODES, &format!("fieldSelector=metadata.name%3D{name}"));
         watcher.synced().await;
@@ -163,19 +175,19 @@ impl Proxy {
             "Version info",
             &[("version", &component::version().to_string())],
         );
-        let health = Health::start(&config);
+        let (sender, sync_requests) = mpsc::channel(1);
+        let health = Health::start(&config, sender);
         klog::info_s("Starting service config controller", &[]);
-        let services = watcher.watch(
-            &SERVICES,
-            "labelSelector=%21service.kubernetes.io%2Fservice-proxy-name",
-        );
+        let services = watcher.watch(&SERVICES, SERVICES_QUERY);
         klog::info_s("Starting endpoint slice config controller", &[]);
         let slices = watcher.watch(&ENDPOINT_SLICES, "");
         watcher.synced().await;
         klog::info_s("Caches are synced", &[]);
         Ok(Proxy {
             config,
+            client,
             watcher,
+            sync_requests,
             nodes,
             services,
             slices,
@@ -183,6 +195,20 @@ impl Proxy {
             conntrack: conntrack::Cleaner::default(),
             health,
         })
+    }
+
+    /// Waits for a change or a request, but at most for `period`. Returns a request only once the
+    /// caches are up to date.
+    async fn next_reason_to_sync(&mut self, period: Duration) -> Option<SyncRequest> {
+        let request = tokio::select! {
+            _ = timeout(period, self.watcher.changed()) => return None,
+            Some(request) = self.sync_requests.recv() => request,
+        };
+        let update = async {
+            catch_up(&self.client, &self.services, SERVICES_QUERY).await?;
+            catch_up(&self.client, &self.slices, "").await
+        };
+        matches!(timeout(CATCH_UP_TIMEOUT, update).await, Ok(Ok(()))).then_some(request)
     }
 
     fn sync(&mut self) -> io::Result<()> {

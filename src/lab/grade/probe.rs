@@ -79,6 +79,20 @@ impl ProbeContext<'_> {
         self.retry_budget.retry(SETTLE_TIMEOUT, ask).await
     }
 
+    /// The network as a Pod's containers see it; `None` if none of them runs.
+    ///
+    /// # Errors
+    /// The Pod's node is down, or can't be inspected.
+    pub fn pod_network(&self, pod: &Value) -> sandbox::Result<Option<sandbox::NetworkView>> {
+        // The kubelet mounts these files from the Pod's directory into each container.
+        let directory = format!("/{}/", uid(pod));
+        let has_mount = |source: &str, point: &str| {
+            source.contains(&directory) && matches!(point, "/etc/hosts" | "/dev/termination-log")
+        };
+        let node = kube_api::object::text(pod, "spec.nodeName");
+        self.node.sandbox.container_network(node, &has_mount)
+    }
+
     /// Every node of the lab.
     pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
         self.addresses.keys().map(|name| Node {

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{Home, run};
+use crate::support::{Home, SHELL_WAITS, run};
 
 #[test]
 fn connect_reports_what_a_client_sees() {
@@ -43,4 +43,30 @@ fn connect_reports_what_a_client_sees() {
         }
     }
     assert!(wrong.is_empty(), "{wrong}");
+}
+
+#[test]
+fn a_service_that_was_just_broken_does_not_pass_on_its_old_rules() {
+    let home = Home::new();
+    let dir = home.path().join("web");
+    fs::create_dir(&dir).unwrap();
+    let lab = "[lab]\nid = 'web'\ntitle = 'Web'\n[cluster]\nnetwork = 'ptp'\nworkers = 0\n\
+               [[task]]\nid = 'web'\ntext = 'Serve.'\n\
+               [[task.check]]\nconnect = 'http://web'\nto_service = 'web'\n";
+    fs::write(dir.join("lab.toml"), lab).unwrap();
+    // The controller and kube-proxy lag behind, one after the other, until grading has begun.
+    let script = r#"
+        kubectl run web --image=nginx --overrides='{"spec": {"nodeName": "controlplane"}}'
+        kubectl expose pod web --port=80
+        until_ok 'curl -fsm 1 $(kubectl get service web -o jsonpath={.spec.clusterIP})' && echo served
+        lagging=$(pgrep -f '^[^ ]*kube-(controller-manager|proxy)')
+        kill -STOP $lagging && echo stopped $(wc -w <<<$lagging)
+        kubectl patch service web -p 'spec: {selector: {run: other}}'
+        setsid sh -c 'for pid; do sleep 1; kill -CONT $pid; done' sh $lagging &>/dev/null </dev/null &
+    "#;
+    let mut start = home.kubedrill(["start", "--discard"]);
+    let ended = run(start.arg(dir), &format!("{SHELL_WAITS}{script}")).expect(1);
+    for text in ["served\nstopped 2\n", "refused"] {
+        assert!(ended.stdout.contains(text), "{ended:?}");
+    }
 }

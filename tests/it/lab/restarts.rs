@@ -195,6 +195,23 @@ fn a_break_keeps_what_ran_but_a_reboot_does_not() {
 }
 
 #[test]
+fn a_resumed_lab_waits_for_a_pod_that_is_ready_before_it_listens() {
+    let home = Home::new();
+    let dir = home.bare_lab("workers = 0");
+    let start = |flag, script: &str| run(home.kubedrill(["start", flag]).arg(&dir), script);
+    let fetch = "kubectl exec slow -- curl -fsS localhost";
+    let script = format!(
+        r#"{SHELL_WAITS}
+        kubectl run slow --image=nginx --overrides='{{"spec": {{"nodeName": "controlplane"}}}}' \
+          --command -- sh -c 'sleep 4; exec nginx -g "daemon off;"'
+        until_ok '{fetch}'"#
+    );
+    start("--again", &script);
+    let ended = start("--resume", fetch);
+    assert!(ended.stdout.contains("Welcome to nginx"), "{ended:?}");
+}
+
+#[test]
 fn neither_next_nor_a_failed_reset_loses_what_ran() {
     let home = Home::new();
     let first = home.bare_lab("control_planes = 0\nspare = 1");

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kube_api::object::{is_condition_true, is_deleting, list, text};
+use kube_api::object::{flag, is_condition_true, is_deleting, list, text};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -74,9 +74,15 @@ pub fn discount_restarts(pod: &mut Value, restarts: &Counts) {
     }
 }
 
-/// The running containers and the ready Pods on `nodes`, leaving out the containers in `stale`. They
-/// are counted by owner, because a break may replace a Pod, or make another replica the ready one.
-pub fn count_pods(pods: &[Value], nodes: &BTreeSet<String>, stale: &BTreeSet<&str>) -> Counts {
+/// The running containers, the ready Pods and their listening ports on `nodes`, leaving out the
+/// containers in `stale`. They are counted by owner, because a break may replace a Pod, or make another
+/// replica the ready one.
+pub fn count_pods(
+    pods: &[Value],
+    nodes: &BTreeSet<String>,
+    stale: &BTreeSet<&str>,
+    count_ports: impl Fn(&Value) -> u64,
+) -> Counts {
     let mut counts = Counts::new();
     for pod in pods {
         let has_ended = matches!(text(pod, "status.phase"), "Succeeded" | "Failed");
@@ -96,8 +102,21 @@ pub fn count_pods(pods: &[Value], nodes: &BTreeSet<String>, stale: &BTreeSet<&st
         };
         *counts.entry(format!("running {owner}")).or_default() += running;
         *counts.entry(format!("ready {owner}")).or_default() += u64::from(is_ready);
+        // Without a readiness probe, a Pod is ready long before it serves, and may still crash.
+        let has_own_ports = is_ready && !flag(pod, "spec.hostNetwork");
+        let ports = if has_own_ports { count_ports(pod) } else { 0 };
+        *counts.entry(format!("listening {owner}")).or_default() += ports;
     }
     counts
+}
+
+/// The ports of the listening sockets in the text of `/proc/net/tcp`, in hexadecimal.
+pub fn listening_ports(table: &str) -> impl Iterator<Item = &str> {
+    table.lines().filter_map(|line| {
+        let mut fields = line.split_whitespace();
+        let (address, state) = (fields.nth(1)?, fields.nth(1)?);
+        (state == "0A").then_some(address.split_once(':')?.1)
+    })
 }
 
 /// What controllers derive from `pods`: the available replicas of a workload, or the ready endpoints
@@ -139,9 +158,18 @@ mod tests {
     #[test]
     fn a_status_from_before_the_break_is_not_ready() {
         let pods = [pod("1", "old", 0), pod("2", "new", 1)];
-        let counts = count_pods(&pods, &["a".into()].into(), &["old"].into());
+        let counts = count_pods(&pods, &["a".into()].into(), &["old"].into(), |_| 2);
         assert_eq!((counts["ready set"], counts["running set"]), (1, 1));
-        assert!(count_pods(&pods, &["b".into()].into(), &[].into()).is_empty());
+        assert_eq!(counts["listening set"], 2);
+        assert!(count_pods(&pods, &["b".into()].into(), &[].into(), |_| 2).is_empty());
+    }
+
+    #[test]
+    fn only_listening_sockets_have_ports() {
+        let table = "  sl  local_address rem_address   st\n\
+                     0: 00000000:1F90 00000000:0000 0A\n\
+                     1: 0501F40A:1F91 0200F40A:C350 01\n";
+        assert_eq!(listening_ports(table).collect::<Vec<_>>(), ["1F90"]);
     }
 
     #[test]

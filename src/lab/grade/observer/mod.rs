@@ -4,6 +4,7 @@ mod settle;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs,
     time::SystemTime,
 };
 
@@ -62,7 +63,9 @@ impl Observer<'_> {
             && let Some(pods) = pods(&api).await
         {
             found.containers = workloads::containers(&pods);
-            found.pods = workloads::count_pods(&pods, &found.kubelets, &BTreeSet::new());
+            found.pods = workloads::count_pods(&pods, &found.kubelets, &BTreeSet::new(), |pod| {
+                self.count_ports(pod)
+            });
             // Without a kubelet, some of the Pods that are counted there won't come back.
             let is_reported = |pod: &Value| match text(pod, "spec.nodeName") {
                 "" => true,
@@ -87,6 +90,21 @@ impl Observer<'_> {
         all.iter()
             .map(|one| (one.name().to_owned(), breaks.started_at(node.name, one)))
             .collect()
+    }
+
+    /// The number of TCP ports on which a Pod listens; 0 if it can't be inspected.
+    fn count_ports(&self, pod: &Value) -> u64 {
+        let count = || {
+            let read = |name| fs::read_to_string(format!("/proc/thread-self/net/{name}"));
+            let tables = ["tcp", "tcp6"]
+                .map(|name| read(name).unwrap_or_default())
+                .concat();
+            workloads::listening_ports(&tables)
+                .collect::<BTreeSet<_>>()
+                .len() as u64
+        };
+        let network = self.0.pod_network(pod).ok().flatten();
+        network.map_or(0, |network| network.run(&count).unwrap_or(0))
     }
 
     async fn member(&self, node: &str) -> Option<Member> {

@@ -33,7 +33,12 @@ impl Observer<'_> {
             let stale = running.map(|one| one.id.as_str()).collect();
             let count_pods = async || {
                 let pods = super::pods(&api).await?;
-                Some(workloads::count_pods(&pods, &left.kubelets, &stale))
+                Some(workloads::count_pods(
+                    &pods,
+                    &left.kubelets,
+                    &stale,
+                    |pod| self.count_ports(pod),
+                ))
             };
             if await_counts(&left.pods, STEADY_POLLS, count_pods).await {
                 let count = async || super::derived(&api, &super::pods(&api).await?).await;

@@ -268,6 +268,7 @@ fn get(
     mut reply: Reply,
 ) -> io::Result<Observation> {
     dialer.server_name = Some(url.host.clone());
+    dialer.timeout = CONNECT_TIMEOUT;
     let mut request = http::Request::get(&url.uri);
     for (name, value) in probe.headers.iter().filter_map(|line| line.split_once(':')) {
         request = request.header(name, value.trim());

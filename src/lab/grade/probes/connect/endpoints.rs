@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, os::unix::net::UnixStream};
 
-use kube_api::object::{at, int, is_deleting, list, name, namespace, text, uid};
+use kube_api::object::{at, int, is_deleting, list, name, namespace, text};
 use kube_api::{resources, selector::LabelSelector};
 use sandbox::NetworkView;
 use serde_json::Value;
@@ -46,16 +46,7 @@ impl Source {
         {
             return Err(not_running(pod));
         }
-        // The kubelet mounts these files from the Pod's directory into each container.
-        let directory = format!("/{}/", uid(pod));
-        let has_mount = |source: &str, point: &str| {
-            source.contains(&directory) && matches!(point, "/etc/hosts" | "/dev/termination-log")
-        };
-        match context
-            .node
-            .sandbox
-            .container_network(text(pod, "spec.nodeName"), &has_mount)
-        {
+        match context.pod_network(pod) {
             Ok(Some(network)) => Ok(Self::new(&label, network)),
             Ok(None) => Err(Outcome::error(label, "its processes were not found")),
             Err(error) => Err(Outcome::sandbox_error(label, &error)),

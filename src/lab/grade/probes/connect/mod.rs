@@ -6,6 +6,7 @@ mod endpoints;
 mod guest;
 mod keys;
 mod resolve;
+mod services;
 
 use std::net::SocketAddr;
 
@@ -49,6 +50,7 @@ impl Probe for ConnectProbe {
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let url = Url::parse(&self.connect).ok_or_else(|| self.cannot_check("invalid URL"))?;
         guest::await_policies(context)?;
+        services::await_rules(context).await;
         let try_all = async || {
             let sources = match self.from_labels.as_str() {
                 "" => endpoints::sources(context, self).await?,
