@@ -457,3 +457,73 @@ impl Expressions<'_> {
         self.push("nat", &numbers)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Protocol, decompile, parse_cidr};
+    use super::*;
+    use crate::netfilter::Attribute;
+
+    #[test]
+    fn statements_decompile_to_the_syntax_of_nft() {
+        use Statement as S;
+        let cidr = |text| parse_cidr(text).unwrap();
+        let jump = S::Verdict(Verdict::Jump("next".into()));
+        let pair = &[Field::Destination, Field::Port];
+        for (statements, expected) in [
+            (
+                vec![S::InCidr(Field::Source, cidr("10.1.2.3/12"))],
+                "ip saddr 10.0.0.0/12",
+            ),
+            (
+                vec![S::NotInCidr(Field::Destination, cidr("10.1.2.3/32"))],
+                "ip daddr != 10.1.2.3",
+            ),
+            (
+                vec![S::IsLocal(Field::Source), S::Reject],
+                "fib saddr type local reject",
+            ),
+            (
+                vec![S::InputInterface("cali"), jump],
+                "iifname \"cali*\" jump next",
+            ),
+            (
+                vec![S::Protocol(Protocol::Tcp), S::Ports(80, 80)],
+                "tcp dport 80",
+            ),
+            (
+                vec![S::Protocol(Protocol::Udp), S::Ports(80, 90)],
+                "udp dport 80-90",
+            ),
+            (
+                vec![S::InSet(pair, "pairs".into())],
+                "ip daddr . th dport @pairs",
+            ),
+            (vec![S::Established], "ct state established,related"),
+            (
+                vec![S::WasDnatted, S::Masquerade],
+                "ct status dnat masquerade fully-random",
+            ),
+            (
+                vec![S::SetMark(0x4000)],
+                "meta mark set meta mark | 0x00004000",
+            ),
+            (
+                vec![S::ToggleMark(0x4000)],
+                "meta mark set meta mark ^ 0x00004000",
+            ),
+            (
+                vec![S::Dnat(vec!["10.0.0.1:80".parse().unwrap()])],
+                "dnat to 10.0.0.1:80",
+            ),
+        ] {
+            let mut encoded = Messages::default();
+            for statement in &statements {
+                Expressions(&mut encoded).statement(statement, "");
+            }
+            let sets = [("pairs".to_owned(), ("@pairs".to_owned(), 8))].into();
+            let found = decompile::statements(Attribute(&encoded.0), &sets);
+            assert_eq!(found.join(" "), expected);
+        }
+    }
+}
