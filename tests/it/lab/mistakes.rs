@@ -128,7 +128,7 @@ fn command_line_errors_are_reported() {
         (
             vec!["verify", lab, "--only", "nothing"],
             2,
-            "no case has `nothing` in its name",
+            "no case of a lab has `nothing` in its name",
         ),
         (
             vec!["grade", lab, "--etcdctl", "/gone", "none.sh"],

@@ -117,9 +117,9 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
         exams.extend(exam::load(pack, request.seed)?);
     }
     let (work, optional) = plan(request)?;
-    if work.is_empty() && exams.is_empty() && !request.only.is_empty() {
+    if work.is_empty() && !request.only.is_empty() {
         return Err(Error::Usage(format!(
-            "no case has `{}` in its name; without --only, `verify` prints every name",
+            "no case of a lab has `{}` in its name; without --only, `verify` prints every name",
             request.only
         )));
     }
