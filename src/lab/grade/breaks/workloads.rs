@@ -42,6 +42,13 @@ fn pod_containers(pod: &Value) -> impl Iterator<Item = (String, Container)> {
     })
 }
 
+/// When the newest of a Pod's running containers started, in seconds since the epoch.
+pub fn last_start_seconds(pod: &Value) -> Option<i64> {
+    pod_containers(pod)
+        .filter_map(|(_, container)| container.started_seconds)
+        .max()
+}
+
 /// The containers of all `pods`, by [`container_key`].
 pub fn containers(pods: &[Value]) -> BTreeMap<String, Container> {
     pods.iter().flat_map(pod_containers).collect()

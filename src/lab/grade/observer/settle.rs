@@ -14,7 +14,11 @@ use crate::breaks::{
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How long to wait if nothing more comes back. Some things work only until their next start.
-const PATIENCE: Duration = Duration::from_secs(45);
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// How long a running Pod has to open its ports. Those of programs that `kubectl exec` started never
+/// come back.
+const LISTEN_TIMEOUT_S: i64 = 15;
 
 /// For how many polls in a row a Pod must be ready, since it may crash at once.
 const STEADY_POLLS: u32 = 4;
@@ -31,13 +35,21 @@ impl Observer<'_> {
         if let Some(api) = self.api(&left).filter(|_| is_back) {
             let running = left.containers.values().filter(|one| one.is_running);
             let stale = running.map(|one| one.id.as_str()).collect();
+            let count_ports = |pod: &_| {
+                let now = seconds(SystemTime::now());
+                match workloads::last_start_seconds(pod) < Some(now - LISTEN_TIMEOUT_S) {
+                    // All that it will ever open.
+                    true => u16::MAX.into(),
+                    false => self.count_ports(pod),
+                }
+            };
             let count_pods = async || {
                 let pods = super::pods(&api).await?;
                 Some(workloads::count_pods(
                     &pods,
                     &left.kubelets,
                     &stale,
-                    |pod| self.count_ports(pod),
+                    count_ports,
                 ))
             };
             if await_counts(&left.pods, STEADY_POLLS, count_pods).await {
@@ -65,9 +77,8 @@ impl Observer<'_> {
     /// Stands in for a missing checkpoint. Right after booting, most statuses are still the old ones.
     async fn estimate(&self, booted_at: SystemTime) -> Checkpoint {
         let mut found = self.checkpoint(&[]).await;
-        let booted = booted_at.duration_since(UNIX_EPOCH).unwrap_or_default();
         for container in found.containers.values_mut() {
-            if container.started_seconds >= i64::try_from(booted.as_secs()).ok() {
+            if container.started_seconds >= Some(seconds(booted_at)) {
                 container.id.clear();
                 container.is_running = false;
                 container.restarts = container.restarts.saturating_sub(1);
@@ -118,7 +129,7 @@ impl Observer<'_> {
     /// Hands the leadership back to the member that had it. There may be several clusters.
     async fn restore_leaders(&self, left: &Checkpoint) {
         let begun = Instant::now();
-        while begun.elapsed() < PATIENCE / 3 {
+        while begun.elapsed() < PROGRESS_TIMEOUT / 3 {
             let now = self.members(left).await;
             let ids: BTreeSet<u64> = now.values().map(|member| member.id).collect();
             let mut is_restored = true;
@@ -143,6 +154,12 @@ impl Observer<'_> {
     }
 }
 
+/// Seconds since the epoch.
+fn seconds(time: SystemTime) -> i64 {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    since.as_secs().try_into().unwrap_or(i64::MAX)
+}
+
 fn awaited_members(left: &Checkpoint) -> impl Iterator<Item = &String> {
     let nodes = left.members.keys();
     nodes.filter(|node| !left.lacks_leader(node) && !left.lacks_kubelet(node))
@@ -160,7 +177,7 @@ fn span<T: Ord + Default>(
 }
 
 /// Waits until each count has been at least as `wanted`, or gone, for `polls` polls in a row. Returns
-/// false after [`PATIENCE`] without progress.
+/// false after [`PROGRESS_TIMEOUT`] without progress.
 async fn await_counts(
     wanted: &Counts,
     polls: u32,
@@ -170,7 +187,7 @@ async fn await_counts(
     let mut pending: Vec<_> = awaited.map(|(key, count)| (key, count, 0)).collect();
     let mut progressed = Instant::now();
     while !pending.is_empty() {
-        if progressed.elapsed() > PATIENCE {
+        if progressed.elapsed() > PROGRESS_TIMEOUT {
             return false;
         }
         if let Some(now) = count().await {

@@ -50,7 +50,7 @@ impl Probe for ConnectProbe {
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let url = Url::parse(&self.connect).ok_or_else(|| self.cannot_check("invalid URL"))?;
         guest::await_policies(context)?;
-        services::await_rules(context).await;
+        let synced = services::await_rules(context).await;
         let try_all = async || {
             let sources = match self.from_labels.as_str() {
                 "" => endpoints::sources(context, self).await?,
@@ -67,7 +67,9 @@ impl Probe for ConnectProbe {
             }
             Ok(Outcome::passed(found))
         };
-        context.retry_budget.retry(SETTLE_TIMEOUT, try_all).await
+        let passed = context.retry_budget.retry(SETTLE_TIMEOUT, try_all).await?;
+        // Only now, so that stopping kube-proxy doesn't hide a failure.
+        synced.map(|()| passed)
     }
 }
 

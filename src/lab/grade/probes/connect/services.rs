@@ -1,8 +1,8 @@
 //! Waits until Services route as the API says. Otherwise one that was just broken might still answer.
 
-use std::io::{Read as _, Write as _};
+use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{Ipv4Addr, TcpStream};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use kube_api::object::{
@@ -10,44 +10,58 @@ use kube_api::object::{
 };
 use kube_api::resources::{ENDPOINT_SLICES, PODS, Resource, SERVICES};
 use kube_api::selector::LabelSelector;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::endpoints::get;
-use crate::{node::Node, probe::ProbeContext};
+use crate::{
+    node::Node,
+    probe::{ProbeContext, Result},
+    verdict::Outcome,
+};
 
 /// How long to wait for the EndpointSlice controller, and for each kube-proxy.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const KUBE_PROXY_METRICS: (Ipv4Addr, u16) = (Ipv4Addr::LOCALHOST, 10249);
 
-/// Waits once per grading. If a component is broken, the rules stay as they are, and the checks show
-/// what that means.
-pub async fn await_rules(context: &ProbeContext<'_>) {
-    static IS_DONE: AtomicBool = AtomicBool::new(false);
-    if IS_DONE.swap(true, Ordering::Relaxed) {
-        return;
+/// Waits once per grading. If a component is down or can't reach the API, the rules stay as they are,
+/// and the checks show what that means.
+///
+/// # Errors
+/// A kube-proxy hangs, so that its rules may still change.
+pub async fn await_rules(context: &ProbeContext<'_>) -> Result<()> {
+    static RESULT: OnceLock<Result<()>> = OnceLock::new();
+    if let Some(result) = RESULT.get() {
+        return result.clone();
     }
-    let proxies: Vec<_> = context
+    let result = sync_all(context).await;
+    RESULT.get_or_init(|| result).clone()
+}
+
+async fn sync_all(context: &ProbeContext<'_>) -> Result<()> {
+    let has_controller = context
         .nodes()
-        .filter(|node| runs(node, "kube-proxy"))
-        .collect();
-    if proxies.is_empty() {
-        return;
-    }
-    if context
-        .nodes()
-        .any(|node| runs(&node, "kube-controller-manager"))
-    {
+        .any(|node| runs(&node, "kube-controller-manager"));
+    // The controller never sees what `verify --mutate` shows to the grader.
+    if has_controller && context.api.substitutes.0.is_empty() {
         let began = Instant::now();
         while has_stale_slices(context).await == Some(true) && began.elapsed() < TIMEOUT {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
-    for node in proxies {
-        if let Ok(network) = node.sandbox.node_network(node.name) {
-            let _ = network.run(&request_sync);
+    for node in context.nodes().filter(|node| runs(node, "kube-proxy")) {
+        let network = node.sandbox.node_network(node.name);
+        if let Ok(Err(error)) = network.and_then(|network| network.run(&request_sync))
+            && error.kind() == ErrorKind::WouldBlock
+        {
+            let reason = format!("it didn't answer within {} s", TIMEOUT.as_secs());
+            return Err(Outcome::error(
+                format!("kube-proxy on {}", node.name),
+                reason,
+            ));
         }
     }
+    Ok(())
 }
 
 fn runs(node: &Node<'_>, program: &str) -> bool {
@@ -56,7 +70,7 @@ fn runs(node: &Node<'_>, program: &str) -> bool {
 }
 
 /// Returns when kube-proxy begins its answer. See `book/src/services.md`.
-fn request_sync() -> std::io::Result<()> {
+fn request_sync() -> io::Result<()> {
     let mut stream = TcpStream::connect_timeout(&KUBE_PROXY_METRICS.into(), TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(b"GET /sync HTTP/1.1\r\nHost: localhost\r\n\r\n")?;
@@ -83,11 +97,13 @@ async fn has_stale_slices(context: &ProbeContext<'_>) -> Option<bool> {
 /// Whether the controller has yet to withdraw a ready endpoint. One that it has yet to add doesn't
 /// count, because a check that fails is repeated anyway.
 fn is_stale(slice: &Value, service: &Value, pods: &[Value]) -> bool {
-    let selector = LabelSelector::from_map(at(service, "spec.selector"));
+    let labels = at(service, "spec.selector");
     // The controller leaves the slices of such Services alone.
-    if selector.is_everything() || text(service, "spec.type") == "ExternalName" {
+    if labels.as_object().is_none_or(Map::is_empty) || text(service, "spec.type") == "ExternalName"
+    {
         return false;
     }
+    let selector = LabelSelector::from_map(labels);
     let is_backend = |pod: &Value| {
         let is_ready = is_condition_true(pod, "Ready") && !is_deleting(pod);
         selector.matches(at(pod, "metadata.labels"))
