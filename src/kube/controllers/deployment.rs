@@ -8,7 +8,7 @@ use kube_api::resources::{DEPLOYMENTS, PODS, REPLICA_SETS};
 use kube_client::{Pod, Result};
 use serde_json::{Value, json};
 
-use super::rollout::{self, Old};
+use super::rollout::{self, OldReplicaSet};
 use super::views::{Deployment, ReplicaSet, time_at};
 use super::workload::{self, Workload};
 use super::{Shared, owned_by, owner, template};
@@ -345,9 +345,9 @@ async fn rolling_update(deployment: &Workload, sets: &mut [Value], new: usize) -
         return Ok(());
     }
     let available = |set: &Value| ReplicaSet(set).available_replicas();
-    let states: Vec<Old> = old
+    let states: Vec<OldReplicaSet> = old
         .iter()
-        .map(|i| Old {
+        .map(|i| OldReplicaSet {
             wanted: replicas(&sets[*i]),
             available: available(&sets[*i]),
         })

@@ -43,7 +43,7 @@ pub fn start(shared: &Arc<Shared>) {
 
 /// What keeps a namespace from going.
 #[derive(Default)]
-struct Obstacles {
+struct RemainingContent {
     /// `GROUP/VERSION: ERROR` for each API whose kinds are unknown.
     undiscovered: Vec<String>,
     errors: Vec<String>,
@@ -62,7 +62,7 @@ async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<Option<Duration>
         _ => return Ok(None),
     };
     let (kinds, undiscovered) = shared.client.discover_available().await?;
-    let mut obstacles = Obstacles::default();
+    let mut obstacles = RemainingContent::default();
     for (version, _) in undiscovered {
         let problem = format!("{version}: stale GroupVersion discovery: {version}");
         obstacles.undiscovered.push(problem);
@@ -118,7 +118,7 @@ async fn delete_all(shared: &Shared, kind: &Resource, namespace: &str) -> Result
     Ok(list(&found, "items").to_vec())
 }
 
-impl Obstacles {
+impl RemainingContent {
     fn count(&mut self, kind: &Resource, remaining: &[Value]) {
         for object in remaining {
             let name = format!("{}.{}", kind.plural, kind.group);

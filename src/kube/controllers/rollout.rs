@@ -61,7 +61,7 @@ pub fn grow(current: i64, total: i64, replicas: i64, limits: Limits) -> i64 {
 
 /// An old ReplicaSet: wanted and available Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Old {
+pub struct OldReplicaSet {
     /// `spec.replicas`.
     pub wanted: i64,
     /// `status.availableReplicas`.
@@ -71,7 +71,7 @@ pub struct Old {
 /// The new sizes of the old ReplicaSets (oldest first): unhealthy Pods go first, then
 /// as many as availability allows.
 pub fn shrink(
-    old: &[Old],
+    old: &[OldReplicaSet],
     new_wanted: i64,
     new_available: i64,
     replicas: i64,
@@ -118,13 +118,13 @@ mod tests {
             unavailable: 0,
         };
         assert_eq!(grow(0, 2, 2, limits), 1);
-        let old = [Old {
+        let old = [OldReplicaSet {
             wanted: 2,
             available: 2,
         }];
         assert_eq!(shrink(&old, 1, 0, 2, limits), [2]);
         assert_eq!(shrink(&old, 1, 1, 2, limits), [1]);
-        let broken = [Old {
+        let broken = [OldReplicaSet {
             wanted: 2,
             available: 0,
         }];

@@ -58,9 +58,9 @@ pub enum Verb {
     /// Show how to solve a running lab, or one of its tasks
     Solution(Solution),
     /// Start a running lab over, with the same values
-    Reset(Which),
+    Reset(LabSelector),
     /// Stop a lab and delete its files
-    Stop(Which),
+    Stop(LabSelector),
     /// List all labs and exams with your results
     List(List),
     /// Watch a solution run step by step
@@ -309,7 +309,7 @@ pub struct Exam {
 }
 
 #[derive(Debug, Group)]
-pub struct Which {
+pub struct LabSelector {
     /// The lab; optional if only one is running
     pub lab: Option<String>,
 }

@@ -12,10 +12,10 @@ pub fn render(mistake: &Diagnostic, paint: Paint) -> String {
         let mut down = (0..=at.min(text.len())).rev();
         down.find(|at| text.is_char_boundary(*at)).unwrap_or(0)
     };
-    let place = inside(mistake.span.start)..inside(mistake.span.end);
+    let span = inside(mistake.span.start)..inside(mistake.span.end);
     let shown = Snippet::source(text)
         .path(mistake.file())
-        .annotation(AnnotationKind::Primary.span(place).label(&mistake.label));
+        .annotation(AnnotationKind::Primary.span(span).label(&mistake.label));
     let title = Level::ERROR
         .primary_title(&mistake.message)
         .id(&mistake.code);

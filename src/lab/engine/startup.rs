@@ -85,10 +85,10 @@ pub fn start_cluster(
 fn load_images(lab: &Lab, session: &Session) -> Result<(), Error> {
     const MAX_UNPACKED_BYTES: u64 = 2 << 30;
     let store = image::Store::new(session.lab_images_dir());
-    let mut allowance = image::Allowance::new(MAX_UNPACKED_BYTES);
+    let mut budget = image::SizeBudget::new(MAX_UNPACKED_BYTES);
     for image in &lab.images {
         let path = lab.dir.join(&image.archive);
-        let loaded = store.load_within(&path, image.name.as_deref(), &mut allowance);
+        let loaded = store.load_within(&path, image.name.as_deref(), &mut budget);
         loaded.map_err(|error| Error::Failed(error.to_string()))?;
     }
     Ok(())

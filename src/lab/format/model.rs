@@ -71,7 +71,7 @@ pub struct Lab {
     /// Scripts that must get full marks.
     pub solutions: Vec<Script>,
     /// Scripts that must lose points.
-    pub wrong: Vec<Wrong>,
+    pub wrong: Vec<WrongTurn>,
     /// Facts that no check needs to cover.
     pub free: Vec<Free>,
 }
@@ -240,7 +240,7 @@ pub struct Script {
 
 /// A wrong turn: a script that must lose exactly the given tasks.
 #[derive(Debug, Clone)]
-pub struct Wrong {
+pub struct WrongTurn {
     pub script: Script,
     /// The line of its table in `lab.toml`, starting at 1.
     pub line: usize,

@@ -186,8 +186,8 @@ impl Pack {
         for at in drawn.iter().filter(|at| !is_usable(&self.items[**at])) {
             let pool = self.pools.iter().find(|pool| pool.members.contains(at));
             let is_sibling = |other| pool.is_some_and(|pool| pool.members.contains(other));
-            let place = spare.iter().position(is_sibling).unwrap_or(0);
-            let other = (place < spare.len()).then(|| self.items[spare.remove(place)].lab.clone());
+            let index = spare.iter().position(is_sibling).unwrap_or(0);
+            let other = (index < spare.len()).then(|| self.items[spare.remove(index)].lab.clone());
             replacements.insert(self.items[*at].lab.clone(), other);
         }
         replacements

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     diagnostic::Diagnostics,
-    model::{Lab, Script, Wrong},
+    model::{self, Lab, Script},
     read::control_character,
     standard,
     table::Table,
@@ -94,7 +94,7 @@ impl Solution {
 
 impl WrongTurn {
     /// Reads the script, applies the changes and validates the task ids.
-    pub fn load(self, table: &Table<'_>, lab: &Lab) -> Wrong {
+    pub fn load(self, table: &Table<'_>, lab: &Lab) -> model::WrongTurn {
         let original = Solution {
             script: self.script,
             title: self.title,
@@ -130,7 +130,7 @@ impl WrongTurn {
             };
             table.error("loses", "lab::unknown-task", &message, &label);
         }
-        Wrong {
+        model::WrongTurn {
             script,
             line: table.line(),
             loses: self.loses,

@@ -16,6 +16,7 @@ mod keyspace;
 mod live;
 mod logs;
 mod member;
+mod messages;
 mod node;
 mod observer;
 mod overlay;
@@ -30,7 +31,6 @@ pub mod runner;
 mod shell;
 mod substitutes;
 pub mod verdict;
-mod words;
 mod worker;
 
 pub use exam_report::ExamReport;

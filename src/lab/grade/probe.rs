@@ -11,12 +11,12 @@ use serde_json::Value;
 use crate::{
     keyspace::Keyspace,
     live::{Api, Etcd, Identity},
+    messages::stored_at,
     node::Node,
     request::{Baseline, Certificates},
     retry_budget::RetryBudget,
     run::CommandOutput,
     verdict::Outcome,
-    words::stored_at,
 };
 
 /// A key that every cluster has. The object's random UID identifies the cluster.

@@ -144,7 +144,7 @@ pub fn resume(
     }
 }
 
-/// Grades the lab's current state. `looking` is called with the name of each check as it starts.
+/// Grades the lab's current state. `on_check` is called with the name of each check as it starts.
 ///
 /// # Errors
 /// The grader process failed. Individual checks that could not be made are in the report.
@@ -155,7 +155,7 @@ pub fn grade(
     baseline: &Baseline,
     lab: &Lab,
     options: &GradeOptions,
-    looking: &dyn Fn(&str),
+    on_check: &dyn Fn(&str),
 ) -> Result<Report, GradeError> {
     let checks: Vec<Check> = lab
         .tasks
@@ -168,7 +168,7 @@ pub fn grade(
         checks,
         substitutes: options.substitutes.clone(),
     };
-    let mut outcomes = match send(sandbox, grader_dir, topology, work, looking)? {
+    let mut outcomes = match send(sandbox, grader_dir, topology, work, on_check)? {
         GraderMessage::Outcomes(outcomes) => outcomes.into_iter(),
         GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
         _ => return Err(GradeError::Failed("the grader returned no results".into())),
@@ -253,7 +253,7 @@ fn send(
     grader_dir: &Path,
     topology: &Topology,
     work: Work,
-    looking: &dyn Fn(&str),
+    on_check: &dyn Fn(&str),
 ) -> Result<GraderMessage, GradeError> {
     let checks = work.checks;
     let names: Vec<String> = checks.iter().map(|check| check.name.clone()).collect();
@@ -280,7 +280,7 @@ fn send(
         ran: checks
             .iter()
             .map(|check| {
-                looking(&check.name);
+                on_check(&check.name);
                 let (exec, seconds) = probes::command_for(check)?;
                 let script = shell::script(&exec, kubeconfig(&check.node).as_deref());
                 Some(run::on_node(sandbox, &check.node, script, seconds))
@@ -310,7 +310,7 @@ fn send(
             let Ok(line) = line else { break };
             match serde_json::from_str(&line) {
                 Ok(GraderMessage::Checking(at)) => {
-                    looking(names.get(at).map_or("", String::as_str));
+                    on_check(names.get(at).map_or("", String::as_str));
                 }
                 Ok(last) => answer = Some(last),
                 // A process that dies while it writes has no answer.

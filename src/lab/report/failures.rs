@@ -20,7 +20,7 @@ const MAX_TEXT_CHARS: usize = 200;
 #[derive(Debug, Serialize)]
 pub(crate) struct Failure {
     /// The task. For a remark, the lab.
-    pub place: String,
+    pub location: String,
     /// The check's name, or the remark.
     pub text: String,
     pub is_remark: bool,
@@ -122,7 +122,7 @@ fn failure(book: &Gradebook, lab: &str, key: &Key<'_>, (names, findings): Group)
     };
     let findings = findings.into_iter().take(MAX_FINDINGS);
     Failure {
-        place: match key {
+        location: match key {
             Key::Remark { .. } => lab.to_owned(),
             Key::Check { task, .. } => task_name(book, lab, task),
         },

@@ -75,8 +75,8 @@ pub(crate) fn task_rates(book: &Gradebook) -> Vec<TaskRate> {
     {
         let first = lab_places.entry(&lab.lab).or_insert(lab_place);
         *first = lab_place.min(*first);
-        for (place, task) in lab.tasks().iter().enumerate() {
-            let new = || (place, TaskRate::default());
+        for (index, task) in lab.tasks().iter().enumerate() {
+            let new = || (index, TaskRate::default());
             let (_, rate) = rates.entry((&lab.lab, &task.id)).or_insert_with(new);
             rate.graded += 1;
             rate.solved += usize::from(task.solved());
@@ -84,7 +84,7 @@ pub(crate) fn task_rates(book: &Gradebook) -> Vec<TaskRate> {
         }
     }
     let mut rates = Vec::from_iter(rates);
-    rates.sort_by_key(|((lab, _), (place, _))| (lab_places[lab], *lab, *place));
+    rates.sort_by_key(|((lab, _), (index, _))| (lab_places[lab], *lab, *index));
     let finish = |((lab, task), (_, rate)): ((&String, &String), (usize, TaskRate))| TaskRate {
         name: task_name(book, lab, task),
         percent: percent(rate.solved, rate.graded),

@@ -44,12 +44,12 @@ impl Read for TeeReader<'_> {
 
 /// A limit on the unpacked size of several archives together.
 #[derive(Debug, Clone, Copy)]
-pub struct Allowance {
+pub struct SizeBudget {
     max_bytes: u64,
     used_bytes: u64,
 }
 
-impl Allowance {
+impl SizeBudget {
     pub fn new(max_bytes: u64) -> Self {
         Self {
             max_bytes,
@@ -84,34 +84,34 @@ impl Store {
     }
 
     /// Like [`Self::load`], but the decompressed archive and the files of its images count against
-    /// `allowance`.
+    /// `budget`.
     pub fn load_within(
         &self,
         path: &Path,
         name: Option<&str>,
-        allowance: &mut Allowance,
+        budget: &mut SizeBudget,
     ) -> Result<Vec<Image>> {
-        self.load_file(path, name, Some(allowance))
+        self.load_file(path, name, Some(budget))
     }
 
     fn load_file(
         &self,
         path: &Path,
         name: Option<&str>,
-        mut allowance: Option<&mut Allowance>,
+        mut budget: Option<&mut SizeBudget>,
     ) -> Result<Vec<Image>> {
         name.map(Reference::parse).transpose()?;
         let file = File::open(path).map_err(at("open", path))?;
         let loaded = self.write_locked(|| {
-            let archive = Archive::read(file, self, allowance.as_deref_mut())?;
-            self.load_archive(&archive, name, allowance)
+            let archive = Archive::read(file, self, budget.as_deref_mut())?;
+            self.load_archive(&archive, name, budget)
         });
         loaded.map_err(|error| error.context(&format!("failed to load {}", path.display())))
     }
 
     /// Charges for the files that unpacking a layer would write.
-    fn measure(&self, blob: &Descriptor, allowance: &mut Allowance) -> Result<()> {
-        let limit = allowance.left_bytes().saturating_add(1);
+    fn measure(&self, blob: &Descriptor, budget: &mut SizeBudget) -> Result<()> {
+        let limit = budget.left_bytes().saturating_add(1);
         let mut stream = layer::decompress(self.open_blob(blob)?)?.take(limit);
         // A sparse file is larger than its part of the stream.
         let mut files_bytes = 0_u64;
@@ -122,7 +122,7 @@ impl Store {
                 false => Err(io::ErrorKind::FileTooLarge.into()),
             }
         });
-        allowance.spend(files_bytes.max(limit - stream.limit()))?;
+        budget.spend(files_bytes.max(limit - stream.limit()))?;
         Ok(scanned?)
     }
 
@@ -130,7 +130,7 @@ impl Store {
         &self,
         archive: &Archive,
         given: Option<&str>,
-        mut allowance: Option<&mut Allowance>,
+        mut budget: Option<&mut SizeBudget>,
     ) -> Result<Vec<Image>> {
         let listed = archive.images(self)?;
         let (first, _) = listed
@@ -162,11 +162,11 @@ impl Store {
         for (_, _, blob) in &imported {
             let manifest = self.manifest(blob)?;
             let id = manifest.config.digest.to_string();
-            if let Some(allowance) = &mut allowance
+            if let Some(budget) = &mut budget
                 && measured.insert(blob.digest.to_string())
             {
                 for layer in &manifest.layers {
-                    self.measure(layer, allowance)?;
+                    self.measure(layer, budget)?;
                 }
             }
             ids.push(id);
@@ -183,12 +183,12 @@ impl Store {
 }
 
 impl Archive {
-    fn read(input: File, store: &Store, allowance: Option<&mut Allowance>) -> Result<Self> {
+    fn read(input: File, store: &Store, budget: Option<&mut SizeBudget>) -> Result<Self> {
         // The list of images may come last, so this needs a copy that can seek. It is made while
         // scanning, so that nothing is written after the first mistake.
         let file = store.temporary()?.into_file();
-        let limit = allowance.as_ref().map_or(layer::MAX_BYTES, |allowance| {
-            allowance.left_bytes().saturating_add(1)
+        let limit = budget.as_ref().map_or(layer::MAX_BYTES, |budget| {
+            budget.left_bytes().saturating_add(1)
         });
         let mut input = layer::decompress(input)?.take(limit);
         let (mut members, mut links, mut refusal) = (BTreeMap::new(), Vec::new(), None);
@@ -210,8 +210,8 @@ impl Archive {
             }
             Ok(())
         });
-        if let Some(allowance) = allowance {
-            allowance.spend(limit - input.limit())?;
+        if let Some(budget) = budget {
+            budget.spend(limit - input.limit())?;
         }
         scanned.map_err(|error| match refusal {
             Some(refusal) => refusal,

@@ -47,8 +47,8 @@ pub(crate) fn for_each_entry(
     reader: &mut dyn Read,
     visit: &mut dyn FnMut(&mut Entry<'_, '_>) -> io::Result<()>,
 ) -> io::Result<()> {
-    let allowance = Cell::new(MAX_HEADER_BYTES);
-    let mut archive = tar::Archive::new(LimitedReader(reader, &allowance));
+    let budget = Cell::new(MAX_HEADER_BYTES);
+    let mut archive = tar::Archive::new(LimitedReader(reader, &budget));
     for (count, entry) in archive.entries()?.enumerate() {
         let mut entry = entry?;
         if count > MAX_ENTRIES || entry.size() > MAX_BYTES {
@@ -62,10 +62,10 @@ pub(crate) fn for_each_entry(
         {
             return Err(nix::Error::ENAMETOOLONG.into());
         }
-        allowance.set(MAX_BYTES);
+        budget.set(MAX_BYTES);
         visit(&mut entry)?;
         io::copy(&mut entry, &mut io::sink())?;
-        allowance.set(MAX_HEADER_BYTES);
+        budget.set(MAX_HEADER_BYTES);
     }
     Ok(())
 }

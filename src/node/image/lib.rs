@@ -19,7 +19,7 @@ mod registry;
 mod store;
 mod trees;
 
-pub use archive::Allowance;
+pub use archive::SizeBudget;
 pub use error::{Error, ErrorKind, Result};
 pub use oci::{Config, Image};
 pub use pull::Sources;

@@ -15,7 +15,7 @@ const UNTAKEN: usize = 100;
 
 /// The result of polling a watch.
 #[derive(Debug)]
-pub enum Taken {
+pub enum PollResult {
     /// The next event.
     Event(Arc<Event>),
     /// Nothing yet.
@@ -77,12 +77,12 @@ pub struct Watcher {
 impl Watcher {
     /// Polls for the next event.
     #[must_use]
-    pub fn take(&self) -> Taken {
+    pub fn take(&self) -> PollResult {
         let mut events = self.inbox.events.lock();
         match events.0.pop_front() {
-            Some(event) => Taken::Event(event),
-            None if events.1 => Taken::Ended,
-            None => Taken::Nothing,
+            Some(event) => PollResult::Event(event),
+            None if events.1 => PollResult::Ended,
+            None => PollResult::Nothing,
         }
     }
 }

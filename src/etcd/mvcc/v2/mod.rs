@@ -22,7 +22,7 @@ mod write;
 pub use cluster::{initial_document, read_membership};
 pub use error::{Code, Error};
 pub use event::{Action, Event, NodeView};
-pub use hub::{Taken, Watcher};
+pub use hub::{PollResult, Watcher};
 pub use stats::Stats;
 pub use store::{Expiry, Store};
 

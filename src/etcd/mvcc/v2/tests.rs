@@ -198,15 +198,15 @@ fn a_refresh_keeps_the_value_and_wakes_nobody() {
         (event.node.value.as_deref(), event.node.ttl),
         (Some("v"), 30)
     );
-    assert!(matches!(watcher.take(), Taken::Nothing));
+    assert!(matches!(watcher.take(), PollResult::Nothing));
     // Nor does the history tell of it.
     let late = store
         .watch("/1/k", false, false, 2, notifier.clone())
         .unwrap();
-    assert!(matches!(late.take(), Taken::Nothing));
+    assert!(matches!(late.take(), PollResult::Nothing));
     set(&mut store, "/1/k", "w").unwrap();
-    assert!(matches!(watcher.take(), Taken::Event(event) if event.index() == 3));
-    assert!(matches!(watcher.take(), Taken::Ended));
+    assert!(matches!(watcher.take(), PollResult::Event(event) if event.index() == 3));
+    assert!(matches!(watcher.take(), PollResult::Ended));
     assert_eq!(notifier.0.load(Ordering::Relaxed), 2);
 }
 
@@ -235,7 +235,7 @@ fn watches_receive_matching_events() {
             };
         }
         let mut heard = Vec::new();
-        while let Taken::Event(event) = watcher.take() {
+        while let PollResult::Event(event) = watcher.take() {
             heard.push(event.node.key.clone());
         }
         assert_eq!(&heard, told, "{path} {recursive} {changes:?}");
@@ -254,10 +254,10 @@ fn a_watch_that_is_too_slow_ends() {
         set(&mut store, "/1/k", &n.to_string()).unwrap();
     }
     let mut heard = 0;
-    while let Taken::Event(_) = watcher.take() {
+    while let PollResult::Event(_) = watcher.take() {
         heard += 1;
     }
-    assert!(matches!(watcher.take(), Taken::Ended));
+    assert!(matches!(watcher.take(), PollResult::Ended));
     assert_eq!(heard, 100);
 }
 
@@ -281,9 +281,12 @@ fn the_history_holds_a_thousand_events() {
     let check = |store: &Store| {
         for since in [501, 1000, 1500] {
             let watcher = watch(store, since).unwrap();
-            assert!(matches!(watcher.take(), Taken::Event(event) if event.index() == since));
+            assert!(matches!(watcher.take(), PollResult::Event(event) if event.index() == since));
         }
-        assert!(matches!(watch(store, 1501).unwrap().take(), Taken::Nothing));
+        assert!(matches!(
+            watch(store, 1501).unwrap().take(),
+            PollResult::Nothing
+        ));
     };
     check(&store);
     let mut other = Store::default();
@@ -420,7 +423,7 @@ proptest! {
             let found = store.watch("/", true, false, index, Arc::new(Notifier::default()));
             let taken = found.map(|watcher| watcher.take());
             // A refresh is passed over, so that the event found may be a later one.
-            prop_assert!(matches!(taken, Ok(Taken::Event(event)) if event.index() >= index)
+            prop_assert!(matches!(taken, Ok(PollResult::Event(event)) if event.index() >= index)
                 || ops.iter().any(|op| matches!(op, Op::Update(_, _, true))));
         }
     }

@@ -11,7 +11,7 @@ use engine::{
 
 use super::list::result;
 use crate::{
-    args::Which,
+    args::LabSelector,
     client,
     error::{Error, status},
 };
@@ -19,7 +19,7 @@ use crate::{
 /// How long to wait for the lab's process to release the session.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub fn run(args: &Which) -> Result<u8, Error> {
+pub fn run(args: &LabSelector) -> Result<u8, Error> {
     let session = match &args.lab {
         // A damaged session must be removable too, so its record is not read.
         Some(name) => {

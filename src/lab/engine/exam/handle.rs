@@ -229,7 +229,7 @@ mod tests {
     use super::*;
 
     fn clock(states: &[LabState], seconds: u64) -> ExamHandle {
-        let place = |state: &LabState| LabEntry {
+        let entry = |state: &LabState| LabEntry {
             lab: format!("lab-{state:?}").to_lowercase(),
             title: String::new(),
             weight: 1,
@@ -237,7 +237,7 @@ mod tests {
         };
         let here = states.iter().position(|state| *state == LabState::Here);
         ExamHandle::new(
-            states.iter().map(place).collect(),
+            states.iter().map(entry).collect(),
             here.unwrap_or(0),
             Instant::now() + Duration::from_secs(seconds),
             false,

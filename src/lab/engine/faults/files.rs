@@ -123,9 +123,9 @@ fn utf8<'a>(bytes: &'a [u8], file: &str) -> Result<&'a str, FaultError> {
 fn flipped(bytes: &[u8], wanted: &[u8]) -> Option<Vec<u8>> {
     let length = std::num::NonZero::new(wanted.len())?;
     let mut windows = bytes.windows(length.get());
-    let place = windows.rposition(|window| window == wanted)?;
+    let index = windows.rposition(|window| window == wanted)?;
     let mut all = bytes.to_vec();
-    all[place] ^= if all[place].is_ascii_digit() { 1 } else { 0x20 };
+    all[index] ^= if all[index].is_ascii_digit() { 1 } else { 0x20 };
     Some(all)
 }
 

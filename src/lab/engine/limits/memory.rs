@@ -145,12 +145,12 @@ fn memory_files_bytes(pids: &[u32]) -> u64 {
         if !namespaces.insert(namespace) {
             continue;
         }
-        for (device, place) in memory_mounts(&pid.to_string()) {
+        for (device, mount_point) in memory_mounts(&pid.to_string()) {
             if known.contains(&device) {
                 continue;
             }
-            let place = dir.join("root").join(place.trim_start_matches('/'));
-            if let Some(bytes) = used_bytes(&place, &device) {
+            let mount_point = dir.join("root").join(mount_point.trim_start_matches('/'));
+            if let Some(bytes) = used_bytes(&mount_point, &device) {
                 known.insert(device);
                 sum += bytes;
             }
@@ -161,8 +161,8 @@ fn memory_files_bytes(pids: &[u32]) -> u64 {
 
 /// Bytes used on `device` (`MAJOR:MINOR`); `None` unless `place` leads there. It can lead to the
 /// host's disk instead, while a container changes its root or if another mount covers it.
-fn used_bytes(place: &Path, device: &str) -> Option<u64> {
-    let handle = open(place, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
+fn used_bytes(mount_point: &Path, device: &str) -> Option<u64> {
+    let handle = open(mount_point, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
     let found = fstat(&handle).ok()?.st_dev;
     if format!("{}:{}", major(found), minor(found)) != device {
         return None;
@@ -185,8 +185,8 @@ fn memory_mount(line: &str) -> Option<(String, String)> {
         return None;
     }
     let mut fields = mount.split(' ').skip(2);
-    let (device, place) = (fields.next()?, fields.nth(1)?);
-    let mut plain = place.to_owned();
+    let (device, mount_point) = (fields.next()?, fields.nth(1)?);
+    let mut plain = mount_point.to_owned();
     for (escape, one) in [
         ("\\040", " "),
         ("\\011", "\t"),

@@ -161,7 +161,7 @@ impl LabText {
 }
 
 /// An object that the solution created or changed.
-struct Touched<'a> {
+struct ChangedObject<'a> {
     object: &'a Value,
     /// The same object before the solution ran; `None` if it is new or was recreated.
     before: Option<&'a Value>,
@@ -190,7 +190,7 @@ fn object_mutations(before: Option<&[Value]>, all: &[Value], text: &LabText) -> 
                 .all(|key| other[key] == object[key])
         };
         if !before.is_some_and(is_same) {
-            let touched = Touched {
+            let touched = ChangedObject {
                 object,
                 before,
                 all,

@@ -8,7 +8,7 @@ use kube_api::{
 use lab_format::free::Fact;
 use serde_json::{Value, json};
 
-use super::{Edit, Mutation, Touched};
+use super::{ChangedObject, Edit, Mutation};
 
 /// Where the kinds of workload have their Pod's spec.
 const POD_SPECS: [&str; 3] = [
@@ -17,7 +17,7 @@ const POD_SPECS: [&str; 3] = [
     "/spec",
 ];
 
-pub(super) fn mutations(touched: &Touched<'_>) -> Vec<Mutation> {
+pub(super) fn mutations(touched: &ChangedObject<'_>) -> Vec<Mutation> {
     let mut mutations = Vec::new();
     let kind = text(touched.object, "kind");
     for container in containers(touched.object) {
@@ -76,7 +76,7 @@ pub(super) fn is_claim_of(owner: &Value, claim: &Value) -> bool {
         && prefixes.any(|prefix| name(claim).starts_with(&prefix))
 }
 
-impl Touched<'_> {
+impl ChangedObject<'_> {
     /// Whether `other` is the object, or was made from it.
     fn includes(&self, other: &Value) -> bool {
         let mut owner = Some(other);

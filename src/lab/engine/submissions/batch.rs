@@ -99,7 +99,7 @@ pub struct BatchResult {
 /// One lab of one student.
 struct Work<'a> {
     /// Its position in [`BatchResult::graded`].
-    place: usize,
+    index: usize,
     student: &'a Student,
     part: &'a Part,
     /// The lab's file, or else what the student handed in.
@@ -202,7 +202,7 @@ fn plan(request: &BatchRequest) -> (Manifest, Vec<Work<'_>>) {
                 result: saved::file_name(&part.lab.id, &student.name),
             });
             work.push(Work {
-                place: work.len(),
+                index: work.len(),
                 student,
                 part,
                 file: file.unwrap_or_else(|_| student.path.clone()),
@@ -273,7 +273,7 @@ impl Batch<'_> {
             let (mut done, mut postponed) = (Vec::new(), Vec::new());
             while let Some(work) = next() {
                 match self.finish(&work, jobs == 1) {
-                    Some(graded) => done.push((work.place, graded)),
+                    Some(graded) => done.push((work.index, graded)),
                     None => postponed.push(work),
                 }
             }
@@ -290,7 +290,7 @@ impl Batch<'_> {
             }
         });
         for work in postponed.into_iter().filter(|_| !self.is_interrupted()) {
-            done.extend(self.finish(&work, true).map(|graded| (work.place, graded)));
+            done.extend(self.finish(&work, true).map(|graded| (work.index, graded)));
         }
         done.into_values().collect()
     }

@@ -7,10 +7,10 @@ use serde::Deserialize;
 use super::{data_dir, field::Fields, snapshot};
 use crate::{
     keyspace::{Change, Keyspace},
+    messages::stored_at,
     node::Entry,
     probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, has_uid},
     verdict::Outcome,
-    words::stored_at,
 };
 
 /// Checks the order of events, using etcd's revisions. `field`, `fields` and `image` are about the

@@ -12,10 +12,10 @@ use serde_json::Value;
 use super::{evidence::corroborate, field::Fields, snapshot};
 use crate::{
     live::Found,
+    messages,
     node::Node,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT, has_uid, uid},
     verdict::Outcome,
-    words,
 };
 
 /// Checks a Kubernetes object through the API.
@@ -107,7 +107,7 @@ impl Probe for ObjectProbe {
         let found = context.retry_budget.retry(SETTLE_TIMEOUT, get).await?;
         let mut object = match found.map_err(|reason| Outcome::error(&location, reason))? {
             Found::Missing if self.exists => {
-                return Err(words::missing(location, &resource.kind, name));
+                return Err(messages::missing(location, &resource.kind, name));
             }
             Found::Missing => {
                 let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
@@ -264,7 +264,7 @@ pub async fn get(context: &ProbeContext<'_>, namespace: &str, reference: &str) -
     let resource = find_kind(context, kind, &location).await?;
     match context.api.get(&resource.path(namespace, name)).await {
         Ok(Found::Object(object)) => Ok(*object),
-        Ok(Found::Missing) => Err(words::missing(location, &resource.kind, name)),
+        Ok(Found::Missing) => Err(messages::missing(location, &resource.kind, name)),
         Err(reason) => Err(Outcome::error(location, reason)),
     }
 }

@@ -51,9 +51,9 @@ pub fn csv(book: &Gradebook) -> String {
 fn columns(book: &Gradebook) -> Vec<(&str, u32)> {
     let mut places = BTreeMap::new();
     for student in &book.students {
-        for (place, part) in book.parts(student).into_iter().enumerate() {
-            let first = places.entry((part.name, part.max_points)).or_insert(place);
-            *first = place.min(*first);
+        for (index, part) in book.parts(student).into_iter().enumerate() {
+            let first = places.entry((part.name, part.max_points)).or_insert(index);
+            *first = index.min(*first);
         }
     }
     let mut columns = Vec::from_iter(places.keys().copied());

@@ -57,12 +57,12 @@ fn add_failures(book: &Gradebook, text: &mut String) {
         let found = failure.findings.first();
         let found = found.map(|one| format!("{} ({})", escape(&one.text), one.students));
         let (count, found) = (failure.students, found.unwrap_or_default());
-        let (place, what) = (escape(&failure.place), escape(&failure.text));
+        let (location, what) = (escape(&failure.location), escape(&failure.text));
         let cells = match failure.is_remark {
             true => format!("| {what}"),
             false => format!("{what} | {found}"),
         };
-        let _ = writeln!(text, "| {count} | {place} | {cells} |");
+        let _ = writeln!(text, "| {count} | {location} | {cells} |");
     }
     text.push('\n');
 }

@@ -114,7 +114,7 @@ fn failure_lines(book: &Gradebook, wrap: Wrap<'_>) -> String {
     for failure in failures.iter().take(MAX_FAILURES) {
         let start = format!("  {:>width$}  ", failure.students);
         let what = if failure.is_remark { "" } else { ", expected" };
-        let words = format!("{}{what}: {}", failure.place, failure.text);
+        let words = format!("{}{what}: {}", failure.location, failure.text);
         hang(&mut text, &start, &words, wrap);
     }
     text

@@ -134,15 +134,13 @@ fn an_allowance_counts_unpacked_bytes() {
         (gzip(&Sample::new(&words.replace('0', "00")).archive()), 0),
         (Sample::new(&"a ".repeat(300)).archive(), 0),
     ] {
-        let ((dir, store), mut allowance) = (new_store(), crate::Allowance::new(1 << 20));
+        let ((dir, store), mut budget) = (new_store(), crate::SizeBudget::new(1 << 20));
         let path = dir.path().join("archive");
         fs::write(&path, archive).unwrap();
         for _ in 0..count {
-            store
-                .load_within(&path, Some("web"), &mut allowance)
-                .unwrap();
+            store.load_within(&path, Some("web"), &mut budget).unwrap();
         }
-        let refused = store.load_within(&path, Some("other"), &mut allowance);
+        let refused = store.load_within(&path, Some("other"), &mut budget);
         assert_fails(refused, "more than 1 MiB");
         assert!(store.find("other").unwrap().is_none());
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use http::{StatusCode, request::Parts};
 use mvcc::{
     Wake,
-    v2::{self, Action, Code, Error, KEYS_PREFIX, Nanos, NodeView, Taken, Watcher},
+    v2::{self, Action, Code, Error, KEYS_PREFIX, Nanos, NodeView, PollResult, Watcher},
 };
 use serde::Serialize;
 use tokio::sync::Notify;
@@ -153,9 +153,9 @@ impl V2Handler {
 async fn next(watcher: &Watcher, notifier: &Notifier) -> Option<Arc<v2::Event>> {
     loop {
         match watcher.take() {
-            Taken::Event(event) => return Some(event),
-            Taken::Ended => return None,
-            Taken::Nothing => notifier.0.notified().await,
+            PollResult::Event(event) => return Some(event),
+            PollResult::Ended => return None,
+            PollResult::Nothing => notifier.0.notified().await,
         }
     }
 }

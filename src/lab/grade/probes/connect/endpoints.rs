@@ -167,7 +167,7 @@ async fn service_targets(
     )
     .await?;
     if service.is_null() {
-        return Err(crate::words::missing(
+        return Err(crate::messages::missing(
             location,
             "Service",
             &probe.to_service,

@@ -70,7 +70,11 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
         .await?
         .is_null()
     {
-        return Err(crate::words::missing("the cluster", "Namespace", namespace));
+        return Err(crate::messages::missing(
+            "the cluster",
+            "Namespace",
+            namespace,
+        ));
     }
     let nodes = get(context, &NODES.path("", "")).await?;
     let nodes = list(&nodes, "items");

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    meaning::{Meaning, requirements, selector_as_text},
+    meaning::{FieldKind, requirements, selector_as_text},
     path,
 };
 use crate::{probe::Result, verdict::Outcome};
@@ -62,7 +62,7 @@ pub struct Condition {
 
 /// What a path selects in an object.
 struct Selection {
-    meaning: Meaning,
+    meaning: FieldKind,
     /// As `kubectl get -o jsonpath` prints it.
     text: String,
     /// Each value, with lists flattened.
@@ -75,8 +75,9 @@ struct Selection {
 
 impl Selection {
     fn new(field: &str, results: &[Value]) -> Self {
-        let meaning = Meaning::of(field);
-        let as_selector = |value| selector_as_text(value).filter(|_| meaning == Meaning::Selector);
+        let meaning = FieldKind::of(field);
+        let as_selector =
+            |value| selector_as_text(value).filter(|_| meaning == FieldKind::Selector);
         let elements: Vec<String> = results
             .iter()
             .flat_map(|one| one.as_array().map_or(std::slice::from_ref(one), |all| all))
@@ -121,8 +122,8 @@ impl Selection {
     fn contains(&self, wanted: &str) -> bool {
         let has = |wanted: &str| self.items.iter().any(|one| self.meaning.same(one, wanted));
         match self.meaning {
-            Meaning::Text if self.is_string => self.text.contains(wanted),
-            Meaning::Selector if !self.is_list && !self.text.is_empty() => {
+            FieldKind::Text if self.is_string => self.text.contains(wanted),
+            FieldKind::Selector if !self.is_list && !self.text.is_empty() => {
                 requirements(wanted).into_iter().all(has)
             }
             _ => has(wanted),

@@ -9,7 +9,7 @@ use super::path;
 
 /// What kind of value a field holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Meaning {
+pub enum FieldKind {
     Text,
     /// A path in a file system. In a URL, a trailing slash matters.
     Path,
@@ -19,7 +19,7 @@ pub enum Meaning {
     Selector,
 }
 
-impl Meaning {
+impl FieldKind {
     /// The meaning of the field at a JSONPath.
     pub fn of(field: &str) -> Self {
         let keys = path::keys(field);
@@ -222,7 +222,7 @@ mod tests {
     fn values_are_compared_by_meaning() {
         for row in ROWS.trim().lines() {
             let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-            let (meaning, wanted) = (Meaning::of(cells[0]), cells[1]);
+            let (meaning, wanted) = (FieldKind::of(cells[0]), cells[1]);
             for (values, same) in [(cells[2], true), (cells[3], false), ("", false)] {
                 for found in values.split("; ") {
                     assert_eq!(meaning.same(found, wanted), same, "{found} in {row}");

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::{probe::Result, verdict::Outcome};
 use condition::Condition;
-use meaning::Meaning;
+use meaning::FieldKind;
 pub use meaning::clean_path;
 pub use path::describe;
 
@@ -126,7 +126,7 @@ impl Fields {
             let (name, image) = (text(one, "name"), text(one, "image"));
             format!("container {name} has the image {image}")
         };
-        let is_right = |one: &&&Value| Meaning::Image.same(text(one, "image"), &self.image);
+        let is_right = |one: &&&Value| FieldKind::Image.same(text(one, "image"), &self.image);
         let found = match candidates.iter().find(is_right) {
             Some(one) => return Ok(has(one)),
             None if candidates.is_empty() => format!("there is no container {container}"),

@@ -1,4 +1,4 @@
-//! Words for reports that several probes share.
+//! Messages that several probes share.
 
 use kube_api::resources::Registry;
 
