@@ -213,7 +213,7 @@ fn foreign_snapshot() -> String {
     let text: Vec<&str> = ended
         .stdout
         .lines()
-        .take_while(|line| line.len() > 4 && !line.contains(' '))
+        .take_while(|line| !line.is_empty() && !line.contains(' '))
         .collect();
     assert!(text.len() > 100, "{ended:?}");
     text.join("\n")
