@@ -9,7 +9,7 @@ use kube_api::{
 };
 use kube_client::Informer;
 use network::{
-    daemon::{self, Watcher},
+    daemon::Watcher,
     nft::{Installer, parse_cidr},
 };
 use parking_lot::Mutex;
@@ -162,14 +162,14 @@ impl Daemon {
         let request = request
             .as_object()
             .ok_or("the request is not a JSON object")?;
-        let catch_up = |store| daemon::catch_up(&self.agent.client, store, "");
+        let client = &self.agent.client;
         let update = async {
             match request.get("add") {
                 Some(pod) => self.publish_address(pod).await?,
-                None => catch_up(&self.pods).await?,
+                None => self.pods.catch_up(client).await?,
             }
-            catch_up(&self.namespaces).await?;
-            catch_up(&self.policies).await
+            self.namespaces.catch_up(client).await?;
+            self.policies.catch_up(client).await
         };
         update.await.map_err(|error| error.to_string())?;
         self.install()

@@ -27,7 +27,7 @@ use kube_api::{
 };
 use kube_client::{Client, Informer};
 use network::{
-    daemon::{Watcher, catch_up, local_addresses},
+    daemon::{Watcher, local_addresses},
     nft::{Installer, parse_cidr},
 };
 use serde_json::Value;
@@ -41,7 +41,6 @@ pub use iptables_list::run as run_iptables;
 const NAME: &str = "kube-proxy";
 const RETRY_PERIOD: Duration = Duration::from_secs(30);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
-const SERVICES_QUERY: &str = "labelSelector=%21service.kubernetes.io%2Fservice-proxy-name";
 const ROUTE_LOCALNET: &str = "/proc/sys/net/ipv4/conf/all/route_localnet";
 
 /// The `kube-proxy` program.
@@ -178,7 +177,10 @@ impl Proxy {
         let (sender, sync_requests) = mpsc::channel(1);
         let health = Health::start(&config, sender);
         klog::info_s("Starting service config controller", &[]);
-        let services = watcher.watch(&SERVICES, SERVICES_QUERY);
+        let services = watcher.watch(
+            &SERVICES,
+            "labelSelector=%21service.kubernetes.io%2Fservice-proxy-name",
+        );
         klog::info_s("Starting endpoint slice config controller", &[]);
         let slices = watcher.watch(&ENDPOINT_SLICES, "");
         watcher.synced().await;
@@ -205,8 +207,8 @@ impl Proxy {
             Some(request) = self.sync_requests.recv() => request,
         };
         let update = async {
-            catch_up(&self.client, &self.services, SERVICES_QUERY).await?;
-            catch_up(&self.client, &self.slices, "").await
+            self.services.catch_up(&self.client).await?;
+            self.slices.catch_up(&self.client).await
         };
         matches!(timeout(CATCH_UP_TIMEOUT, update).await, Ok(Ok(()))).then_some(request)
     }

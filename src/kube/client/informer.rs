@@ -85,6 +85,28 @@ impl Informer {
         let _ = synced.wait_for(|done| *done).await;
     }
 
+    /// Waits until it has every change that was made before the call.
+    ///
+    /// # Errors
+    /// The API server doesn't list the objects.
+    pub async fn catch_up(&self, client: &Client) -> crate::Result<()> {
+        let mut pause = Duration::from_millis(2);
+        while !self.is_up_to_date(&client.list(&self.resource, "", &self.query).await?) {
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(Duration::from_millis(500));
+        }
+        Ok(())
+    }
+
+    /// Whether it has all of a list's objects, and otherwise only ones that are newer than the list.
+    fn is_up_to_date(&self, listed: &Value) -> bool {
+        let held = self.all().into_iter();
+        let mut held: BTreeMap<_, _> = held.map(|one| (object::key(&one), version(&one))).collect();
+        let mut items = object::list(listed, "items").iter();
+        items.all(|item| held.remove(&object::key(item)) >= Some(version(item)))
+            && held.values().all(|extra| *extra > version(listed))
+    }
+
     fn notify(&self, old: Option<&Value>, new: Option<&Value>) {
         for handler in self.handlers.read().iter() {
             handler(old, new);
@@ -110,7 +132,6 @@ impl Informer {
     /// Never goes back to an older version; only a new list does, as after a restore of etcd.
     fn put_if_newer(&self, mut object: Value, is_own_write: bool) {
         (self.trim)(&mut object);
-        let version = |o: &Value| object::resource_version(o).parse::<u64>().unwrap_or(0);
         let (key, object) = (object::key(&object), Arc::new(object));
         // The watch must not get in between the check and the insertion: its update would be lost.
         let mut items = self.items.write();
@@ -208,6 +229,11 @@ impl Informer {
             .list_and_watch(path.trim_end_matches('?'), &apply)
             .await
     }
+}
+
+/// The resource version of an object or a list; 0 if it has none.
+fn version(object: &Value) -> u64 {
+    object::resource_version(object).parse().unwrap_or(0)
 }
 
 #[cfg(test)]
