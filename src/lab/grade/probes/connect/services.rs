@@ -14,7 +14,6 @@ use serde_json::{Map, Value};
 
 use super::endpoints::get;
 use crate::{
-    node::Node,
     probe::{ProbeContext, Result},
     verdict::Outcome,
 };
@@ -39,9 +38,15 @@ pub async fn await_rules(context: &ProbeContext<'_>) -> Result<()> {
 }
 
 async fn sync_all(context: &ProbeContext<'_>) -> Result<()> {
-    let has_controller = context
-        .nodes()
-        .any(|node| runs(&node, "kube-controller-manager"));
+    let (mut proxy_nodes, mut has_controller) = (Vec::new(), false);
+    for node in context.nodes() {
+        let processes = node.sandbox.node_processes(node.name).unwrap_or_default();
+        let runs = |program| processes.iter().any(|process| process.name() == program);
+        has_controller |= runs("kube-controller-manager");
+        if runs("kube-proxy") {
+            proxy_nodes.push(node);
+        }
+    }
     // The controller never sees what `verify --mutate` shows to the grader.
     if has_controller && context.api.substitutes.0.is_empty() {
         let began = Instant::now();
@@ -49,7 +54,7 @@ async fn sync_all(context: &ProbeContext<'_>) -> Result<()> {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
-    for node in context.nodes().filter(|node| runs(node, "kube-proxy")) {
+    for node in proxy_nodes {
         let network = node.sandbox.node_network(node.name);
         if let Ok(Err(error)) = network.and_then(|network| network.run(&request_sync))
             && error.kind() == ErrorKind::WouldBlock
@@ -62,11 +67,6 @@ async fn sync_all(context: &ProbeContext<'_>) -> Result<()> {
         }
     }
     Ok(())
-}
-
-fn runs(node: &Node<'_>, program: &str) -> bool {
-    let processes = node.sandbox.node_processes(node.name).unwrap_or_default();
-    processes.iter().any(|process| process.name() == program)
 }
 
 /// Returns when kube-proxy begins its answer. See `book/src/services.md`.
