@@ -145,16 +145,8 @@ fn serve() -> Result<u8> {
 
 /// Starts the `ssh` server. The node still boots if that fails.
 fn start_sshd() -> Option<(i32, Instant)> {
-    use std::os::unix::process::CommandExt as _;
-    let null = || std::process::Stdio::null();
-    let child = std::process::Command::new(guest::PROGRAM)
-        .arg0("sshd")
-        .args(["sandbox-enter", "sshd"])
-        .stdin(null())
-        .stdout(null())
-        .stderr(null())
-        .spawn();
-    child.ok().map(|child| (child.id() as i32, Instant::now()))
+    let pid = node_tools::start_sshd().ok()?;
+    Some((pid as i32, Instant::now()))
 }
 
 /// Ends the shells and scripts that were started from the host, so that none goes on after its
@@ -273,7 +265,7 @@ impl Init {
             }
         }
         for end in ends {
-            // Restart sshd unless it exited at once, which means that its port is taken.
+            // Restart sshd unless it exited at once, which it would do again.
             if let Some((pid, since)) = self.sshd
                 && pid == end.pid
             {

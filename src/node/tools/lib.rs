@@ -17,7 +17,7 @@ use std::process::ExitCode;
 pub use hostnamectl::run as run_hostnamectl;
 pub use procps::{run_pgrep, run_ps};
 pub use relay::run as run_relay;
-pub use ssh::{run as run_ssh, run_copy as run_scp};
+pub use ssh::{run as run_ssh, run_copy as run_scp, start as start_sshd};
 pub use su::run as run_su;
 pub use sudo::broker::{accept as accept_sudo, listen as listen_for_sudo};
 pub use sudo::run as run_sudo;

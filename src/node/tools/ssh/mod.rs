@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 pub use client::run;
 pub use copy::run as run_copy;
 pub(crate) use server::serve;
+pub use server::start;
 
 /// Where every node listens.
 const PORT: u16 = 22;

@@ -2,7 +2,9 @@
 
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt as _;
 use std::process::{ChildStdin, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
@@ -21,9 +23,31 @@ use super::{
 /// How long to wait for the client to disconnect after it is sent the exit status.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// `sandbox-enter sshd`: accepts connections forever.
+/// Starts the server and returns its PID. The port is open on return, so the node accepts `ssh` as
+/// soon as it has booted.
+///
+/// # Errors
+/// The port is taken, or the process can't be started.
+pub fn start() -> std::io::Result<u32> {
+    let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT))?;
+    let child = Command::new(guest::PROGRAM)
+        .arg0("sshd")
+        .args(["sandbox-enter", "sshd"])
+        .stdin(OwnedFd::from(listener))
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()?;
+    Ok(child.id())
+}
+
+/// `sandbox-enter sshd`: accepts connections forever, on the socket that is its standard input.
 pub(crate) fn serve() -> Result<u8> {
-    let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT)).context("listen for ssh")?;
+    let what = "listen for ssh";
+    let socket = std::io::stdin().as_fd().try_clone_to_owned();
+    let listener = TcpListener::from(socket.context(what)?);
+    listener.local_addr().context(what)?;
+    // Connections must not keep the port open.
+    nix::unistd::dup2_stdin(std::fs::File::open("/dev/null").context(what)?).context(what)?;
     // Ignoring SIGCHLD prevents zombies.
     guest::ignore_signals(&[Signal::SIGCHLD, Signal::SIGPIPE]);
     for stream in listener.incoming() {
