@@ -1,6 +1,7 @@
 //! Questions with their answers, and the text format in which they are recorded.
 
 use std::fmt::{self, Display};
+use std::hash::Hasher as _;
 
 /// Longer lines are cut, and end in the digest of the whole line.
 const MAX_LINE_CHARS: usize = 4000;
@@ -177,11 +178,9 @@ fn printable(line: &str) -> String {
 
 /// The length and 64-bit FNV-1a hash of data that is too large to record.
 pub fn digest(bytes: &[u8]) -> String {
-    let mut hash = 0xcbf2_9ce4_8422_2325_u64;
-    for byte in bytes {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
-    }
-    format!("{} bytes, FNV-1a {hash:016x}", bytes.len())
+    let mut hasher = fnv::FnvHasher::default();
+    hasher.write(bytes);
+    format!("{} bytes, FNV-1a {:016x}", bytes.len(), hasher.finish())
 }
 
 /// The result of a command as a response. A status of `None` means that a signal ended it.

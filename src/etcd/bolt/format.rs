@@ -1,7 +1,10 @@
 //! Constants and headers of the file format, as bbolt 1.3 lays them out in memory on little-endian
 //! machines (`page.go`, `db.go`, `bucket.go`).
 
+use std::hash::Hasher as _;
+
 use bytes::Bytes;
+use fnv::FnvHasher;
 
 /// First word of a meta record (bbolt `db.go`).
 pub const MAGIC: u32 = 0xED0C_DAED;
@@ -51,9 +54,9 @@ pub(crate) fn put_u64(data: &mut [u8], at: usize, value: u64) {
 
 /// 64-bit FNV-1a, the meta record's checksum.
 pub(crate) fn fnv1a(data: &[u8]) -> u64 {
-    data.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
-        (sum ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    })
+    let mut hasher = FnvHasher::default();
+    hasher.write(data);
+    hasher.finish()
 }
 
 /// A page's type, according to its header.

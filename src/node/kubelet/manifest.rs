@@ -1,5 +1,6 @@
 //! Parses static Pod manifests and builds their mirror Pods.
 
+use data_encoding::HEXLOWER;
 use kube_api::object;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -53,7 +54,7 @@ pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Err
     let mut digest = Sha256::new();
     digest.update(pod.to_string());
     digest.update(format!("host:{node}file:{file}"));
-    let hash = hex(&digest.finalize()[..16]);
+    let hash = HEXLOWER.encode(&digest.finalize()[..16]);
     if object::namespace(&pod).is_empty() {
         object::set(&mut pod, "metadata.namespace", json!("default"));
     }
@@ -128,11 +129,6 @@ pub fn mirror(pod: &Value, node_uid: &str) -> Value {
         object::set(&mut mirror, "metadata.ownerReferences", owner);
     }
     mirror
-}
-
-/// Lower-case hexadecimal digits.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

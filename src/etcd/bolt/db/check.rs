@@ -7,7 +7,6 @@ use std::{fmt, mem};
 
 use bytes::Bytes;
 
-use crate::error::hex;
 use crate::format::{BucketHeader, NO_FREELIST, PageHeader, PageKind};
 use crate::opening::listed_free;
 use crate::pager::MAX_DEPTH;
@@ -487,6 +486,6 @@ struct Hex<'a>(&'a [u8]);
 
 impl fmt::Display for Hex<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&hex(self.0))
+        f.write_str(&data_encoding::HEXLOWER.encode(self.0))
     }
 }

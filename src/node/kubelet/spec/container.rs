@@ -3,6 +3,7 @@
 use std::{fs, io, os::unix::fs::PermissionsExt, path::Path};
 
 use cri::v1::{self, MountPropagation};
+use data_encoding::HEXLOWER;
 use kube_api::object::{self, list, text};
 use kube_client::Pod;
 use serde_json::Value;
@@ -20,7 +21,7 @@ const CPU_PERIOD_US: i64 = 100_000;
 
 /// Covers the fields whose change restarts a container.
 pub fn hash(spec: &Value) -> String {
-    crate::manifest::hex(&Sha256::digest(format!("{}{}", spec["name"], spec["image"]))[..4])
+    HEXLOWER.encode(&Sha256::digest(format!("{}{}", spec["name"], spec["image"]))[..4])
 }
 
 /// Everything that a run of a container is made from.
