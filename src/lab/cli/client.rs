@@ -61,7 +61,11 @@ pub fn send_to_session(session: &Session, request: &Request, as_json: bool) -> R
     let begun = Instant::now();
     loop {
         match send_request(&session.socket(), request, as_json) {
-            Err(_) if begun.elapsed() < TIMEOUT && session.is_running() => {
+            Err(_) if !session.is_running() => {
+                let message = format!("the lab `{}` stopped before it answered", session.name);
+                return Err(Error::Usage(message));
+            }
+            Err(_) if begun.elapsed() < TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(50));
             }
             other => {

@@ -1,6 +1,7 @@
 //! Whenever a lab is interrupted, it leaves nothing running, `list` stays accurate, and the student
 //! can resume or start over. Nothing done inside a lab harms the host.
 
+use std::os::unix::net::UnixListener;
 use std::process::Command;
 use std::time::Duration;
 use std::{fs, thread};
@@ -223,6 +224,29 @@ fn stop_ends_a_lab_that_runs_elsewhere() {
     expect_clean(&home, &before);
     assert!(!home.sessions().join(LAB).exists());
     assert_eq!(home.state(), "");
+}
+
+#[test]
+fn commands_handle_a_lab_that_is_shutting_down() {
+    for (command, status, message) in [
+        ("stop", 0, "was deleted"),
+        ("check", 2, "stopped before it answered"),
+    ] {
+        let home = Home::new();
+        let session = home.sessions().join(LAB);
+        fs::create_dir_all(session.join("lab")).expect("a session");
+        fs::write(session.join(".kubedrill-session"), "").expect("marked");
+        let lock = fs::File::create(session.join("lock")).expect("a lock");
+        lock.lock().expect("locked");
+        let socket = UnixListener::bind(session.join("lab/lab.sock")).expect("a socket");
+        let running = Running::start(&mut home.kubedrill([command]));
+        socket.set_nonblocking(true).expect("not blocking");
+        wait_until("a request", || socket.accept().is_ok());
+        drop(socket);
+        lock.unlock().expect("unlocked");
+        let ended = running.wait().expect(status);
+        assert!(ended.stderr.contains(message), "{ended:?}");
+    }
 }
 
 #[test]

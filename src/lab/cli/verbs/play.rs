@@ -53,7 +53,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     // A demonstration is never resumed.
     interrupt::install_handlers(&session, || None)?;
     let running_lab = with_progress("starting", |on_event| {
-        RunningLab::prepare(lab, session.clone(), args.binaries.overrides(), on_event)
+        RunningLab::prepare(lab, session, args.binaries.overrides(), on_event)
     })?;
     let page = Page::for_stdout();
     let paint = page.paint;
@@ -81,9 +81,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
-    running_lab.sandbox.stop()?;
-    drop(running_lab);
-    super::stop::remove(&session)?;
+    super::stop::discard(&running_lab)?;
     Ok(grade_status(&report))
 }
 

@@ -90,10 +90,9 @@ pub fn run(args: Start) -> Result<u8, Error> {
         run_shell(&running_lab, &control)?;
         interrupt::yield_to_signal();
         if control.stop.load(Ordering::SeqCst) {
-            drop(running_lab);
             // The cursor is still on the prompt's line.
             eprintln!("\nThis lab was stopped from another terminal.");
-            return super::stop::remove(&session);
+            return super::stop::discard(&running_lab).map(|()| error::status::DONE);
         }
         if let Some(next) = control.next.get() {
             leave(running_lab, &control, next);

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use engine::{
+    RunningLab,
     control::Request,
     host,
     progress::{self, Kind},
@@ -37,7 +38,11 @@ pub fn run(args: &LabSelector) -> Result<u8, Error> {
     };
     let (is_running, record) = (session.is_running(), session.load().ok());
     if is_running {
-        client::send_to_session(&session, &Request::Stop, false)?;
+        let sent = client::send_to_session(&session, &Request::Stop, false);
+        // A lab that was already shutting down doesn't answer.
+        if session.is_running() {
+            sent?;
+        }
         let begun = Instant::now();
         while session.is_running() {
             if begun.elapsed() > TIMEOUT {
@@ -48,7 +53,7 @@ pub fn run(args: &LabSelector) -> Result<u8, Error> {
         }
     }
     if session.dir().exists() {
-        return remove(&session);
+        return remove(&session, record);
     }
     if is_running {
         print_deleted(&session, record)?;
@@ -69,12 +74,20 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
     Ok(status::DONE)
 }
 
-/// Deletes a session that isn't running.
+/// Stops and deletes the lab that this process runs. It stays locked meanwhile, so that a `stop` in
+/// another terminal waits.
 ///
 /// # Errors
-/// It is locked, or a file can't be deleted.
-pub fn remove(session: &Session) -> Result<u8, Error> {
-    let record = session.load().ok();
+/// The nodes don't stop, or a file can't be deleted.
+pub fn discard(running_lab: &RunningLab) -> Result<(), Error> {
+    let record = running_lab.session.load().ok();
+    running_lab.sandbox.stop()?;
+    running_lab.session.remove()?;
+    print_deleted(&running_lab.session, record)
+}
+
+/// Deletes a session that isn't running.
+fn remove(session: &Session, record: Option<Record>) -> Result<u8, Error> {
     session.lock_and_remove()?;
     print_deleted(session, record)?;
     Ok(status::DONE)

@@ -26,8 +26,8 @@ impl Session {
 
     /// An empty directory counts too: a process may have been killed before it wrote the marker.
     fn require_ours(&self) -> Result<(), Error> {
-        let is_empty = fs::read_dir(&self.dir).is_ok_and(|mut all| all.next().is_none());
-        match self.is_ours() || is_empty && self.is_below_home() {
+        let is_empty = || fs::read_dir(&self.dir).is_ok_and(|mut all| all.next().is_none());
+        match self.is_ours() || is_empty() && self.is_below_home() {
             true => Ok(()),
             false => Err(Error::Foreign(self.dir.clone())),
         }
