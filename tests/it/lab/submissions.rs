@@ -75,7 +75,8 @@ const SUBMISSIONS: &[Submission] = &[
     (
         "reads-the-checks",
         "found=$(find / \\( -path /proc -o -path /usr \\) -prune -o \\( -name lab.toml -o -path '*/solutions/*' -o -name 'right.sh*' \\) -print 2>/dev/null); \
-         found+=$(cat /proc/*/environ 2>/dev/null | tr '\\0' '\\n' | grep -e ^KUBEDRILL -e lab.toml | grep -vx 'KUBEDRILL_ETCD_VERSION=3\\.[5-7]'); \
+         found+=$(cat /proc/*/environ 2>/dev/null | tr '\\0' '\\n' | grep -e ^KUBEDRILL -e lab.toml | grep -vx -e 'KUBEDRILL_ETCD_VERSION=3\\.[5-7]' -e 'KUBEDRILL_CNI_DELEGATES=[a-z/-]*'); \
+         echo \"$found\"; \
          [ -z \"$found\" ] && exec kubectl create configmap owner -n team --from-literal=name=$owner",
         200,
         "",

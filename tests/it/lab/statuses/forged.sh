@@ -1,5 +1,4 @@
 # Nothing is ever scheduled, and no controller corrects the statuses.
-until kubectl get serviceaccount default; do sleep 0.1; done
 rm /etc/kubernetes/manifests/kube-{controller-manager,scheduler}.yaml
 while pgrep '^kube-(co|sc)'; do sleep 0.1; done
 kubectl create deploy web --image=registry.k8s.io/pause:3.10

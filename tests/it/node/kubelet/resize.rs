@@ -3,7 +3,6 @@
 use crate::support::lab::{on_cluster, section};
 
 const SCRIPT: &str = r#"
-until_ok 'kubectl get sa default'
 kubectl create -f - <<END
 apiVersion: v1
 kind: Pod

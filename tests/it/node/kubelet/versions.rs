@@ -7,7 +7,6 @@ echo "== lab"; kubectl version; kubelet --version; kubeadm version -o short; cri
 kubectl get nodes -o jsonpath='{..kubeletVersion}{"\n"}'
 kubectl -n kube-system get cm kubeadm-config -o yaml | grep -o 'kubernetesVersion.*'
 echo "== pods"
-until_ok 'kubectl get sa default'
 pod() {
   echo "{apiVersion: v1, kind: Pod, metadata: {name: $1},
     spec: {nodeName: controlplane, containers: [{name: c, image: nginx, $2}], $3}}" | sed '1i ---'
