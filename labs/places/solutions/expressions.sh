@@ -19,6 +19,7 @@ kubectl -n sky patch deploy cache -p '
 spec:
   template:
     spec:
+      nodeSelector: {kubernetes.io/os: linux}
       affinity:
         podAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
