@@ -47,7 +47,9 @@ pub(crate) fn certificate(why: &CertificateError) -> String {
     const DATED: &str = "certificate has expired or is not yet valid";
     match why {
         // A CA of the same name with another key does not know the certificate either.
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+        CertificateError::UnknownIssuer
+        | CertificateError::BadSignature
+        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
             "certificate signed by unknown authority".to_owned()
         }
         CertificateError::ExpiredContext { time, not_after } => format!(
