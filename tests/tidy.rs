@@ -372,10 +372,12 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/import",
         &["lab/format", "lab/grade", "node/image", "node/mirror"],
     ),
+    ("lab/desk", &["lab/engine"]),
     (
         "lab/cli",
         &[
             "base/go",
+            "lab/desk",
             "lab/engine",
             "lab/format",
             "lab/grade",

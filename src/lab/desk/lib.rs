@@ -1,0 +1,3 @@
+//! The desk: labs and exams in a browser.
+
+#![forbid(unsafe_code)]
