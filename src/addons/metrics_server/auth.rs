@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 const SETTINGS: &str = "extension-apiserver-authentication";
+const AUTHENTICATED: &str = "system:authenticated";
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 const MAX_ATTEMPTS: u32 = 100;
 const CACHE_TTL: Duration = Duration::from_secs(10);
@@ -114,7 +115,8 @@ impl Access {
             }
         }
         let name = named("username-headers").into_iter().next()?;
-        Some(json!({"username": name, "groups": named("group-headers"), "extra": extra}))
+        let groups = with_authenticated_group(&name, named("group-headers"));
+        Some(json!({"username": name, "groups": groups, "extra": extra}))
     }
 
     /// Whether a user may make a request. `spec` has the attributes of a SubjectAccessReview.
@@ -164,7 +166,35 @@ fn certified_user(roots: &Roots, chain: &[Certificate]) -> Option<Value> {
     let (_, parsed) = x509_parser::parse_x509_certificate(leaf).ok()?;
     let subject = parsed.subject();
     let groups = subject.iter_organization().flat_map(|group| group.as_str());
-    let groups = Vec::from_iter(groups.chain(["system:authenticated"]));
+    let groups = Vec::from_iter(groups.chain([AUTHENTICATED]));
     let name = subject.iter_common_name().last()?.as_str().ok()?;
     Some(json!({"username": name, "groups": groups}))
+}
+
+/// The upstream aggregator names no groups for itself, and needs this one to read discovery.
+fn with_authenticated_group(user: &str, mut groups: Vec<String>) -> Vec<String> {
+    let is_decided = |group: &String| group == AUTHENTICATED || group == "system:unauthenticated";
+    if user != "system:anonymous" && !groups.iter().any(is_decided) {
+        groups.push(AUTHENTICATED.into());
+    }
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proxied_user_is_authenticated_unless_the_proxy_says_otherwise() {
+        for (user, given, expected) in [
+            ("system:kube-aggregator", "", AUTHENTICATED),
+            ("ann", "dev", "dev system:authenticated"),
+            ("ann", AUTHENTICATED, AUTHENTICATED),
+            ("ann", "system:unauthenticated", "system:unauthenticated"),
+            ("system:anonymous", "", ""),
+        ] {
+            let given = given.split_whitespace().map(String::from).collect();
+            assert_eq!(with_authenticated_group(user, given).join(" "), expected);
+        }
+    }
 }
