@@ -1,5 +1,6 @@
-# Four kinds of the Gateway API's standard channel, without descriptions and length limits, and with
-# only the main rules. They are one List so that they can share anchors.
+# Four kinds of the Gateway API's standard channel, without descriptions, and with only the main
+# rules and the length limits that an API server needs to bound the rules' cost. They are one List so
+# that they can share anchors.
 apiVersion: v1
 kind: List
 items:
@@ -110,6 +111,7 @@ items:
                 listeners:
                   <<: *namedList
                   minItems: 1
+                  maxItems: 64
                   x-kubernetes-validations:
                   - rule: "!self.exists(l, has(l.tls) && l.protocol in ['HTTP', 'TCP', 'UDP'])"
                     message: "tls must not be specified for protocols ['HTTP', 'TCP', 'UDP']"
@@ -117,20 +119,20 @@ items:
                     message: "tls mode must be Terminate for protocol HTTPS"
                   - rule: "!self.exists(l, has(l.hostname) && l.protocol in ['TCP', 'UDP'])"
                     message: "hostname must not be specified for protocols ['TCP', 'UDP']"
-                  - rule: "size(self) == size(self.map(l, [string(l.port), l.protocol, l.?hostname.orValue('')]).distinct())"
+                  - rule: "!self.exists(a, self.exists(b, a.name != b.name && a.port == b.port && a.protocol == b.protocol && (has(a.hostname) ? has(b.hostname) && a.hostname == b.hostname : !has(b.hostname))))"
                     message: "Combination of port, protocol and hostname must be unique for each listener"
                   items:
                     type: object
                     required: [name, port, protocol]
                     properties:
-                      name: &domain {type: string, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'}
-                      hostname: &hostname {type: string, pattern: '^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'}
+                      name: &domain {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'}
+                      hostname: &hostname {type: string, maxLength: 253, pattern: '^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'}
                       port: &port {type: integer, format: int32, minimum: 1, maximum: 65535}
-                      protocol: *name
+                      protocol: {<<: *name, maxLength: 255}
                       tls:
                         type: object
                         x-kubernetes-validations:
-                        - rule: "self.mode != 'Terminate' || self.?certificateRefs.orValue([]) != [] || self.?options.orValue({}) != {}"
+                        - rule: "self.mode != 'Terminate' || size(self.?certificateRefs.orValue([])) > 0 || size(self.?options.orValue({})) > 0"
                           message: "certificateRefs or options must be specified when mode is Terminate"
                         properties:
                           mode: {type: string, default: Terminate, enum: [Terminate, Passthrough]}
@@ -223,18 +225,20 @@ items:
                 rules:
                   type: array
                   minItems: 1
+                  maxItems: 16
                   default: [{matches: [{path: &anyPath {type: PathPrefix, value: /}}]}]
                   items:
                     type: object
                     x-kubernetes-validations:
-                    - rule: "self.?backendRefs.orValue([]) == [] || !self.?filters.orValue([]).exists(f, has(f.requestRedirect))"
+                    - rule: "size(self.?backendRefs.orValue([])) == 0 || !has(self.filters) || !self.filters.exists(f, has(f.requestRedirect))"
                       message: "RequestRedirect filter must not be used together with backendRefs"
-                    - rule: "!self.?filters.orValue([]).exists(f, has(f.?urlRewrite.path.replacePrefixMatch)) || self.matches.map(m, m.path.type) == ['PathPrefix']"
+                    - rule: "!has(self.filters) || !self.filters.exists(f, has(f.?urlRewrite.path.replacePrefixMatch)) || size(self.matches) == 1 && self.matches[0].path.type == 'PathPrefix'"
                       message: "When using URLRewrite filter with path.replacePrefixMatch, exactly one PathPrefix match must be specified"
                     properties:
                       name: *domain
                       matches:
                         type: array
+                        maxItems: 64
                         default: [{path: *anyPath}]
                         items:
                           type: object
@@ -251,7 +255,7 @@ items:
                                 message: "must not contain '#' when type one of ['Exact', 'PathPrefix']"
                               properties:
                                 type: {type: string, default: PathPrefix, enum: [Exact, PathPrefix, RegularExpression]}
-                                value: {type: string, default: /}
+                                value: {type: string, default: /, maxLength: 1024}
                             method: {type: string, enum: [GET, HEAD, POST, PUT, DELETE, CONNECT, OPTIONS, TRACE, PATCH]}
                             headers: &valueMatches
                               <<: *namedList
@@ -265,8 +269,9 @@ items:
                             queryParams: *valueMatches
                       filters: &filters
                         type: array
+                        maxItems: 16
                         x-kubernetes-validations:
-                        - rule: "!sets.contains(self.map(f, f.type), ['RequestRedirect', 'URLRewrite'])"
+                        - rule: "['RequestRedirect', 'URLRewrite'].exists(t, self.all(f, f.type != t))"
                           message: "May specify either httpRouteFilterRequestRedirect or httpRouteFilterRequestRewrite, but not both"
                         items:
                           type: object
@@ -329,6 +334,7 @@ items:
                             cors: *unsupported
                       backendRefs:
                         type: array
+                        maxItems: 16
                         items:
                           type: object
                           x-kubernetes-validations:
