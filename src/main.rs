@@ -100,6 +100,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "sandbox-enter" => |args| node_tools::run_server(&args).unwrap_or_else(|| sandbox(args)),
         "sandbox-supervisor" | "sandbox-container" => sandbox,
         "busybox" => image_program,
+        "forward-inside" => cli::run_forwarder,
         "grade-inside" => cli::run_grader,
         "render-templates" => cli::run_template_worker,
         _ => return None,

@@ -12,6 +12,7 @@ mod custom_kinds;
 mod exam;
 mod faults;
 mod fields;
+mod host_access;
 mod hostile;
 mod interrupts;
 mod job;

@@ -1,5 +1,6 @@
 //! The command line.
 
+pub mod host_access;
 pub mod import;
 
 mod codes;
@@ -61,6 +62,8 @@ pub enum Verb {
     Reset(LabSelector),
     /// Stop a lab and delete its files
     Stop(LabSelector),
+    #[command(flatten)]
+    HostAccess(host_access::HostAccess),
     /// List all labs and exams with your results
     List(List),
     /// Watch a solution run step by step
@@ -92,6 +95,8 @@ pub enum Verb {
     },
     /// Check whether this machine can run labs
     Doctor,
+    /// Print the script with which a shell completes commands and the names of labs
+    Completion { shell: clap_complete::Shell },
     /// Measure start, check and verify on this machine
     Bench(Bench),
 }

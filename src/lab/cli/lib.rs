@@ -14,6 +14,7 @@ mod error;
 mod events;
 mod find;
 mod fit;
+mod forwarder;
 mod input;
 mod interrupt;
 mod log;
@@ -34,6 +35,7 @@ use clap::Parser;
 use crate::page::Page;
 
 pub use client::{is_lab_command, is_on_a_node, run_lab_command, run_on_node};
+pub use forwarder::run as run_forwarder;
 pub use grade::run_worker as run_grader;
 pub use template_worker::run as run_template_worker;
 

@@ -8,7 +8,7 @@
 //!   sandbox/       the nodes' trees
 //!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
 //!   images/        the images that the lab ships
-//!   grader/        certificates and facts that no node sees
+//!   grader/        certificates, facts and a socket that no node sees
 //! ```
 //!
 //! An exam is a session in `<home>/exams/sessions`, and has those of its labs in `sessions`.
@@ -344,6 +344,11 @@ impl Session {
     /// The grader's files, which no node can see.
     pub fn grader_dir(&self) -> PathBuf {
         self.dir.join("grader")
+    }
+
+    /// The socket for requests that only the host may make.
+    pub(crate) fn host_socket(&self) -> PathBuf {
+        self.grader_dir().join("host.sock")
     }
 
     /// The saved specification of the nodes.

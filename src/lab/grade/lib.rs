@@ -12,6 +12,7 @@ pub mod exam_report;
 mod format;
 #[cfg(test)]
 mod format_tests;
+pub mod inspect;
 mod keyspace;
 mod live;
 mod logs;

@@ -239,7 +239,7 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
     }
 }
 
-fn read_certificates(grader_dir: &Path) -> io::Result<Certificates> {
+pub(crate) fn read_certificates(grader_dir: &Path) -> io::Result<Certificates> {
     let read = |name: &str| Ok((name.to_owned(), fs::read_to_string(grader_dir.join(name))?));
     CERTIFICATE_FILES.into_iter().map(read).collect()
 }

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, time::SystemTime};
 
 use pki::certificate::{Pair, Subject, Usage, Validity};
 use sandbox::{NodeState, Sandbox};
+use serde::{Deserialize, Serialize};
 
 use crate::{node::Node, request::Certificates};
 
@@ -17,7 +18,7 @@ const AUTHORITIES: [(&str, Option<&str>, &str); 2] = [
 ];
 
 /// What the grader knows of a lab's machines.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Topology {
     pub addresses: BTreeMap<String, Ipv4Addr>,
     /// The machines whose API servers may stand for the cluster. Empty in an etcd-only lab.

@@ -12,6 +12,7 @@ use sandbox::Sandbox;
 
 use crate::{
     breaks::Step,
+    inspect,
     live::{Api, Etcd, Found, Identity},
     node::Node,
     observer::Observer,
@@ -22,8 +23,11 @@ use crate::{
 };
 
 /// The entry point: reads an [`GradeRequest`] from standard input and writes [`GraderMessage`]s to standard
-/// output, as lines of JSON.
-pub fn run(_: Vec<OsString>) -> ExitCode {
+/// output, as lines of JSON. With [`inspect::ARGUMENT`], it answers an inspector's queries instead.
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    if args.get(1).is_some_and(|word| word == inspect::ARGUMENT) {
+        return inspect::run_worker();
+    }
     let answer = match read_request() {
         Ok(request) => handle(&request),
         Err(error) => GraderMessage::Error(format!("the grader could not read its input: {error}")),

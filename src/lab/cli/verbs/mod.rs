@@ -3,9 +3,11 @@
 mod bench;
 mod check;
 mod codes;
+mod completion;
 mod doctor;
 mod exam;
 mod gradebook;
+mod host_access;
 mod images;
 mod import;
 mod lint;
@@ -47,6 +49,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Solution(args) => check::solution(&args),
         Verb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
         Verb::Stop(args) => stop::run(&args),
+        Verb::HostAccess(command) => host_access::run(&command),
         Verb::List(args) => list::run(&args),
         Verb::Play(args) => play::run(&args),
         Verb::Grade(args) => submissions::run(&args),
@@ -61,6 +64,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Image(command) => images::run(command),
         Verb::Tools { command } => tools::run(command),
         Verb::Doctor => doctor::run(),
+        Verb::Completion { shell } => completion::run(shell),
         Verb::Bench(args) => bench::run(&args),
     }
 }

@@ -8,10 +8,9 @@ mod onward;
 mod server;
 
 use std::{
-    fs,
-    io::{self, BufRead, BufReader, Write},
-    os::{fd::AsRawFd, unix::net::UnixStream},
-    path::{Path, PathBuf},
+    io::{self, BufRead, BufReader},
+    os::unix::net::UnixStream,
+    path::Path,
 };
 
 use grade::Report;
@@ -22,6 +21,7 @@ pub use server::{LabControl, serving};
 use crate::{
     Event, OnEvent,
     exam::{ExamCommand, ExamView},
+    socket::{with_short_path, write_line},
     view::{HintStatus, HintView, LabView, Progress},
     walkthrough::Walkthrough,
 };
@@ -139,18 +139,4 @@ pub fn send(socket: &Path, request: &Request, on_event: OnEvent<'_>) -> io::Resu
         }
     }
     Err(io::ErrorKind::UnexpectedEof.into())
-}
-
-fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
-    let mut line = serde_json::to_vec(value)?;
-    line.push(b'\n');
-    stream.write_all(&line)
-}
-
-/// Calls `open` with a path to `socket` through `/proc/self/fd`, which always fits the length limit
-/// for socket paths.
-fn with_short_path<T>(socket: &Path, open: fn(PathBuf) -> io::Result<T>) -> io::Result<T> {
-    let dir = fs::File::open(socket.parent().unwrap_or(Path::new("/")))?;
-    let short = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd()));
-    open(short.join(socket.file_name().unwrap_or_default()))
 }

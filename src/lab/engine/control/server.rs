@@ -1,39 +1,30 @@
 //! Answers the requests on a lab's socket.
 
 use std::{
-    env, fs,
-    io::{self, BufRead, BufReader},
-    os::{
-        fd::AsFd,
-        unix::{
-            fs::PermissionsExt,
-            net::{UnixListener, UnixStream},
-        },
+    env, fs, io,
+    os::unix::{
+        fs::PermissionsExt,
+        net::{UnixListener, UnixStream},
     },
     path::Path,
     sync::{
         Mutex, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
-    time::Duration,
 };
 
 use grade::Report;
 use lab_format::{Lab, model::Task};
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use super::{
-    Message, NextLab, Reply, Request, Response, Selection, onward, with_short_path, write_line,
-};
+use super::{Message, NextLab, Reply, Request, Response, Selection, onward};
 use crate::{
     Error, OnEvent, RunningLab,
     exam::{CommandOutcome, ExamCommand, ExamHandle},
     host::PARENT,
+    host_access,
+    socket::{self, write_line},
     view::{HintStatus, HintView, LabView},
 };
-
-/// A client that stalls must not keep others waiting for long.
-const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// State shared between the request handler and the thread that runs the lab.
 #[derive(Debug, Default)]
@@ -81,7 +72,7 @@ impl LabControl {
     }
 }
 
-/// Does `work` while another thread answers the lab's socket.
+/// Does `work` while other threads answer the lab's sockets.
 ///
 /// # Errors
 /// The socket can't be created, or `work` fails.
@@ -93,56 +84,27 @@ pub fn serving<T>(
     let socket = running_lab.session.socket();
     let opened = listen(&socket).and_then(|listener| Ok((listener, io::pipe()?)));
     let (listener, (done, working)) = opened.map_err(Error::io("listen on", &socket))?;
+    let host_socket = running_lab.session.host_socket();
+    let for_host = socket::listen(&host_socket).map_err(Error::io("listen on", &host_socket))?;
+    let is_exam = control.clock.is_some();
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
-        scope.spawn(|| serve(&listener, running_lab, control, &done));
+        scope.spawn(|| socket::serve(&listener, &done, |one| answer(one, running_lab, control)));
+        scope.spawn(|| host_access::serve(&for_host, running_lab, is_exam, &done));
         let _working = working;
         work()
     })
 }
 
 fn listen(socket: &Path) -> io::Result<UnixListener> {
-    // A killed kubedrill may have left a stale socket.
-    let _ = fs::remove_file(socket);
-    let listener = with_short_path(socket, UnixListener::bind)?;
+    let listener = socket::listen(socket)?;
     // A node's root is a different user on the host.
     fs::set_permissions(socket, fs::Permissions::from_mode(0o777))?;
-    listener.set_nonblocking(true)?;
     Ok(listener)
 }
 
-/// Serves requests until the other end of `done` is closed. An error ends only its own connection.
-fn serve(
-    listener: &UnixListener,
-    running_lab: &RunningLab,
-    control: &LabControl,
-    done: &io::PipeReader,
-) {
-    loop {
-        let mut ends =
-            [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
-        if poll(&mut ends, PollTimeout::NONE).is_ok() && ends[0].any() == Some(true) {
-            return;
-        }
-        match listener.accept() {
-            Ok((stream, _)) => {
-                if let Err(error) = answer(&stream, running_lab, control) {
-                    tracing::debug!(%error, "a client's connection failed");
-                }
-            }
-            // Don't spin while there are no file descriptors left.
-            Err(_) => std::thread::sleep(Duration::from_millis(5)),
-        }
-    }
-}
-
 fn answer(stream: &UnixStream, running_lab: &RunningLab, control: &LabControl) -> io::Result<()> {
-    stream.set_nonblocking(false)?;
-    stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
-    stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
-    let mut line = String::new();
-    BufReader::new(io::Read::take(stream, 1 << 16)).read_line(&mut line)?;
-    let request: Request = serde_json::from_str(&line)?;
+    let request: Request = socket::read_request(stream)?;
     tracing::debug!(?request, "received");
     // The client may have disconnected.
     let on_event = |event| drop(write_line(stream, &Message::Event(event)));

@@ -57,7 +57,7 @@ impl Etcd {
         })
     }
 
-    pub(super) async fn channel(&self, address: Ipv4Addr) -> Result<Connection, String> {
+    pub(crate) async fn channel(&self, address: Ipv4Addr) -> Result<Connection, String> {
         Self::connect(&self.config, address).await
     }
 
@@ -215,7 +215,7 @@ fn is_denial(status: &tonic::Status) -> bool {
 }
 
 /// The member's error message, or the cause behind a generic "transport error".
-pub(super) fn error_message(status: tonic::Status) -> String {
+pub(crate) fn error_message(status: tonic::Status) -> String {
     match std::error::Error::source(&status) {
         Some(cause) => root_cause(cause),
         None => status.message().to_owned(),

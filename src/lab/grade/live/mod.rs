@@ -9,6 +9,7 @@ mod tls;
 use std::time::Duration;
 
 pub use api::{Api, Found};
+pub(crate) use etcd::error_message;
 pub use etcd::{Etcd, Identity};
 pub use hash::refuses_connections;
 
