@@ -8,6 +8,7 @@ mod charts;
 mod cheats;
 mod class;
 mod connect;
+mod course;
 mod custom_kinds;
 mod exam;
 mod faults;

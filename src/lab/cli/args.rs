@@ -4,6 +4,7 @@ pub mod host_access;
 pub mod import;
 
 mod codes;
+mod course;
 mod grade;
 mod job;
 mod report;
@@ -18,6 +19,7 @@ use clap::{
 use engine::{session, submissions::Code};
 
 pub use self::codes::{Codes, CodesFormat};
+pub use self::course::{Drill, List, ListState};
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub use self::report::{Report, ReportFormat};
@@ -34,7 +36,7 @@ pub use self::tools::Tools;
     args_conflicts_with_subcommands = true
 )]
 pub struct Args {
-    /// Without a command: show your progress and what to do next
+    /// Without a command: show your level in each domain and what to do next
     #[command(subcommand)]
     pub verb: Option<Verb>,
     /// Output format
@@ -46,6 +48,8 @@ pub struct Args {
 pub enum Verb {
     /// Start a lab and open a root shell on its first node
     Start(Start),
+    /// Do short drills against a par time, your weakest topics first
+    Drill(Drill),
     /// Take an exam: several labs against the clock, graded at the end
     Exam(Exam),
     /// Open another root shell on a node of a running lab
@@ -64,7 +68,7 @@ pub enum Verb {
     Stop(LabSelector),
     #[command(flatten)]
     HostAccess(host_access::HostAccess),
-    /// List all labs and exams with your results
+    /// List the labs, drills and exams with your results
     List(List),
     /// Watch a solution run step by step
     Play(Play),
@@ -373,13 +377,6 @@ pub struct Solution {
     /// The lab; optional if only one is running
     #[arg(long)]
     pub lab: Option<String>,
-}
-
-#[derive(Debug, Group)]
-pub struct List {
-    /// Output format
-    #[arg(long, value_enum, default_value = "text")]
-    pub format: Format,
 }
 
 #[derive(Debug, Group)]

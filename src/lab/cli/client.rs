@@ -219,7 +219,9 @@ fn usage(word: &str) -> &'static str {
              Grades this lab and leaves it, as `exit` does, and starts the following one.\n\
              In an exam: finishes this lab for good. To come back to it later, use `skip`."
         }
-        "skip" => "usage: skip\n\nIn an exam: postpones this lab until you have seen the others.",
+        "skip" => {
+            "usage: skip\n\nIn a drill: goes on to another.\nIn an exam: postpones this lab until you have seen the others."
+        }
         "goto" => {
             "usage: goto LAB\n\n\
              In an exam: postpones this lab and opens another unfinished one.\n\

@@ -1,22 +1,48 @@
 //! Finds labs and exam packs by name or path.
 
 use std::{
-    collections::BTreeSet,
     env, fs,
     path::{Path, PathBuf},
 };
 
-use engine::submissions::Target;
-use lab_format::{Name, Order, standard};
+use engine::{
+    catalog::{Catalog, Filter, Kind, LABS, SearchPath},
+    host,
+    submissions::Target,
+};
+use lab_format::{
+    Name,
+    diagnostic::nearest,
+    layout::{PACKS, is_lab, is_pack},
+    standard,
+};
 
-use crate::error::Error;
+use crate::{error::Error, fit::excerpt, page::Page};
 
-/// The directories of labs that the user chose, or that came with the program, in order of
-/// precedence: `$KUBEDRILL_LABS` and the built-in labs.
-fn trusted_dirs() -> Vec<PathBuf> {
-    let chosen = env::var_os("KUBEDRILL_LABS").map(PathBuf::from);
-    let dirs = chosen.into_iter().chain([standard::BUILTIN.into()]);
-    dirs.filter(|labs_dir| standard::is_dir(labs_dir)).collect()
+/// How many labs are suggested for a name that is none.
+const MAX_SUGGESTIONS: usize = 10;
+
+/// Looks for something on `search_path`, and tells the user what was ignored.
+fn search<T>(search_path: SearchPath, look: impl FnOnce(&SearchPath) -> T) -> T {
+    let found = look(&search_path);
+    print_warnings(&search_path.take_warnings());
+    found
+}
+
+fn print_warnings(warnings: &[String]) {
+    for warning in warnings {
+        eprintln!("kubedrill: {warning}");
+    }
+}
+
+/// The catalogue with the user's results. Tells the user what was ignored.
+///
+/// # Errors
+/// The sessions can't be listed.
+pub fn catalog() -> Result<Catalog, Error> {
+    let catalog = Catalog::load(&host::home()?)?;
+    print_warnings(&catalog.warnings);
+    Ok(catalog)
 }
 
 /// Checks `$KUBEDRILL_LABS`, so that a typing mistake doesn't select a built-in lab instead.
@@ -33,100 +59,44 @@ pub fn check_environment() -> Result<(), Error> {
     }
 }
 
-/// The search path for labs. `./labs` comes last: the current directory may be anybody's, so it can
-/// add labs but never replace one.
-fn search_path() -> Vec<PathBuf> {
-    let mut dirs = trusted_dirs();
-    dirs.extend(Some(PathBuf::from(LABS)).filter(|labs| labs.is_dir()));
-    dirs
-}
-
-const LABS: &str = "labs";
-
 /// Resolves a path from the command line. If there is no `./labs`, a leading `labs` means the first
-/// of the [`search_path`].
+/// of the search path.
 pub fn path(typed: &str) -> PathBuf {
-    match (Path::new(typed).strip_prefix(LABS), search_path().first()) {
+    match (
+        Path::new(typed).strip_prefix(LABS),
+        SearchPath::from_env().first(),
+    ) {
         (Ok(below), Some(labs_dir)) if !Path::new(LABS).is_dir() => labs_dir.join(below),
         _ => typed.into(),
     }
 }
 
-/// Whether `path` stays in `labs_dir` after resolving links. Tells the user if it doesn't.
-fn check_inside(labs_dir: &Path, path: &Path) -> bool {
-    let leads_out = standard::leads_out(labs_dir, path);
-    if leads_out {
-        let path = path.display();
-        eprintln!("kubedrill: ignoring {path}: it is a link that leads out of its directory");
-    }
-    !leads_out
-}
-
 /// Canonicalizes `path`, unless it is built in.
-fn absolute(path: &Path) -> Result<PathBuf, Error> {
+pub fn absolute(path: &Path) -> Result<PathBuf, Error> {
     if standard::is_builtin(path) {
         return Ok(path.components().collect());
     }
     fs::canonicalize(path).map_err(Error::io("open", path))
 }
 
-/// The recommended order of labs, concatenated along the search path.
-///
-/// # Errors
-/// An `order.toml` is invalid.
-pub fn order() -> Result<Order, Error> {
-    let mut all = Order::default();
-    for labs_dir in search_path() {
-        all.groups.extend(Order::load(&labs_dir)?.groups);
-    }
-    Ok(all)
+/// The labs directly in a directory, sorted by name.
+pub fn labs_in(dir: &Path) -> Vec<PathBuf> {
+    search(SearchPath::default(), |search| search.labs_in(dir))
 }
 
-/// The labs in a directory, sorted by name.
-pub fn labs_in(labs_dir: &Path) -> Vec<PathBuf> {
-    let mut labs = standard::entries(labs_dir);
-    labs.retain(|dir| is_lab(dir) && check_inside(labs_dir, dir));
-    labs
-}
-
-fn is_lab(dir: &Path) -> bool {
-    standard::is_file(&dir.join("lab.toml"))
-}
-
-/// All labs on the search path; the first of each name wins.
-pub fn all() -> Vec<PathBuf> {
-    collect_from_search_path(labs_in)
-}
-
-/// Collects what `on` finds in each directory of the search path; the first of each name wins.
-fn collect_from_search_path(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
-    let mut found: Vec<PathBuf> = search_path()
-        .iter()
-        .flat_map(|labs_dir| on(labs_dir))
-        .collect();
-    let mut names = BTreeSet::new();
-    found.retain(|path| names.insert(path.file_name().map(ToOwned::to_owned)));
-    found
-}
-
-/// The directory of the lab `wanted`, which is a name or a path.
+/// The directory of the lab or drill `wanted`, which is a name or a path.
 ///
 /// # Errors
 /// There is no such lab.
 pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
     let dir = strip_lab_file(path(wanted));
-    if let Some(lab) = lab_by_name(&search_path(), wanted) {
+    if let Some(lab) = lab_by_name(wanted) {
         warn_if_shadowed(&lab, wanted);
         return absolute(&lab);
     }
     if is_lab(&dir) {
         return absolute(&dir);
     }
-    let labs = all();
-    let names: Vec<&str> = labs
-        .iter()
-        .filter_map(|lab| lab.file_name()?.to_str())
-        .collect();
     if pack_by_name(wanted).is_some() {
         return Err(Error::Usage(format!(
             "`{wanted}` is an exam, not a lab: `kubedrill exam {wanted}`"
@@ -138,12 +108,50 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
             false => format!("no such directory: {wanted}"),
         }));
     }
-    let mut message = format!("there is no lab `{wanted}`");
-    match lab_format::diagnostic::nearest(wanted, &names) {
-        Some(near) => message += &format!("; did you mean `{near}`?"),
-        None => message += "; `kubedrill list` shows the labs",
+    let catalog = Catalog::without_results(&SearchPath::from_env());
+    Err(Error::Usage(format!(
+        "there is no lab `{wanted}`; {}",
+        suggestions(&catalog, wanted, Page::for_stderr())
+    )))
+}
+
+/// The labs that are about `wanted`, or else the one whose name is nearly that.
+fn suggestions(catalog: &Catalog, wanted: &str, page: Page) -> String {
+    let labs = catalog.entries.iter().filter(|one| one.kind != Kind::Exam);
+    let filter = Filter {
+        words: vec![wanted.into()],
+        ..Filter::default()
+    };
+    let found = Vec::from_iter(labs.clone().filter(|lab| filter.matches(lab)));
+    if found.is_empty() {
+        return match nearest(wanted, &Vec::from_iter(labs.map(|lab| lab.name.as_str()))) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => "`kubedrill list` shows the labs".into(),
+        };
     }
-    Err(Error::Usage(message))
+    if let [only] = found[..] {
+        return format!("did you mean `{}`?", only.name);
+    }
+    let shown = &found[..found.len().min(MAX_SUGGESTIONS)];
+    let width = shown.iter().map(|lab| lab.name.len()).max().unwrap_or(0);
+    let mut text = "did you mean one of these?".to_owned();
+    for lab in shown {
+        let kind = if lab.kind == Kind::Drill {
+            "drill"
+        } else {
+            "lab"
+        };
+        let start = format!("  {:<width$}  {kind:<5}  ", lab.name);
+        let room = page
+            .columns
+            .unwrap_or(usize::MAX)
+            .saturating_sub(start.len());
+        text += &format!("\n{start}{}", excerpt(&lab.title, room));
+    }
+    if found.len() > shown.len() {
+        text += &format!("\n`kubedrill list {wanted}` shows all {}.", found.len());
+    }
+    text
 }
 
 /// The lab or pack for `grade`, whose current directory may be a student's checkout. A name is never
@@ -152,12 +160,10 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
 /// # Errors
 /// There is no such lab or pack.
 pub fn assignment(wanted: &str) -> Result<Target, Error> {
-    let dirs = trusted_dirs();
-    let is_named = |file: &PathBuf| file.file_stem() == Some(wanted.as_ref());
-    let file = match lab_by_name(&dirs, wanted) {
+    let file = match SearchPath::trusted().lab(wanted) {
         Some(_) => None,
         None if is_pack(wanted.as_ref()) => Some(wanted.into()),
-        None => dirs.iter().flat_map(|dir| packs_in(dir)).find(is_named),
+        None => search(SearchPath::trusted(), |search| search.pack(wanted)),
     };
     if let Some(file) = file {
         let name = file.file_name().unwrap_or_default();
@@ -169,7 +175,7 @@ pub fn assignment(wanted: &str) -> Result<Target, Error> {
 }
 
 fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
-    if let Some(lab) = lab_by_name(&trusted_dirs(), wanted) {
+    if let Some(lab) = search(SearchPath::trusted(), |search| search.lab(wanted)) {
         return absolute(&lab);
     }
     let dir = strip_lab_file(wanted.into());
@@ -198,19 +204,14 @@ fn strip_lab_file(path: PathBuf) -> PathBuf {
     }
 }
 
-fn lab_by_name(dirs: &[PathBuf], wanted: &str) -> Option<PathBuf> {
-    let name: Name = wanted.parse().ok()?;
-    let labs_dir = dirs.iter().find(|labs_dir| {
-        let dir = labs_dir.join(&name);
-        is_lab(&dir) && check_inside(labs_dir, &dir)
-    });
-    Some(labs_dir?.join(name))
+fn lab_by_name(wanted: &str) -> Option<PathBuf> {
+    search(SearchPath::from_env(), |search| search.lab(wanted))
 }
 
 /// Tells the user if the current directory has a different lab of the same name as `chosen`.
 fn warn_if_shadowed(chosen: &Path, name: &str) {
     let text = |dir: &Path| standard::read(dir, &dir.join("lab.toml")).ok();
-    let namesakes = [Path::new(LABS).join(name), Path::new(".").join(name)];
+    let namesakes = [LABS, "labs/drills", "."].map(|dir| Path::new(dir).join(name));
     let differs = |dir: &&PathBuf| is_lab(dir) && text(dir) != text(chosen);
     if let Some(other) = namesakes.iter().find(differs) {
         let (source, other) = (standard::source(chosen), other.display());
@@ -219,31 +220,7 @@ fn warn_if_shadowed(chosen: &Path, name: &str) {
 }
 
 fn pack_by_name(wanted: &str) -> Option<PathBuf> {
-    let mut packs = all_packs().into_iter();
-    packs.find(|file| file.file_stem() == Some(wanted.as_ref()))
-}
-
-/// The exam packs that belong to a directory of labs, sorted by name.
-pub fn packs_in(labs_dir: &Path) -> Vec<PathBuf> {
-    let dir = labs_dir.join(PACKS);
-    let mut packs = standard::entries(&dir);
-    let is_inside = check_inside(labs_dir, &dir);
-    packs.retain(|file| is_inside && is_pack(file));
-    packs
-}
-
-/// The directory of exam packs, next to the labs.
-const PACKS: &str = "packs";
-
-fn is_pack(file: &Path) -> bool {
-    file.extension().is_some_and(|ending| ending == "toml")
-        && file.file_name().is_some_and(|name| name != "lab.toml")
-        && standard::is_file(file)
-}
-
-/// All exam packs on the search path; the first of each name wins.
-pub fn all_packs() -> Vec<PathBuf> {
-    collect_from_search_path(packs_in)
+    search(SearchPath::from_env(), |search| search.pack(wanted))
 }
 
 /// The file of the exam pack `wanted`, a name or a path.
@@ -267,13 +244,13 @@ pub fn pack(wanted: &str) -> Result<PathBuf, Error> {
             "`{wanted}` is a lab, not an exam: `kubedrill start {wanted}`"
         )));
     }
-    let packs = all_packs();
+    let packs = SearchPath::from_env().packs();
     let names: Vec<&str> = packs
         .iter()
         .filter_map(|file| file.file_stem()?.to_str())
         .collect();
     let mut message = format!("there is no exam `{wanted}`");
-    match lab_format::diagnostic::nearest(wanted, &names) {
+    match nearest(wanted, &names) {
         Some(near) => message += &format!("; did you mean `{near}`?"),
         None => message += &format!("; choose from {}", names.join(", ")),
     }
@@ -287,7 +264,7 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
     if standard::is_dir(&path) {
         let inside = path.file_name().is_some_and(|name| name == PACKS);
         return match path.parent().filter(|_| inside) {
-            Some(labs_dir) => packs_in(labs_dir),
+            Some(dir) => search(SearchPath::default(), |search| search.packs_in(dir)),
             None => Vec::new(),
         };
     }
@@ -298,13 +275,13 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
     pack(wanted).ok().filter(|_| !is_lab).into_iter().collect()
 }
 
-/// The labs that `wanted` names: one lab, or all labs in a directory.
+/// The labs that `wanted` names: one lab, or the labs directly in a directory.
 ///
 /// # Errors
 /// No lab matches.
 pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
     let path = path(wanted);
-    if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(&search_path(), wanted).is_none() {
+    if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(wanted).is_none() {
         let labs = labs_in(&path);
         if labs.is_empty() {
             return Err(Error::Usage(format!(
@@ -314,4 +291,23 @@ pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
         return Ok(labs);
     }
     Ok(vec![lab(wanted)?])
+}
+
+/// The labs and the packs that `wanted` names. A directory of labs comes with its drills and packs,
+/// and a pack with the labs that only it has.
+///
+/// # Errors
+/// Nothing matches.
+pub fn everything_in(wanted: &str) -> Result<(Vec<PathBuf>, Vec<PathBuf>), Error> {
+    let (path, mut packs) = (path(wanted), packs(wanted));
+    search(SearchPath::default(), |search| {
+        let drills = search.drills_in(&path);
+        packs.extend(search.packs_in(&path));
+        let mut labs = match drills.is_empty() && packs.is_empty() {
+            true => labs(wanted)?,
+            false => [search.labs_in(&path), drills].concat(),
+        };
+        labs.extend(packs.iter().flat_map(|pack| search.labs_of_pack(pack)));
+        Ok((labs, packs))
+    })
 }

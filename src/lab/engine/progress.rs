@@ -15,6 +15,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use grade::exam_report::CompetencyReport;
 use serde::{Deserialize, Serialize};
 
 use lab_format::{Name, standard, state_file};
@@ -59,11 +60,28 @@ pub struct Attempt {
     /// The tasks whose solution was shown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub helped: Vec<String>,
+    /// The part of the result that comes from tasks in which a hint was taken.
+    #[serde(default)]
+    pub hinted_hundredths: u32,
+    /// For an exam, the result in each competency.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub competencies: Vec<CompetencyReport>,
     #[serde(flatten)]
     pub result: Best,
 }
 
 impl Attempt {
+    /// When it was last graded; `None` if that is not a valid time.
+    pub fn graded_at(&self) -> Option<jiff::Timestamp> {
+        self.result.at.parse().ok()
+    }
+
+    /// The percentage that was earned without hints; 0 if a solution was shown.
+    pub fn unaided_percent(&self) -> u32 {
+        let earned = self.unaided().earned_hundredths;
+        (earned.saturating_sub(self.hinted_hundredths) / self.result.points.max(1)).min(100)
+    }
+
     /// What the attempt counts as among the best results: nothing, if it was helped.
     fn unaided(&self) -> Best {
         let mut result = self.result.clone();
@@ -183,6 +201,8 @@ mod tests {
             seed: 1,
             worked_seconds: 60,
             helped: Vec::new(),
+            hinted_hundredths: 0,
+            competencies: Vec::new(),
             result: Best {
                 points,
                 earned_hundredths,

@@ -268,7 +268,11 @@ impl RunningLab {
             solved,
             at: jiff::Timestamp::now().to_string(),
         };
+        let has_hint = |id: &String| record.hints.get(id).is_some_and(|taken| *taken > 0);
+        let hinted = report.tasks.iter().filter(|task| has_hint(&task.id));
         let attempt = Attempt {
+            hinted_hundredths: hinted.map(|task| task.earned_hundredths).sum(),
+            competencies: Vec::new(),
             started_at: record.started_at.clone(),
             seed: record.seed,
             worked_seconds: record.worked_seconds,

@@ -5,8 +5,13 @@ use std::{collections::BTreeMap, time::Duration};
 
 use grade::Report;
 use lab_format::model::{Check, Task};
-use lab_format::{Lab, Name, Order, standard};
+use lab_format::{Lab, Name, Order, layout};
 use serde::{Deserialize, Serialize};
+
+use crate::{
+    host,
+    progress::{self, Kind},
+};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LabView {
@@ -16,6 +21,8 @@ pub struct LabView {
     pub intro: String,
     /// How long the lab should take.
     pub minutes: u32,
+    /// Whether `minutes` is a par time, and `next` and `skip` lead to another drill.
+    pub is_drill: bool,
     /// Never empty.
     pub tasks: Vec<TaskView>,
     pub has_solution: bool,
@@ -60,6 +67,7 @@ impl LabView {
             title: lab.title.clone(),
             intro: lab.intro.clone(),
             minutes: lab.minutes,
+            is_drill: layout::is_drill(&lab.dir),
             tasks: lab.tasks.iter().map(task).collect(),
             has_solution: !lab.solutions.is_empty(),
             review: String::new(),
@@ -92,10 +100,15 @@ impl LabView {
 
 /// The lab that follows `lab` in the `order.toml` of its directory.
 pub(crate) fn next_lab(lab: &Lab) -> Option<Name> {
-    let shelf = lab.dir.parent()?;
+    let labs_dir = lab.dir.parent()?;
+    let done = |name: &Name| {
+        let history = progress::history(&host::home().ok()?, Kind::Lab, &labs_dir.join(name))?;
+        history.attempts.last()?.graded_at()
+    };
     // If `order.toml` is invalid, suggest nothing. `list` reports the error.
-    let next: Name = Order::load(shelf).ok()?.next_after(&lab.id)?.parse().ok()?;
-    standard::is_file(&shelf.join(&next).join("lab.toml")).then_some(next)
+    let order = Order::load(labs_dir).ok()?;
+    let next = order.next_after(&lab.id, done)?;
+    layout::is_lab(&labs_dir.join(next)).then(|| next.clone())
 }
 
 /// A student's progress in a lab.

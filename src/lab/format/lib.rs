@@ -5,12 +5,14 @@
 
 mod cluster;
 pub mod copy;
+pub mod curriculum;
 pub mod defaults;
 pub mod diagnostic;
 pub mod docs;
 pub mod fault;
 pub mod free;
 pub mod kube_names;
+pub mod layout;
 pub mod model;
 mod name;
 pub mod order;

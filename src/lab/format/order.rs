@@ -1,25 +1,45 @@
-//! `order.toml`, next to the labs' directories: the recommended order of the labs, in groups. It is
-//! used by `kubedrill list` and to suggest the next lab.
+//! `order.toml`, next to the labs' directories: the recommended order of the labs, in tracks and
+//! groups. It is used by `kubedrill list` and to suggest the next lab.
 
-use std::{collections::BTreeMap, io, path::Path};
+use std::{cmp::Reverse, collections::BTreeMap, io, path::Path};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{Name, defaults, diagnostic::LoadError, read::Document, schema, standard};
 
 /// The file's name.
 pub const FILE: &str = "order.toml";
 
-/// The groups, easiest first. Empty if there is no file.
+/// Empty if there is no file.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 pub struct Order {
+    #[serde(default, rename = "track")]
+    pub tracks: Vec<Track>,
+    /// Those outside any track.
+    #[serde(default, rename = "group")]
+    pub groups: Vec<Group>,
+}
+
+/// A course. A lab may be in several. New students are led through the first.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+pub struct Track {
+    /// The name for `kubedrill list --track`.
+    pub id: Name,
+    /// Shown as a heading.
+    #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
+    pub title: String,
+    /// A lab that serves as an introduction: after it, `next` starts this track's first lab.
+    pub intro: Option<Name>,
+    /// Whether the drills are part of it.
+    #[serde(default)]
+    pub drills: bool,
     #[serde(default, rename = "group")]
     pub groups: Vec<Group>,
 }
 
 /// Labs on the same topic.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
     /// The topic, shown as a heading.
     #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
@@ -46,11 +66,26 @@ impl Order {
         source.finish().map(|()| order)
     }
 
-    /// The lab that comes after `lab`, whatever group it is in.
-    pub fn next_after(&self, lab: &str) -> Option<&str> {
-        let mut all = self.groups.iter().flat_map(|group| &group.labs);
-        all.find(|one| *one == lab)?;
-        all.next().map(Name::as_str)
+    /// The lab that comes after `lab`, whatever group it is in. If several tracks have `lab`, the
+    /// student is taken to follow the one in which the lab before it was `done` last, or else the
+    /// first.
+    pub fn next_after<T: Ord>(
+        &self,
+        lab: &str,
+        done: impl Fn(&Name) -> Option<T>,
+    ) -> Option<&Name> {
+        let tracks = self.tracks.iter();
+        let tracks = tracks.map(|track| (track.intro.as_ref(), &track.groups));
+        let mut choices = Vec::new();
+        for (intro, groups) in tracks.chain([(None, &self.groups)]) {
+            let labs = groups.iter().flat_map(|group| &group.labs);
+            let labs = Vec::from_iter(intro.into_iter().chain(labs));
+            for at in (0..labs.len()).filter(|at| *labs[*at] == lab) {
+                let before = at.checked_sub(1).and_then(|before| done(labs[before]));
+                choices.push((Reverse(before), labs.get(at + 1).copied()));
+            }
+        }
+        choices.into_iter().min_by(|a, b| a.0.cmp(&b.0))?.1
     }
 }
 
@@ -77,7 +112,27 @@ mod tests {
             ("three", None),
             ("other", None),
         ] {
-            assert_eq!(order.next_after(lab), next, "{lab}");
+            let found = order.next_after(lab, |_| None::<u8>);
+            assert_eq!(found.map(Name::as_str), next, "{lab}");
+        }
+    }
+
+    #[test]
+    fn a_student_stays_on_their_track() {
+        let text = r#"track = [
+            { id = "x", title = "X", intro = "both", group = [{ about = "", labs = ["x1", "x2", "both", "x3"] }] },
+            { id = "y", title = "Y", group = [{ about = "", labs = ["y1", "both", "y2"] }] },
+        ]"#;
+        let order = order(text).expect("no mistakes");
+        for (done, lab, next) in [
+            (&[][..], "both", Some("x1")),
+            (&["x2"], "both", Some("x3")),
+            (&["x2", "y1"], "both", Some("y2")),
+            (&["y1", "x2"], "both", Some("x3")),
+            (&[], "x3", None),
+        ] {
+            let found = order.next_after(lab, |name| done.iter().position(|one| name == one));
+            assert_eq!(found.map(Name::as_str), next, "{lab} after {done:?}");
         }
     }
 

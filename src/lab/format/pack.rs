@@ -14,80 +14,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-pub(crate) use self::items::lab_dir;
 use self::items::{Labs, WrittenItem};
+pub(crate) use self::items::{lab_dir, leads_out};
 use crate::{
-    Name, defaults,
-    diagnostic::{LoadError, list, nearest},
-    model::Tool,
-    parse::Format,
-    read::Document,
-    schema, standard,
-    table::Table,
-    vars::stable_hash,
+    Name, defaults, diagnostic::LoadError, model::Tool, parse::Format, read::Document, schema,
+    standard, table::Table, vars::stable_hash,
 };
-
-/// The domains of the official CKA curriculum.
-pub const DOMAINS: [&str; 5] = [
-    "troubleshooting",
-    "cluster-architecture",
-    "services-networking",
-    "workloads",
-    "storage",
-];
-
-/// The curriculum's topics, shortened, in the order of [`DOMAINS`].
-const TOPICS: [&[&str]; 5] = [
-    &["nodes", "components", "monitoring", "logs", "services"],
-    &[
-        "rbac",
-        "infrastructure",
-        "kubeadm",
-        "lifecycle",
-        "high-availability",
-        "helm-kustomize",
-        "extension-interfaces",
-        "operators",
-    ],
-    &[
-        "pod-connectivity",
-        "network-policies",
-        "services",
-        "gateway-api",
-        "ingress",
-        "coredns",
-    ],
-    &[
-        "deployments",
-        "configmaps-secrets",
-        "autoscaling",
-        "self-healing",
-        "scheduling",
-    ],
-    &["storage-classes", "volumes", "persistent-volumes"],
-];
-
-/// A warning if `competency` (`domain/topic`) is not in the CKA curriculum.
-pub fn competency_warning(competency: &str) -> Option<String> {
-    let (domain, topic) = competency.split_once('/').unwrap_or((competency, ""));
-    let Some(at) = DOMAINS.iter().position(|known| *known == domain) else {
-        return Some(match nearest(domain, &DOMAINS) {
-            Some(near) => format!("the CKA has no domain `{domain}`; did you mean `{near}`?"),
-            None => format!(
-                "the CKA has no domain `{domain}`; it has {}",
-                list(&DOMAINS)
-            ),
-        });
-    };
-    let topics = TOPICS[at];
-    if topics.contains(&topic) {
-        return None;
-    }
-    Some(match nearest(topic, topics) {
-        Some(near) => format!("`{domain}` has no topic `{topic}`; did you mean `{near}`?"),
-        None => format!("`{domain}` has no topic `{topic}`; it has {}", list(topics)),
-    })
-}
 
 /// A kubedrill exam pack.
 #[derive(Deserialize, JsonSchema)]
@@ -124,6 +56,9 @@ pub struct Pack {
     #[serde(default = "defaults::number::<66>")]
     #[schemars(range(min = 1, max = 100))]
     pub pass: u32,
+    /// Whether the exam's seed decides the order of the labs.
+    #[serde(default)]
+    pub shuffle: bool,
     /// Every lab that the exam can have, each once. Never empty. After [`Self::drawn`], these are
     /// the labs of one exam, and their weights add up to 100.
     #[serde(skip)]
@@ -161,14 +96,22 @@ pub struct Pool {
 }
 
 impl Pack {
-    /// The exam that `seed` selects: only the labs drawn from the pools, in the pack's order. The
-    /// draw depends on the seed, the pack's id and the labs' names, and is the same in every release.
+    /// The exam that `seed` selects: only the labs drawn from the pools, in the pack's order unless
+    /// it is shuffled. The result depends on the seed, the pack's id and the labs' names, and is the
+    /// same in every release.
     #[must_use]
     pub fn drawn(&self, seed: u64) -> Self {
-        let items = self.draw(seed).into_iter();
+        let drawn = self.draw(seed).into_iter();
+        let mut items: Vec<Item> = drawn.map(|at| self.items[at].clone()).collect();
+        if self.shuffle {
+            // Not by rank, which is low for whatever a pool yields.
+            let scope = format!("packs/{}/order", self.id);
+            items.sort_by_cached_key(|item| stable_hash(seed, &scope, &item.lab, 0));
+        }
         Self {
-            items: items.map(|at| self.items[at].clone()).collect(),
+            items,
             pools: Vec::new(),
+            shuffle: false,
             ..self.clone()
         }
     }
@@ -275,7 +218,7 @@ pub fn schema() -> Value {
 }
 
 /// The directory with the labs of the pack in `file`.
-pub(crate) fn labs_dir(file: &Path) -> &Path {
+fn labs_dir(file: &Path) -> &Path {
     let dir = file.parent().and_then(Path::parent);
     dir.unwrap_or(Path::new(".."))
 }
@@ -302,7 +245,7 @@ pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
     }
     let tables: Vec<Table<'_>> = root.children("item").collect();
     validate_weights(&item, &tables);
-    let mut labs = Labs::new(format, labs_dir(file));
+    let mut labs = Labs::new(format, file);
     for (item, table) in item.into_iter().zip(&tables) {
         let (start, draw) = (pack.items.len(), usize::from(item.draw));
         pack.items.extend(item.resolve(table, &mut labs));

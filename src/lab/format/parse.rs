@@ -10,7 +10,9 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::{
-    Name, defaults,
+    Name,
+    curriculum::Difficulty,
+    defaults,
     diagnostic::LoadError,
     docs,
     fault::{Fault, FaultKind},
@@ -76,9 +78,12 @@ struct Head {
     /// A copy has the nodes' files and the API's objects, but all processes and containers start anew.
     #[serde(default)]
     reuse_setup: bool,
-    /// The CKA competencies that the lab covers, as `domain/topic`.
+    /// The CKA competencies that the lab covers, as `domain/topic`. The first decides its domain.
     #[serde(default)]
     competencies: Vec<String>,
+    /// How hard it is, for `kubedrill list`. By default this follows from `minutes`.
+    #[expect(dead_code, reason = "lists read it through `Summary`")]
+    difficulty: Option<Difficulty>,
     /// The minor release of etcd, etcdctl and etcdutl on all nodes. By default it is the one that
     /// kubeadm installs with the cluster's Kubernetes.
     etcd: Option<EtcdMinor>,

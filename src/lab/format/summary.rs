@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::{Name, defaults, pack, read::Document, standard};
+use crate::{Name, curriculum::Difficulty, defaults, pack, read::Document, standard};
 
 /// The headline of a lab or an exam pack. The file may still have errors.
 #[derive(Debug, Clone)]
@@ -20,6 +20,10 @@ pub struct Summary {
     pub points: u32,
     /// Whether the lab, or any lab of the pack, requires users other than root.
     pub users: bool,
+    /// Empty for a pack.
+    pub competencies: Vec<String>,
+    /// What the lab says, if anything.
+    pub difficulty: Option<Difficulty>,
 }
 
 /// How much text one [`Summaries`] parses: about a thousand ordinary labs.
@@ -71,14 +75,13 @@ impl Summaries {
             let pool = item["pool"].as_array().map(Vec::as_slice);
             pool.unwrap_or(std::slice::from_ref(item))
         });
-        let labs_dir = pack::labs_dir(file);
         let needs_users = |lab: &Value| {
             let name = lab.as_str().or(lab["lab"].as_str());
             let Some(name) = name.and_then(|name| name.parse::<Name>().ok()) else {
                 return false;
             };
-            let dir = pack::lab_dir(labs_dir, &name, lab["builtin"].as_bool());
-            !standard::leads_out(labs_dir, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
+            let dir = pack::lab_dir(file, &name, lab["builtin"].as_bool());
+            !pack::leads_out(file, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
         };
         Some(Summary {
             users: labs.any(needs_users),
@@ -102,7 +105,14 @@ impl Summary {
 
     fn from_head(head: &Value, default_minutes: u32) -> Option<Self> {
         let title = head["title"].as_str()?.lines().next()?;
+        // A list of strings can be written as a single string.
+        let written = &head["competencies"];
+        let competencies = written.as_array().map(Vec::as_slice);
+        let competencies = competencies.unwrap_or(std::slice::from_ref(written)).iter();
+        let competencies = competencies.filter_map(Value::as_str).map(String::from);
         Some(Self {
+            competencies: competencies.collect(),
+            difficulty: head["difficulty"].as_str().and_then(|one| one.parse().ok()),
             title: title.chars().take(defaults::MAX_TITLE_CHARS).collect(),
             minutes: number(&head["minutes"], default_minutes),
             points: 0,

@@ -185,6 +185,7 @@ mod tests {
             intro: String::new(),
             minutes: 60,
             pass: 66,
+            shuffle: false,
             pools: Vec::new(),
             items: vec![
                 item("a", 30, "workloads/one"),

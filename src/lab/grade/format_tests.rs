@@ -44,10 +44,10 @@ fn a_valid_file_loads_with_its_templates_rendered() {
 fn the_repositorys_labs_are_valid() {
     let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
     let mut seen = 0;
-    for entry in std::fs::read_dir(labs).unwrap() {
-        let dir = entry.unwrap().path();
+    let mut pending = vec![labs];
+    while let Some(dir) = pending.pop() {
         if !dir.join("lab.toml").exists() {
-            // The exam packs.
+            pending.extend(lab_format::standard::entries(&dir));
             continue;
         }
         for seed in 0..20 {

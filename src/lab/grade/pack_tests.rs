@@ -146,6 +146,46 @@ fn draws_never_change() {
 }
 
 #[test]
+fn a_pack_has_labs_of_its_own_and_may_name_drills() {
+    let labs = labs();
+    for dir in ["packs/test/a", "packs/other/b", "drills/quick"] {
+        let id = dir.rsplit('/').next().unwrap();
+        write(&labs.path().join(dir).join("lab.toml"), &lab(id, ""));
+    }
+    let items = r#"{ pool = ["a", "b", "quick"], weight = 100 }"#;
+    let pack = load(labs.path(), items).unwrap();
+    let dirs = Vec::from_iter(pack.items.into_iter().map(|item| item.dir));
+    let expected = ["packs/test/a", "b", "drills/quick"].map(|dir| labs.path().join(dir));
+    assert_eq!(dirs, expected);
+
+    let (own, elsewhere) = (labs.path().join("packs/test"), self::labs());
+    fs::rename(&own, labs.path().join("moved")).unwrap();
+    std::os::unix::fs::symlink(elsewhere.path(), own).unwrap();
+    let Err(LoadError::Invalid(errors)) = load(labs.path(), items) else {
+        panic!("a link out of the labs was followed");
+    };
+    assert!(errors[0].to_string().contains("leads out"), "{errors:?}");
+}
+
+#[test]
+fn shuffling_changes_only_the_order() {
+    let plain = load(labs().path(), POOLS).unwrap();
+    let shuffled = Pack {
+        shuffle: true,
+        ..plain.clone()
+    };
+    let mut first_labs = BTreeSet::new();
+    for seed in 0..200 {
+        let (exam, expected) = (shuffled.drawn(seed), plain.drawn(seed));
+        assert_eq!(names(&exam), names(&shuffled.drawn(seed).drawn(7)));
+        let set = |pack| BTreeSet::from_iter(names(pack));
+        assert_eq!(set(&exam), set(&expected));
+        first_labs.insert(exam.items[0].lab.clone());
+    }
+    assert_eq!(first_labs.len(), plain.items.len());
+}
+
+#[test]
 fn the_hash_covers_the_labs_but_not_their_place() {
     let labs = labs();
     let hash = |labs: &Path| load(labs, POOLS).unwrap().sha256;

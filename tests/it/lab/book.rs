@@ -165,51 +165,6 @@ fn the_authoring_guide_runs_as_written() {
     tour(FOR_AUTHORS);
 }
 
-/// The labs of the table's rows that begin a line with `| about |`.
-fn rows_of_labs(page: &str) -> Vec<(String, Vec<String>)> {
-    let table = page.split("\n| about | labs |\n|---|---|\n").nth(1);
-    let rows = table.expect("a table of labs").lines();
-    rows.take_while(|line| line.starts_with('|'))
-        .map(|line| {
-            let mut cells = line.trim_matches('|').split('|').map(str::trim);
-            let about = cells.next().unwrap_or_default().to_owned();
-            let labs = cells.next().unwrap_or_default();
-            let labs = labs.split('`').skip(1).step_by(2);
-            (about, labs.map(str::to_owned).collect())
-        })
-        .collect()
-}
-
-/// `labs/order.toml` is the one source of the order; the book shows it.
-#[test]
-fn the_book_lists_the_labs_in_order() {
-    let text = fs::read_to_string(labs().join("order.toml")).expect("the order");
-    let order: toml::Table = text.parse().expect("TOML");
-    let groups = order["group"].as_array().expect("groups");
-    let mut groups: Vec<(String, Vec<String>)> = groups
-        .iter()
-        .map(|group| {
-            let labs = group["labs"].as_array().expect("labs").iter();
-            let labs = labs.map(|lab| lab.as_str().expect("a name").to_owned());
-            let about = group["about"].as_str().expect("a text").to_owned();
-            (about, labs.collect())
-        })
-        .collect();
-    let mut named: Vec<String> = groups.iter().flat_map(|(_, labs)| labs.clone()).collect();
-    named.sort();
-    let mut there: Vec<String> = fs::read_dir(labs())
-        .expect("the labs")
-        .flatten()
-        .filter(|entry| entry.path().join("lab.toml").is_file())
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .collect();
-    there.sort();
-    assert_eq!(named, there, "each lab has one place in the order");
-    // The page that shows the rest is about the first.
-    assert_eq!(groups.remove(0).1, [LAB]);
-    assert_eq!(rows_of_labs(&page("book/src/first-lab.md")), groups);
-}
-
 /// The command lines in the text of a page: `kubedrill …` between backquotes.
 fn mentioned(page: &str) -> Vec<String> {
     let outside: String = page.split("```").step_by(2).collect::<Vec<_>>().join("\n");

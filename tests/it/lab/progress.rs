@@ -59,16 +59,13 @@ fn the_best_result_outlives_the_lab() {
     );
     // Where one stands, for people and for machines.
     let standing = json(&home, &[]);
-    assert_eq!(standing["all"]["solved"], 1, "{standing}");
-    assert_eq!(
-        standing["next"]["command"],
-        "kubedrill start etcd-backup-restore"
-    );
+    assert_eq!(standing["labs"]["solved"], 1, "{standing}");
+    assert_eq!(standing["next"]["command"], "kubedrill start roll-back");
     let told = run(&mut home.kubedrill([""; 0]), "").expect(0);
     let entries = std::fs::read_dir(crate::support::labs()).unwrap().flatten();
     let built_in = entries.filter(|entry| entry.path().join("lab.toml").exists());
-    let headline = format!("1 of {} labs solved, 2 of ", built_in.count() + 1);
-    assert!(told.stdout.starts_with(&headline), "{told:?}");
+    let headline = format!("Solved: 1 of {} labs, 0 of ", built_in.count() + 1);
+    assert!(told.stdout.contains(&headline), "{told:?}");
     home.await_no_processes();
 }
 

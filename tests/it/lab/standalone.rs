@@ -39,7 +39,8 @@ fn the_program_alone_has_every_lab_and_exam() {
         let row = rows.find(|row| row["lab"] == name);
         row.unwrap_or_else(|| panic!("{name} is not listed"))["title"].clone()
     };
-    let labs = names(&labs(), "lab.toml");
+    let labs = [labs(), labs().join("drills")].map(|dir| names(&dir, "lab.toml"));
+    let labs = labs.concat();
     assert!(labs.iter().any(|lab| lab == LAB));
     for name in labs.iter().map(String::as_str).chain(["etcd", "mixed"]) {
         assert!(!title(name).to_string().contains("(errors in"), "{name}");

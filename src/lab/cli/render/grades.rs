@@ -6,7 +6,7 @@ use std::{fmt::Write, time::Duration};
 use engine::view::{LabView, Progress, TaskView};
 use grade::{Outcome, Report, TaskReport, verdict::CheckReport, verdict::points};
 
-use super::tasks::time_left;
+use super::{par::against_par, tasks::time_left};
 use crate::{
     fit::{Part, fit},
     page::Page,
@@ -94,6 +94,7 @@ impl Graded<'_> {
         }
         let mut words = match &self.lab.next {
             Some(next) => format!("`next` starts the lab `{next}`, `exit` leaves."),
+            None if self.lab.is_drill => "`next` starts another drill, `exit` ends.".to_owned(),
             None => "`exit` leaves the lab.".to_owned(),
         };
         if self.lab.has_solution && self.report.helped.is_empty() {
@@ -127,8 +128,18 @@ impl Graded<'_> {
 
     fn score(&self) -> String {
         let score = score(self.report, self.page);
+        let took = self.progress.solved_after.values().max();
         match self.report.solved() {
-            true => score,
+            true => match took.filter(|_| self.lab.is_drill) {
+                Some(took) => format!("{score}\nTime: {}.", against_par(*took, self.lab.minutes)),
+                None => score,
+            },
+            false if self.lab.is_drill => {
+                format!(
+                    "{score}\nTime: {}.",
+                    time_left(self.lab, self.progress.worked)
+                )
+            }
             false => {
                 let worked = self.progress.worked.max(Duration::from_secs(60));
                 format!("{score}\nTime: {}.", time_left(self.lab, worked))
@@ -161,7 +172,7 @@ impl Graded<'_> {
                 .progress
                 .solved_after
                 .get(&task.id)
-                .filter(|_| task.solved())
+                .filter(|_| task.solved() && !self.lab.is_drill)
             {
                 let _ = match after.as_secs() / 60 {
                     0 => write!(more, "  in the first minute"),
@@ -441,7 +452,7 @@ mod tests {
     #[test]
     fn every_labs_result_fits_the_screen() {
         let labs_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        for dir in crate::find::labs_in(&labs_dir) {
+        for dir in engine::catalog::SearchPath::new([labs_dir]).labs() {
             let lab = grade::load(&dir, 1).expect("a lab");
             for solved in 0..=lab.tasks.len() {
                 let report = grade(&lab, solved);

@@ -3,12 +3,14 @@
 mod exam_report;
 mod grades;
 mod hints;
+mod par;
 mod response;
 mod solution;
 mod tasks;
 
 pub use exam_report::{item, render, replacements};
 pub use grades::{Graded, report, score, suggest_next_lab};
+pub use par::against_par;
 pub use response::response;
 pub use solution::{REPEAT_NOTE, step_comments};
 pub use tasks::LabScreen;

@@ -10,6 +10,7 @@ use engine::{
 use grade::verdict::points;
 use unicode_width::UnicodeWidthStr as _;
 
+use super::par::minutes_and_seconds;
 use crate::{
     fit::{Part, excerpt, fit},
     page::Page,
@@ -184,6 +185,9 @@ impl LabScreen<'_> {
     /// What to type next.
     fn command_hints(&self) -> String {
         let words = match self.clock {
+            None if self.lab.is_drill => {
+                "`check` grades, `hint` and `solution` help, `next` or `skip` go on, `exit` ends."
+            }
             None => {
                 "`task` lists tasks, `hint` and `solution` help, `check` grades, `exit` leaves."
             }
@@ -280,6 +284,16 @@ impl LabScreen<'_> {
 
 /// How much of the lab's suggested time is left.
 pub fn time_left(lab: &LabView, worked: Duration) -> String {
+    if lab.is_drill {
+        return match worked.as_secs() {
+            ..5 => format!("par {}:00", lab.minutes),
+            _ => format!(
+                "{} so far, par {}:00",
+                minutes_and_seconds(worked),
+                lab.minutes
+            ),
+        };
+    }
     let worked = worked.as_secs() / 60;
     match u64::from(lab.minutes) {
         planned if worked == 0 => format!("about {planned} minutes"),

@@ -1,12 +1,12 @@
 //! `doctor`: checks whether this machine can run labs.
 
 use engine::{
+    catalog::{Catalog, Kind, SearchPath},
     host::{Home, Requirements},
     tools,
 };
 use lab_format::model::Cluster;
 
-use super::list::{EXAM, LAB, rows};
 use crate::{
     error::{Error, status},
     page::Page,
@@ -53,7 +53,7 @@ pub fn run() -> Result<u8, Error> {
         let words = format!(
             "only root is available in labs{}: install `newuidmap` (package uidmap) and give \
              yourself a range in /etc/subuid and /etc/subgid",
-            extra_users_clause()?
+            extra_users_clause()
         );
         say(CheckResult::Limited, "users", &words);
     }
@@ -131,18 +131,17 @@ fn limits() -> (CheckResult, &'static str) {
 
 /// A clause about what requires users other than root, such as `, so 8 labs can't run`; empty if
 /// nothing does.
-fn extra_users_clause() -> Result<String, Error> {
-    let rows = rows()?;
-    let lacking = |kind| {
-        let rows = rows.iter();
-        rows.filter(move |row| row.kind == kind && !row.has_users)
-    };
-    let labs = match lacking(LAB).count() {
-        0 => return Ok(String::new()),
+fn extra_users_clause() -> String {
+    let catalog = Catalog::without_results(&SearchPath::from_env());
+    let lacking = catalog.entries.iter().filter(|one| !one.has_users);
+    let (exams, labs): (Vec<_>, Vec<_>) = lacking.partition(|one| one.kind == Kind::Exam);
+    let labs = match labs.len() {
+        0 => return String::new(),
         1 => "1 lab".to_owned(),
         count => format!("{count} labs"),
     };
-    let exams = lacking(EXAM).map(|row| format!(" and the exam `{}`", row.lab));
-    let exams: String = exams.collect();
-    Ok(format!(", so {labs}{exams} can't run"))
+    let exams = exams
+        .iter()
+        .map(|one| format!(" and the exam `{}`", one.name));
+    format!(", so {labs}{} can't run", String::from_iter(exams))
 }

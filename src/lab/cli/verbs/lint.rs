@@ -8,7 +8,7 @@ use std::{
 
 use engine::script;
 use grade::verdict::escape_controls;
-use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, docs, model::Script};
+use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, docs, layout, model::Script};
 use serde::Serialize;
 use serde_json::json;
 use unicode_width::UnicodeWidthStr as _;
@@ -58,18 +58,16 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
     let mut findings = Vec::new();
     let (mut labs, mut pack_count) = (0, 0);
     for wanted in &args.labs {
-        let packs = find::packs(wanted);
-        if packs.is_empty() {
-            for dir in find::labs(wanted)? {
-                labs += 1;
-                lint(&dir, &mut findings)?;
-            }
+        let (dirs, packs) = find::everything_in(wanted)?;
+        for dir in dirs {
+            labs += 1;
+            lint(&dir, &mut findings)?;
         }
         let path = find::path(wanted);
         if let Err(LoadError::Invalid(mistakes)) = Order::load(&path) {
             findings.extend(mistakes.iter().map(|found| to_finding(found, "")));
         }
-        for pack in packs.into_iter().chain(find::packs_in(&path)) {
+        for pack in packs {
             pack_count += 1;
             lint_pack(&pack, &mut findings)?;
         }
@@ -198,7 +196,7 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
         );
     }
     for competency in &lab.competencies {
-        if let Some(message) = lab_format::pack::competency_warning(competency) {
+        if let Some(message) = lab_format::curriculum::competency_warning(competency) {
             found.warn("unknown-competency", competency, message);
         }
     }
@@ -248,7 +246,8 @@ fn lint_variables(lab: &Lab, found: &mut Findings) {
 fn lint_tasks(lab: &Lab, found: &mut Findings) {
     for task in &lab.tasks {
         let mark = format!("id = \"{}\"", task.id);
-        if task.hints.is_empty() {
+        // An exam shows no hints.
+        if task.hints.is_empty() && !layout::is_exam_task(&lab.dir) {
             found.warn(
                 "no-hint",
                 &mark,

@@ -1,108 +1,135 @@
-//! `list`: shows all labs and exams with their state and best result.
+//! `list`: shows the labs, drills and exams with their state and best result.
 
-use std::{ffi::OsStr, path::Path};
+use std::collections::BTreeSet;
 
 use engine::{
-    exam::ExamState,
-    host,
-    progress::{self, Attempt, Best, History, Kind},
-    session::{Grade, Session},
+    catalog::{Catalog, Domain, Entry, Filter, Kind, State, Status},
+    progress::Best,
 };
-use grade::verdict::{escape_controls, points};
-use lab_format::{Name, Order, Summaries, Summary};
-use serde::Serialize;
+use grade::verdict::points;
+use lab_format::Name;
+use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
-    args::{Format, List},
+    args::{Format, List, ListState},
     error::{self, Error, status},
     find,
+    fit::excerpt,
     page::Page,
 };
 
-#[derive(Debug, Serialize)]
-pub struct Row {
-    /// `lab` or `exam`.
-    pub kind: &'static str,
-    /// The name of the lab or of the exam.
-    pub lab: String,
-    pub title: String,
-    pub minutes: Option<u32>,
-    pub points: Option<u32>,
-    /// `running`, `interrupted`, or empty.
-    pub state: &'static str,
-    /// Whether this machine can map all users that the lab or exam requires.
-    pub has_users: bool,
-    pub started_at: Option<String>,
-    pub seed: Option<u64>,
-    /// The latest grade, if the run still exists.
-    pub grade: Option<Grade>,
-    /// The best result so far; `None` if it was never graded.
-    pub best: Option<Best>,
-    /// Every run that was graded, oldest first.
-    pub attempts: Vec<Attempt>,
-}
+/// A longer name pushes only its own line aside.
+const MAX_NAME_COLUMNS: usize = 30;
 
 pub fn run(args: &List) -> Result<u8, Error> {
-    let rows = rows()?;
-    if args.format == Format::Json {
-        print!("{}", crate::render::json(&rows)?);
-        return Ok(status::DONE);
+    let mut catalog = find::catalog()?;
+    // List the labs even if an `order.toml` is invalid.
+    for error in catalog.order_errors.drain(..) {
+        error::show(&error.into());
     }
-    // List the labs even if `order.toml` is invalid.
-    let order = find::order().unwrap_or_else(|error| {
-        error::show(&error);
-        Order::default()
-    });
-    print!("{}", table(&rows, &order, Page::for_stdout()));
+    if let Some(track) = &args.track {
+        keep_track(&mut catalog, track)?;
+    }
+    let (filter, all) = (filter(args), catalog.entries.len());
+    catalog.entries.retain(|entry| filter.matches(entry));
+    let page = Page::for_stdout();
+    match args.format {
+        Format::Json => print!("{}", crate::render::json(&catalog.entries)?),
+        Format::Text if catalog.entries.is_empty() => {
+            eprintln!("Nothing matches; `kubedrill list` shows everything.");
+        }
+        Format::Text => print!("{}", table(&catalog, page)),
+    }
+    if args.format == Format::Text && page.rows.is_some() && catalog.entries.len() == all {
+        let words = "To see less, add a word, --track, --domain, --difficulty, --state or --kind.";
+        println!("\n{}", page.paint.dim(&page.wrap_hanging("", "", words)));
+    }
     Ok(status::DONE)
 }
 
-pub const LAB: &str = "lab";
-pub const EXAM: &str = "exam";
+fn filter(args: &List) -> Filter {
+    Filter {
+        kind: args.kind,
+        track: args.track.clone(),
+        domain: args.domain,
+        difficulty: args.difficulty,
+        statuses: match args.state {
+            None => Vec::new(),
+            Some(ListState::New) => vec![Status::New],
+            Some(ListState::Started) => vec![Status::Started],
+            Some(ListState::Unsolved) => vec![Status::New, Status::Started],
+            Some(ListState::Solved) => vec![Status::Solved],
+        },
+        words: args.words.clone(),
+    }
+}
 
-/// Lists the labs by group, then ungrouped labs, then exams.
-fn table(rows: &[Row], order: &Order, page: Page) -> String {
-    let width = rows.iter().map(|row| row.lab.len()).max();
-    let width = width.unwrap_or(0).max(4);
-    let states = rows.iter().map(|row| row.state_text().len()).max();
-    let states = states.unwrap_or(0).max(5);
-    let line = |name: &str, minutes: &str, state: &str, title: &str| {
-        let before = format!("{name:<width$}  {minutes:<7}  {state:<states$}  ");
-        let line = page.wrap_hanging(&before, &" ".repeat(before.len()), title);
-        format!("{}\n", line.trim_end())
-    };
-    let print = |row: &Row| {
-        let minutes = row.minutes.map_or(String::new(), |all| all.to_string());
-        line(&row.lab, &minutes, &row.state_text(), &row.title)
-    };
-    let mut left: Vec<&Row> = rows.iter().filter(|row| row.kind == LAB).collect();
-    let mut text = line("LAB", "MINUTES", "STATE", "TITLE");
-    for group in &order.groups {
-        let found: Vec<usize> = group
-            .labs
-            .iter()
-            .filter_map(|lab| left.iter().position(|row| *lab == *row.lab))
-            .collect();
-        if !found.is_empty() {
-            let heading = page.paint.bold(&capitalize(&group.about));
-            text += &format!("\n{heading}\n");
-            for at in &found {
-                text += &print(left[*at]);
-            }
-            let taken: Vec<String> = found.iter().map(|at| left[*at].lab.clone()).collect();
-            left.retain(|row| !taken.contains(&row.lab));
+/// Removes the other tracks, so that shared labs are listed in this one.
+fn keep_track(catalog: &mut Catalog, wanted: &Name) -> Result<(), Error> {
+    let ids = catalog.tracks.iter().filter_map(|one| one.id.as_deref());
+    let ids = Vec::from_iter(ids).join(", ");
+    catalog.tracks.retain(|one| one.id.as_ref() == Some(wanted));
+    match catalog.tracks.is_empty() {
+        true => Err(Error::Usage(format!(
+            "there is no track `{wanted}`; choose from {ids}"
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// The entries under their headings: labs by group, other labs, drills by domain, and exams. Each
+/// appears once.
+fn sections(catalog: &Catalog) -> Vec<(String, Vec<&Entry>)> {
+    let mut sections: Vec<(String, Vec<&Entry>)> = Vec::new();
+    let mut listed = BTreeSet::new();
+    for track in &catalog.tracks {
+        for group in &track.groups {
+            let names = group.labs.iter().filter(|one| listed.insert(one.as_str()));
+            let heading = match &track.id {
+                Some(id) => format!("Track {id}: {}", group.about),
+                None => capitalize(&group.about),
+            };
+            sections.push((heading, names.filter_map(|one| catalog.lab(one)).collect()));
         }
     }
-    if !left.is_empty() && left.len() < rows.iter().filter(|row| row.kind == LAB).count() {
-        text += &format!("\n{}\n", page.paint.bold("Others"));
+    let others = catalog.of_kind(Kind::Lab);
+    let others = others.filter(|lab| !listed.contains(lab.name.as_str()));
+    sections.push(("Others".into(), others.collect()));
+    for domain in Domain::ALL.map(Some).into_iter().chain([None]) {
+        let topic = domain.map_or("others", Domain::title).to_lowercase();
+        let drills = catalog.of_kind(Kind::Drill);
+        let drills = drills.filter(|drill| drill.domain == domain);
+        sections.push((format!("Drills: {topic}"), drills.collect()));
     }
-    text.extend(left.into_iter().map(print));
-    let mut exams = rows.iter().filter(|row| row.kind == EXAM).peekable();
-    if exams.peek().is_some() {
-        text.push('\n');
-        text += &line("EXAM", "MINUTES", "STATE", "TITLE");
+    sections.push(("Exams".into(), catalog.of_kind(Kind::Exam).collect()));
+    sections.retain(|(_, entries)| !entries.is_empty());
+    sections
+}
+
+/// One line per entry. The state, which few have, takes its room from the title.
+fn table(catalog: &Catalog, page: Page) -> String {
+    let width = catalog.entries.iter().map(|entry| entry.name.len()).max();
+    let width = width.unwrap_or(0).clamp(4, MAX_NAME_COLUMNS);
+    let mut text = format!("{:<width$}  MIN  LEVEL   TITLE\n", "NAME");
+    for (heading, entries) in sections(catalog) {
+        text += &format!("\n{}\n", page.paint.bold(&heading));
+        for entry in entries {
+            let minutes = entry.minutes.map_or(String::new(), |all| all.to_string());
+            let level = entry.difficulty.map_or("", |one| one.name());
+            let start = format!("{:<width$}  {minutes:>3}  {level:<6}  ", entry.name);
+            let state = state_text(entry);
+            let gap = if state.is_empty() { "" } else { "  " };
+            let used = start.width() + state.width() + gap.len();
+            let room = page.columns.unwrap_or(usize::MAX).saturating_sub(used);
+            let state = match entry.status {
+                _ if state.is_empty() => state,
+                Status::Solved => page.paint.green(&state),
+                Status::New | Status::Started => page.paint.yellow(&state),
+            };
+            text += format!("{start}{state}{gap}{}", excerpt(&entry.title, room)).trim_end();
+            text.push('\n');
+        }
     }
-    text.extend(exams.map(print));
     text
 }
 
@@ -122,240 +149,124 @@ pub fn result(best: &Best) -> String {
     }
 }
 
-impl Row {
-    /// The text of the STATE column. For a lab, a result replaces `interrupted`.
-    pub fn state_text(&self) -> String {
-        let best = self
-            .best
-            .as_ref()
-            .map_or(String::new(), |best| match self.kind == EXAM {
-                true if best.solved => format!("passed, {} %", points(best.earned_hundredths)),
-                true => format!("{} %", points(best.earned_hundredths)),
-                false => result(best),
-            });
-        let best = self.with_help(best);
-        let says_more = self.kind == LAB && self.state == "interrupted" && !best.is_empty();
-        let state = if says_more { "" } else { self.state };
-        let lack = if self.has_users { "" } else { "needs uidmap" };
-        let parts = [best.as_str(), state, lack].into_iter();
-        let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
-        parts.join(", ")
-    }
-
-    /// Adds to `best` that `solution` was used, until the lab is solved without it.
-    fn with_help(&self, best: String) -> String {
-        let mut helped = self.attempts.iter().filter(|one| !one.helped.is_empty());
-        if helped.clone().next().is_none() || self.best.as_ref().is_some_and(|best| best.solved) {
-            return best;
-        }
-        match (helped.any(|one| one.result.solved), best.is_empty()) {
-            (true, _) => "solved with help".into(),
-            (false, true) => "helped".into(),
-            (false, false) => format!("{best}, helped"),
-        }
-    }
-}
-
-impl Row {
-    /// The row of a lab or an exam that was never started. `summary` is `None` if it is unreadable.
-    fn new(kind: &'static str, name: &OsStr, summary: Option<&Summary>) -> Self {
-        let unreadable = match kind {
-            LAB => "(errors in lab.toml)",
-            _ => "(errors in the pack)",
-        };
-        Self {
-            kind,
-            lab: escape_controls(name.to_string_lossy()),
-            title: summary.map_or(unreadable.into(), |one| one.title.clone()),
-            minutes: summary.map(|one| one.minutes),
-            points: summary.filter(|_| kind == LAB).map(|one| one.points),
-            state: "",
-            has_users: true,
-            started_at: None,
-            seed: None,
-            grade: None,
-            best: None,
-            attempts: Vec::new(),
-        }
-    }
-
-    fn with_history(self, history: Option<History>) -> Self {
-        let Some(History { best, attempts }) = history else {
-            return self;
-        };
-        Self {
-            best: Some(best),
-            attempts,
-            ..self
-        }
-    }
-}
-
-/// The row of the exam pack in `file`.
-fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -> Row {
-    let mut row = Row::new(EXAM, file.file_stem().unwrap_or_default(), summary);
-    row.has_users = maps_users || summary.is_none_or(|pack| !pack.users);
-    let Ok(name) = Name::from_file_stem(file) else {
-        return row;
+/// The best result and the state of the run. For a lab, a result replaces `interrupted`.
+fn state_text(entry: &Entry) -> String {
+    let is_exam = entry.kind == Kind::Exam;
+    let best = entry.best.as_ref().map(|best| match is_exam {
+        true if best.solved => format!("passed, {} %", points(best.earned_hundredths)),
+        true => format!("{} %", points(best.earned_hundredths)),
+        false => result(best),
+    });
+    let best = with_help(entry, best.unwrap_or_default());
+    let state = match entry.state {
+        State::Running => "running",
+        State::Interrupted if is_exam || best.is_empty() => "interrupted",
+        State::Interrupted | State::None => "",
     };
-    let room = Session::for_exam(home, &name);
-    let state = ExamState::load(&room).ok().flatten();
-    row.state = match &state {
-        _ if room.is_running() => "running",
-        Some(_) => "interrupted",
-        None => "",
-    };
-    row.seed = state.as_ref().map(|state| state.seed);
-    row.started_at = state.map(|state| state.started_at);
-    row.with_history(progress::history(home, Kind::Exam, file))
+    let lack = if entry.has_users { "" } else { "needs uidmap" };
+    let parts = [best.as_str(), state, lack].into_iter();
+    Vec::from_iter(parts.filter(|part| !part.is_empty())).join(", ")
 }
 
-/// One row per lab and exam, including sessions of labs outside the search path.
-///
-/// # Errors
-/// The sessions can't be listed.
-pub fn rows() -> Result<Vec<Row>, Error> {
-    let mut rows = Vec::new();
-    let (home, maps_users) = (host::home()?, sandbox::maps_users());
-    let mut summaries = Summaries::default();
-    for dir in find::all() {
-        // Invalid labs are listed too; `start` shows their errors.
-        let summary = summaries.lab(&dir);
-        let row = Row::new(LAB, dir.file_name().unwrap_or_default(), summary.as_ref());
-        let has_users = maps_users || summary.is_none_or(|lab| !lab.users);
-        let history = progress::history(&home, Kind::Lab, &dir);
-        rows.push(Row {
-            has_users,
-            ..row.with_history(history)
-        });
+/// Adds to `best` that `solution` was used, until the lab is solved without it.
+fn with_help(entry: &Entry, best: String) -> String {
+    let mut helped = entry.attempts.iter().filter(|one| !one.helped.is_empty());
+    if helped.clone().next().is_none() || entry.status == Status::Solved {
+        return best;
     }
-    for session in Session::all(&home)? {
-        let record = session.load().ok();
-        let known = rows.iter().position(|row| session.name == *row.lab);
-        let at = known.unwrap_or_else(|| {
-            let title = record.as_ref().map_or("(damaged)", |record| &record.title);
-            let row = Row::new(LAB, OsStr::new(session.name.as_str()), None);
-            let title = escape_controls(title);
-            let source = record.as_ref().map(|record| &record.lab_dir);
-            let history = source.and_then(|source| progress::history(&home, Kind::Lab, source));
-            rows.push(Row {
-                title,
-                ..row.with_history(history)
-            });
-            rows.len() - 1
-        });
-        let row = &mut rows[at];
-        row.state = match session.is_running() {
-            true => "running",
-            false => "interrupted",
-        };
-        row.started_at = record.as_ref().map(|record| record.started_at.clone());
-        row.seed = record.as_ref().map(|record| record.seed);
-        row.grade = record.and_then(|record| record.grade);
+    match (helped.any(|one| one.result.solved), best.is_empty()) {
+        (true, _) => "solved with help".into(),
+        (false, true) => "helped".into(),
+        (false, false) => format!("{best}, helped"),
     }
-    for path in progress::damaged(&home) {
-        eprintln!("kubedrill: ignoring the damaged result {}", path.display());
-    }
-    for file in find::all_packs() {
-        rows.push(exam(
-            &home,
-            &file,
-            summaries.pack(&file).as_ref(),
-            maps_users,
-        ));
-    }
-    if summaries.is_exhausted() {
-        eprintln!(
-            "kubedrill: there are too many labs to read them all; the rest are listed with errors"
-        );
-    }
-    Ok(rows)
 }
 
 #[cfg(test)]
 mod tests {
-    use lab_format::order::Group;
+    use std::path::PathBuf;
+
+    use engine::progress::History;
+    use lab_format::{Order, Summary, order::Group};
 
     use super::*;
     use crate::paint::Paint;
 
-    fn row(kind: &'static str, lab: &str, state: &'static str, best: Option<Best>) -> Row {
-        Row {
-            kind,
-            lab: lab.into(),
-            title: format!("Lab {lab}"),
-            minutes: Some(7),
-            points: None,
-            state,
-            has_users: true,
-            started_at: None,
-            seed: None,
-            grade: None,
-            best,
-            attempts: Vec::new(),
-        }
-    }
-
-    #[test]
-    fn labs_are_listed_in_order_with_their_results() {
-        let best = |earned_hundredths, solved| {
-            Some(Best {
+    fn entry(kind: Kind, name: &str, state: State, best: Option<(u32, bool)>) -> Entry {
+        let summary = Summary {
+            title: format!("Lab {name}"),
+            minutes: 4,
+            points: 10,
+            users: false,
+            competencies: vec!["storage/volumes".into()],
+            difficulty: None,
+        };
+        let mut entry = Entry::new(kind, name.as_ref(), PathBuf::new(), Some(&summary));
+        if let Some((earned_hundredths, solved)) = best {
+            let best = Best {
                 points: 10,
                 earned_hundredths,
                 solved,
                 at: String::new(),
-            })
+            };
+            let attempts = Vec::new();
+            entry.set_history(History { best, attempts });
+        }
+        Entry { state, ..entry }
+    }
+
+    #[test]
+    fn labs_are_listed_in_order_with_their_results() {
+        let mut catalog = Catalog {
+            entries: vec![
+                entry(Kind::Lab, "a", State::Interrupted, Some((440, false))),
+                entry(Kind::Lab, "b", State::None, Some((900, true))),
+                entry(Kind::Lab, "c", State::Running, Some((900, true))),
+                entry(Kind::Lab, "mine", State::Interrupted, Some((0, false))),
+                entry(Kind::Drill, "d", State::None, None),
+                entry(Kind::Exam, "x", State::Interrupted, Some((7200, true))),
+                entry(Kind::Exam, "y", State::None, None),
+            ],
+            ..Catalog::default()
         };
-        let rows = [
-            row(LAB, "a", "interrupted", best(440, false)),
-            // Its run is gone.
-            row(LAB, "b", "", best(900, true)),
-            row(LAB, "c", "running", best(900, true)),
-            row(LAB, "mine", "interrupted", best(0, false)),
-            row(EXAM, "x", "interrupted", best(7200, true)),
-            Row {
-                has_users: false,
-                ..row(EXAM, "y", "", None)
-            },
-        ];
+        catalog.entries[4].title = "A title ".repeat(20);
+        catalog.entries[6].has_users = false;
         let group = |about: &str, labs: &[&str]| Group {
             about: about.into(),
             labs: labs.iter().map(|lab| lab.parse().unwrap()).collect(),
         };
-        let order = Order {
+        catalog.add_order(Order {
+            tracks: Vec::new(),
             groups: vec![
                 group("the first", &["b"]),
                 group("none", &["gone"]),
-                group("more", &["c", "a"]),
+                group("more", &["c", "b", "a"]),
             ],
-        };
+        });
         let page = Page {
             paint: Paint { on: false },
-            columns: None,
+            columns: Some(60),
             rows: None,
         };
-        let shown = table(&rows, &order, page);
-        let squeezed: Vec<String> = shown
-            .lines()
-            .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))
-            .collect();
-        let expected = [
-            "LAB MINUTES STATE TITLE",
-            "",
-            "The first",
-            "b 7 solved Lab b",
-            "",
-            "More",
-            "c 7 solved, running Lab c",
-            "a 7 4.4 of 10 Lab a",
-            "",
-            "Others",
-            "mine 7 interrupted Lab mine",
-            "",
-            "EXAM MINUTES STATE TITLE",
-            "x 7 passed, 72 %, interrupted Lab x",
-            "y 7 needs uidmap Lab y",
-        ];
-        assert_eq!(squeezed, expected);
+        let expected = "\
+NAME  MIN  LEVEL   TITLE
+
+The first
+b       4  easy    solved  Lab b
+
+More
+c       4  easy    solved, running  Lab c
+a       4  easy    4.4 of 10  Lab a
+
+Others
+mine    4  easy    interrupted  Lab mine
+
+Drills: storage
+d       4  medium  A title A title A title A title A title …
+
+Exams
+x       4          passed, 72 %, interrupted  Lab x
+y       4          needs uidmap  Lab y
+";
+        assert_eq!(table(&catalog, page), expected);
     }
 }

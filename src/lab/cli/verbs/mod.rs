@@ -5,6 +5,7 @@ mod check;
 mod codes;
 mod completion;
 mod doctor;
+mod drill;
 mod exam;
 mod gradebook;
 mod host_access;
@@ -41,6 +42,7 @@ pub use overview::run as overview;
 pub fn run(verb: Verb) -> Result<u8, Error> {
     match verb {
         Verb::Start(args) => start::run(args),
+        Verb::Drill(args) => drill::run(&args),
         Verb::Exam(args) => exam::run(&args),
         Verb::Shell(args) => shell::run(&args),
         Verb::Task(args) => check::task(&args),

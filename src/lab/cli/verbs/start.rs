@@ -10,7 +10,7 @@ use std::{
 
 use engine::{
     RunningLab,
-    control::{LabControl, NextLab, serving},
+    control::{DrillSeries, LabControl, NextLab, serving},
     error::grade_status,
     host,
     limits::{self, Exceeded},
@@ -52,7 +52,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         let advice = missing.advice();
         eprintln!("Nodes use the tools on this machine, which is missing {advice}.");
     }
-    let mut running_lab = if wants_resume(&args, &session, interactive)? {
+    let running_lab = if wants_resume(&args, &session, interactive)? {
         require_same_lab(&session, &dir)?;
         RunningLab::resume(session.clone(), &print_event)?
     } else {
@@ -84,26 +84,45 @@ pub fn run(args: Start) -> Result<u8, Error> {
     if !interactive {
         return run_script(&running_lab, &args);
     }
-    let control = loop {
+    let series = DrillSeries {
+        domain: None,
+        served: vec![session.name.to_string()],
+    };
+    let (running_lab, control) = attend(running_lab, &series)?;
+    if control.stop.load(Ordering::SeqCst) {
+        return discard_stopped(&running_lab);
+    }
+    if let Some(next) = control.next.get() {
+        leave(running_lab, &control, next);
+        return run(args_for(next, args));
+    }
+    grade_on_exit(&running_lab, &control)
+}
+
+/// Shows the tasks and runs the student's shell, again after each reset, until the lab is left or
+/// stopped.
+pub(super) fn attend(
+    mut running_lab: RunningLab,
+    series: &DrillSeries,
+) -> Result<(RunningLab, LabControl), Error> {
+    loop {
         greet(&running_lab)?;
-        let control = LabControl::default();
+        let control = LabControl::in_series(series.clone());
         run_shell(&running_lab, &control)?;
         interrupt::yield_to_signal();
-        if control.stop.load(Ordering::SeqCst) {
-            // The cursor is still on the prompt's line.
-            eprintln!("\nThis lab was stopped from another terminal.");
-            return super::stop::discard(&running_lab).map(|()| error::status::DONE);
-        }
-        if let Some(next) = control.next.get() {
-            leave(running_lab, &control, next);
-            return run(args_for(next, args));
-        }
-        if !control.reset.load(Ordering::SeqCst) {
-            break control;
+        let is_left = control.stop.load(Ordering::SeqCst) || control.next.get().is_some();
+        if is_left || !control.reset.load(Ordering::SeqCst) {
+            return Ok((running_lab, control));
         }
         running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
-    };
-    grade_on_exit(&running_lab, &control)
+    }
+}
+
+/// Deletes a lab for which `kubedrill stop` is waiting.
+pub(super) fn discard_stopped(running_lab: &RunningLab) -> Result<u8, Error> {
+    // The cursor is still on the prompt's line.
+    eprintln!("\nThis lab was stopped from another terminal.");
+    super::stop::discard(running_lab).map(|()| error::status::DONE)
 }
 
 /// Saves and shows the grade of a lab that is left with `next`. Its nodes have stopped.
@@ -321,7 +340,7 @@ fn grade_on_exit(running_lab: &RunningLab, control: &LabControl) -> Result<u8, E
 }
 
 /// Saves a grade. A failure is only reported, so that the grade is still shown.
-fn save_grade(running_lab: &RunningLab, report: &Report) -> Progress {
+pub(super) fn save_grade(running_lab: &RunningLab, report: &Report) -> Progress {
     running_lab.remember(report).unwrap_or_else(|error| {
         error::show(&error);
         Progress::default()

@@ -14,7 +14,7 @@ use std::{
 };
 
 use grade::Report;
-pub use onward::NextLab;
+pub use onward::{DrillSeries, NextLab};
 use serde::{Deserialize, Serialize};
 pub use server::{LabControl, serving};
 

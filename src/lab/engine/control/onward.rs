@@ -3,11 +3,14 @@
 use std::path::PathBuf;
 
 use grade::{Report, verdict::points};
-use lab_format::model::Task;
+use lab_format::{layout, model::Task};
 
 use super::{LabControl, Response};
 use crate::{
     Error, OnEvent, RunningLab,
+    catalog::{Catalog, Domain},
+    host,
+    readiness::next_drill,
     view::next_lab,
     walkthrough::{Walkthrough, matching_solution},
 };
@@ -19,6 +22,15 @@ pub struct NextLab {
     pub dir: PathBuf,
     /// The grade of the lab that is left.
     pub report: Report,
+}
+
+/// Which drills `next` chooses from.
+#[derive(Debug, Clone, Default)]
+pub struct DrillSeries {
+    /// `None` for all domains.
+    pub domain: Option<Domain>,
+    /// The names of the drills so far.
+    pub served: Vec<String>,
 }
 
 /// Answers `solution`, and marks the attempt as helped unless the lab is already solved.
@@ -62,6 +74,9 @@ pub fn next(
         return Err(Error::Usage(message.into()));
     }
     let lab = &running_lab.lab;
+    if layout::is_drill(&lab.dir) {
+        return after_drill(can_ask, running_lab, control, on_event);
+    }
     let Some(next) = next_lab(lab) else {
         return Err(Error::Usage(format!(
             "no lab follows `{}`; `exit` leaves and grades it, and `kubedrill list` shows the others",
@@ -78,6 +93,30 @@ pub fn next(
     }
     let dir = lab.dir.with_file_name(next.as_str());
     // If two shells ask at once, the first wins.
+    let _ = control.next.set(NextLab { dir, report });
+    Ok(Response::Accepted)
+}
+
+/// Answers `next` in a drill, whose result has a say in which drill follows.
+fn after_drill(
+    can_ask: bool,
+    running_lab: &RunningLab,
+    control: &LabControl,
+    on_event: OnEvent<'_>,
+) -> Result<Response, Error> {
+    let report = running_lab.check(on_event)?;
+    running_lab.remember(&report)?;
+    if can_ask && !report.solved() {
+        let question = "This drill isn't solved yet; `check` says why. Skip it?";
+        return Ok(Response::Confirm(question.into()));
+    }
+    let (catalog, series) = (Catalog::load(&host::home()?)?, &control.drills);
+    let now = jiff::Timestamp::now();
+    let Some(next) = next_drill(&catalog, series.domain, &series.served, now) else {
+        let message = "there is no other drill; `exit` leaves this one";
+        return Err(Error::Usage(message.into()));
+    };
+    let dir = next.path.clone();
     let _ = control.next.set(NextLab { dir, report });
     Ok(Response::Accepted)
 }

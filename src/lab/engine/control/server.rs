@@ -14,9 +14,9 @@ use std::{
 };
 
 use grade::Report;
-use lab_format::{Lab, model::Task};
+use lab_format::{Lab, layout, model::Task};
 
-use super::{Message, NextLab, Reply, Request, Response, Selection, onward};
+use super::{DrillSeries, Message, NextLab, Reply, Request, Response, Selection, onward};
 use crate::{
     Error, OnEvent, RunningLab,
     exam::{CommandOutcome, ExamCommand, ExamHandle},
@@ -33,6 +33,8 @@ pub struct LabControl {
     pub stop: AtomicBool,
     /// Set by `next`, outside an exam.
     pub next: OnceLock<NextLab>,
+    /// What `next` chooses from in a drill.
+    pub(super) drills: DrillSeries,
     /// Whether the lab is running a script, which can't start over.
     pub(super) is_script: bool,
     /// `None` outside an exam.
@@ -46,6 +48,14 @@ impl LabControl {
     pub fn exam(clock: ExamHandle) -> Self {
         Self {
             clock: Some(clock),
+            ..Self::default()
+        }
+    }
+
+    /// The state for a lab that may be one of a series of drills.
+    pub fn in_series(drills: DrillSeries) -> Self {
+        Self {
+            drills,
             ..Self::default()
         }
     }
@@ -146,6 +156,12 @@ fn respond(
             command: ExamCommand::Next,
             can_ask,
         } => onward::next(can_ask, running_lab, control, on_event),
+        Request::Leave {
+            command: ExamCommand::Skip,
+            ..
+        } if layout::is_drill(&running_lab.lab.dir) => {
+            onward::next(false, running_lab, control, on_event)
+        }
         Request::Leave { command, .. } => refuse(&format!(
             "`{}` works only in an exam; use `exit` to leave and grade this lab",
             command.name()

@@ -234,6 +234,8 @@ impl ExamRun {
             seed: paper.seed,
             worked_seconds: paper.used_seconds,
             helped: Vec::new(),
+            hinted_hundredths: 0,
+            competencies: paper.competencies.clone(),
             result: Best {
                 points: 100,
                 earned_hundredths: paper.earned_hundredths,

@@ -9,10 +9,11 @@ use std::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Item;
+use super::{Item, labs_dir};
 use crate::{
     Name,
     diagnostic::{LoadError, did_you_mean, list},
+    layout::{DRILLS, is_lab},
     model::Lab,
     parse::Format,
     standard,
@@ -22,9 +23,10 @@ use crate::{
 /// A lab in the exam, or a pool from which labs are drawn. A pack can name each lab only once.
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct WrittenItem {
-    /// The id of a lab next to the directory `packs`, or else of a built-in lab.
+    /// The id of a lab in the directory `packs/NAME`, or else of a lab or a drill next to `packs`,
+    /// or else of a built-in one.
     lab: Option<Name>,
-    /// `true` accepts only a built-in lab, and `false` only one next to the directory `packs`.
+    /// `true` accepts only a built-in lab, and `false` only one of the others.
     builtin: Option<bool>,
     /// The ids of the tasks to include. Defaults to all.
     #[serde(default)]
@@ -161,26 +163,42 @@ impl Member {
     }
 }
 
-/// Where a pack whose own labs are in `labs_dir` finds the lab `name`. It may not exist.
-pub(crate) fn lab_dir(labs_dir: &Path, name: &Name, builtin: Option<bool>) -> PathBuf {
-    let own = labs_dir.join(name);
-    // A broken link must be an error, not a reason to take another lab.
-    let is_own = || is_lab(&own) || own.is_symlink() || own.join("lab.toml").is_symlink();
-    match builtin.unwrap_or_else(|| !is_own()) {
-        true => Path::new(standard::BUILTIN).join(name),
-        false => own,
-    }
+/// Where the pack in `file` looks for labs that aren't built in, in order of precedence.
+fn own_dirs(file: &Path) -> [PathBuf; 3] {
+    let labs = labs_dir(file);
+    [file.with_extension(""), labs.into(), labs.join(DRILLS)]
 }
 
-fn is_lab(dir: &Path) -> bool {
-    standard::is_file(&dir.join("lab.toml"))
+fn builtin_dirs() -> [PathBuf; 2] {
+    let labs = Path::new(standard::BUILTIN);
+    [labs.into(), labs.join(DRILLS)]
+}
+
+/// Where the pack in `file` finds the lab `name`. It may not exist.
+pub(crate) fn lab_dir(file: &Path, name: &Name, builtin: Option<bool>) -> PathBuf {
+    // A broken link must be an error, not a reason to take another lab.
+    let exists =
+        |dir: &PathBuf| is_lab(dir) || dir.is_symlink() || dir.join("lab.toml").is_symlink();
+    let own = own_dirs(file).map(|dir| dir.join(name));
+    let own = own.into_iter().find(exists);
+    if builtin.unwrap_or(own.is_none()) {
+        let [lab, drill] = builtin_dirs().map(|dir| dir.join(name));
+        return if is_lab(&lab) { lab } else { drill };
+    }
+    own.unwrap_or_else(|| labs_dir(file).join(name))
+}
+
+/// Whether a link takes `dir`, from [`lab_dir`], out of the labs of the pack in `file`.
+pub(crate) fn leads_out(file: &Path, dir: &Path) -> bool {
+    let mut parts = dir.ancestors().take(2);
+    parts.any(|part| standard::leads_out(labs_dir(file), part))
 }
 
 /// Loads the labs of one pack.
 pub(super) struct Labs<'a> {
     format: &'a Format,
-    /// The directory with the pack's own labs.
-    dir: &'a Path,
+    /// The pack's file.
+    file: &'a Path,
     named: BTreeSet<Name>,
     /// The labs that a typing mistake could mean: the pack's own, and the built-in ones.
     known: OnceCell<[Vec<String>; 2]>,
@@ -189,10 +207,10 @@ pub(super) struct Labs<'a> {
 }
 
 impl<'a> Labs<'a> {
-    pub fn new(format: &'a Format, dir: &'a Path) -> Self {
+    pub fn new(format: &'a Format, file: &'a Path) -> Self {
         Self {
             format,
-            dir,
+            file,
             named: BTreeSet::new(),
             known: OnceCell::new(),
             hashes: String::new(),
@@ -208,10 +226,10 @@ impl<'a> Labs<'a> {
             error("lab::duplicate-id", message, "expected each lab once");
             return None;
         }
-        let dir = lab_dir(self.dir, name, builtin);
-        if standard::leads_out(self.dir, &dir) {
+        let dir = lab_dir(self.file, name, builtin);
+        if leads_out(self.file, &dir) {
             let message = format!("the lab `{name}` is a link that leads out of its directory");
-            let label = format!("expected a directory in {}", self.dir.display());
+            let label = format!("expected a directory in {}", labs_dir(self.file).display());
             error("lab::unknown-lab", message, &label);
             return None;
         }
@@ -234,9 +252,9 @@ impl<'a> Labs<'a> {
 
     /// What to write instead of `name`, which is no lab.
     fn advice(&self, name: &Name, builtin: Option<bool>) -> String {
-        let dirs = [self.dir, Path::new(standard::BUILTIN)];
-        let known = self.known.get_or_init(|| dirs.map(lab_names));
-        let own = format!("a directory in {}", self.dir.display());
+        let names = || [lab_names(&own_dirs(self.file)), lab_names(&builtin_dirs())];
+        let known = self.known.get_or_init(names);
+        let own = format!("a directory in {}", labs_dir(self.file).display());
         let (known, expected) = match builtin {
             None => (&known[..], format!("a built-in lab or {own}")),
             Some(false) => (&known[..1], own),
@@ -248,9 +266,9 @@ impl<'a> Labs<'a> {
     }
 }
 
-fn lab_names(labs_dir: &Path) -> Vec<String> {
-    standard::entries(labs_dir)
-        .iter()
+fn lab_names(dirs: &[PathBuf]) -> Vec<String> {
+    dirs.iter()
+        .flat_map(|dir| standard::entries(dir))
         .filter(|dir| is_lab(dir))
         .filter_map(|dir| Some(dir.file_name()?.to_str()?.to_owned()))
         .collect()

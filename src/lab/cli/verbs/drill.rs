@@ -1,0 +1,139 @@
+//! `drill`: serves one drill after another, and keeps nothing of them but the results.
+
+use std::{
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
+    sync::atomic::Ordering,
+};
+
+use engine::{
+    RunningLab,
+    catalog::Domain,
+    control::DrillSeries,
+    host,
+    readiness::next_drill,
+    session::{Session, seed_or_random},
+    view::Progress,
+};
+use grade::Report;
+use lab_format::Name;
+
+use super::start::{attend, discard_stopped, save_grade};
+use crate::{
+    args::Drill,
+    error::{self, Error, status},
+    events::with_progress,
+    find, interrupt,
+    page::Page,
+    render::against_par,
+};
+
+/// How a drill went.
+struct Outcome {
+    name: Name,
+    /// Such as `solved in 2:05, 0:55 under par`.
+    text: String,
+    is_solved: bool,
+}
+
+pub fn run(args: &Drill) -> Result<u8, Error> {
+    let mut next = Some(first_drill(args.domain)?);
+    if !io::stdin().is_terminal() {
+        let message =
+            "`drill` needs a terminal; `kubedrill start DRILL` runs a script in one drill";
+        return Err(Error::Usage(message.into()));
+    }
+    let mut series = DrillSeries {
+        domain: args.domain,
+        served: Vec::new(),
+    };
+    let mut outcomes = Vec::new();
+    while let Some(dir) = next.take() {
+        let running_lab = boot(&find::absolute(&dir)?, outcomes.len() + 1, args)?;
+        series.served.push(running_lab.session.name.to_string());
+        let (running_lab, control) = attend(running_lab, &series)?;
+        if control.stop.load(Ordering::SeqCst) {
+            discard_stopped(&running_lab)?;
+            break;
+        }
+        next = control.next.get().map(|next| next.dir.clone());
+        let report = match control.next.get() {
+            Some(next) => Ok(next.report.clone()),
+            None => with_progress("checking", |on_event| running_lab.check(on_event)),
+        };
+        let report = report.inspect_err(error::show).ok();
+        let outcome = grade(&running_lab, report.as_ref(), next.is_some());
+        running_lab.sandbox.stop()?;
+        running_lab.session.remove()?;
+        if next.is_some() {
+            println!("\n{}: {}.\n", outcome.name, outcome.text);
+        }
+        outcomes.push(outcome);
+    }
+    print!("{}", summary(&outcomes, Page::for_stdout()));
+    Ok(status::DONE)
+}
+
+fn first_drill(domain: Option<Domain>) -> Result<PathBuf, Error> {
+    let catalog = find::catalog()?;
+    let drill = next_drill(&catalog, domain, &[], jiff::Timestamp::now());
+    drill.map(|drill| drill.path.clone()).ok_or_else(|| {
+        let message = "there is no drill to start; `kubedrill list --kind drill` shows them all";
+        Error::Usage(message.into())
+    })
+}
+
+/// Starts the drill in `dir`, which is this series' `number`, with new values.
+fn boot(dir: &Path, number: usize, args: &Drill) -> Result<RunningLab, Error> {
+    let session = Session::at(&host::home()?, &Name::from_dir(dir)?);
+    interrupt::install_handlers(&session, || None)?;
+    let lab = grade::load(dir, seed_or_random(None)?)?;
+    super::tools::offer(&lab.tools);
+    let heading = format!("Drill {number}: {}", lab.id);
+    println!("{}", Page::for_stdout().paint.bold(&heading));
+    with_progress("starting", |on_event| {
+        RunningLab::prepare(lab, session, args.binaries.overrides(), on_event)
+    })
+}
+
+/// Saves the grade, if there is one, and describes it.
+fn grade(running_lab: &RunningLab, report: Option<&Report>, is_skipped: bool) -> Outcome {
+    let progress = report.map_or_else(Progress::default, |one| save_grade(running_lab, one));
+    let took = progress.solved_after.values().max();
+    let record = running_lab.session.load();
+    let has_hint = record.is_ok_and(|record| record.hints.values().any(|taken| *taken > 0));
+    let text = match report {
+        Some(report) if report.solved() => {
+            let aid = match (report.helped.is_empty(), has_hint) {
+                (false, _) => " with help",
+                (true, true) => " with a hint",
+                (true, false) => "",
+            };
+            let time = took.map(|took| against_par(*took, running_lab.lab.minutes));
+            let time = time.map_or(String::new(), |time| format!(" in {time}"));
+            format!("solved{aid}{time}")
+        }
+        _ if report.is_none_or(Report::is_inconclusive) => "could not be checked".into(),
+        _ if is_skipped => "skipped".into(),
+        _ => "not solved".into(),
+    };
+    Outcome {
+        name: running_lab.session.name.clone(),
+        text,
+        is_solved: report.is_some_and(Report::solved),
+    }
+}
+
+fn summary(outcomes: &[Outcome], page: Page) -> String {
+    let Some(width) = outcomes.iter().map(|one| one.name.len()).max() else {
+        return String::new();
+    };
+    let solved = outcomes.iter().filter(|one| one.is_solved).count();
+    let heading = format!("Drills solved: {solved} of {}", outcomes.len());
+    let mut text = format!("\n{}\n", page.paint.bold(&heading));
+    for outcome in outcomes {
+        text += &format!("  {:<width$}  {}\n", outcome.name.as_str(), outcome.text);
+    }
+    let words = "`kubedrill` shows your levels, `kubedrill start DRILL` repeats a drill.";
+    text + "\n" + &page.paint.dim(&page.wrap_hanging("", "", words)) + "\n"
+}
