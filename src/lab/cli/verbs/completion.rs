@@ -4,16 +4,17 @@ use std::path::PathBuf;
 
 use clap::{Arg, Command, CommandFactory as _, builder::PossibleValuesParser};
 use clap_complete::Shell;
+use engine::catalog::SearchPath;
 use lab_format::Name;
 
 use crate::{
     args::Args,
     error::{Error, status},
-    find,
 };
 
 pub fn run(shell: Shell) -> Result<u8, Error> {
-    let (labs, exams) = (names(&find::all()), names(&find::all_packs()));
+    let search_path = SearchPath::from_env();
+    let (labs, exams) = (names(&search_path.labs()), names(&search_path.packs()));
     let mut command = with_names(Args::command(), &labs, &exams);
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "kubedrill", &mut script);
