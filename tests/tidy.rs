@@ -347,6 +347,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/image",
             "node/packages",
             "node/sandbox",
+            "node/tools",
         ],
     ),
     (

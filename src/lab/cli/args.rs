@@ -5,6 +5,7 @@ pub mod import;
 
 mod codes;
 mod course;
+mod exam;
 mod grade;
 mod job;
 mod report;
@@ -20,6 +21,7 @@ use engine::{session, submissions::Code};
 
 pub use self::codes::{Codes, CodesFormat};
 pub use self::course::{Drill, List, ListState};
+pub use self::exam::Exam;
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub use self::report::{Report, ReportFormat};
@@ -279,50 +281,14 @@ pub struct Start {
     /// Internal: leave out all tasks but these, as an exam pack does
     #[arg(long, hide = true)]
     pub only_task: Vec<String>,
+    /// Internal: the student has seen the solution, in an exam's report
+    #[arg(long, hide = true)]
+    pub helped: bool,
     /// Internal: after grading the script, grade mutations of its result
     #[arg(long, hide = true)]
     pub mutate: bool,
     #[command(flatten)]
     pub limits: Limits,
-    #[command(flatten)]
-    pub binaries: BinaryOverrides,
-}
-
-#[derive(Debug, Group)]
-pub struct Exam {
-    /// Name or file of the exam pack
-    pub pack: String,
-    /// Seed for the labs' variables [default: random]
-    #[arg(long)]
-    pub seed: Option<u64>,
-    /// Get the labs and the text that `grade` uses, with your practice code if you have one
-    #[arg(long, value_name = "CODE", conflicts_with = "seed")]
-    pub assignment: Option<Option<Code>>,
-    /// Set a variable of one lab; can be repeated
-    #[arg(long = "set", value_name = "LAB.NAME=VALUE", value_parser = name_and_value)]
-    pub given: Vec<(String, String)>,
-    /// Continue an unfinished exam; its clock has kept running
-    #[arg(long, conflicts_with = "again")]
-    pub resume: bool,
-    /// Delete an unfinished exam and start over
-    #[arg(long)]
-    pub again: bool,
-    /// Show the report of your last finished attempt, or the details of one lab
-    #[arg(
-        long,
-        value_name = "LAB",
-        num_args = 0..=1,
-        require_equals = true,
-        default_missing_value = "",
-        conflicts_with_all = ["resume", "again"]
-    )]
-    pub report: Option<String>,
-    /// The lab of `--report LAB`, typed without its `=`
-    #[arg(hide = true)]
-    pub reported: Option<String>,
-    /// Output format
-    #[arg(long, value_enum, default_value = "text")]
-    pub format: Format,
     #[command(flatten)]
     pub binaries: BinaryOverrides,
 }
@@ -521,6 +487,9 @@ pub struct Bench {
     /// Measure only installing and upgrading a cluster of two machines with kubeadm
     #[arg(long, conflicts_with_all = ["lab", "submissions", "control_plane"])]
     pub life_cycle: bool,
+    /// Measure only the memory and the idle CPU of this exam, with all its hosts running
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["lab", "runs", "submissions", "life_cycle", "control_plane"])]
+    pub exam: Option<String>,
     /// Measure only the API server and the scheduler, with simulated nodes
     #[arg(long, conflicts_with_all = ["lab", "submissions"])]
     pub control_plane: bool,

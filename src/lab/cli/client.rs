@@ -9,8 +9,8 @@ use std::{
 };
 
 use engine::{
-    control::{self, Request, Response},
-    exam::ExamCommand,
+    control::{self, LeaveCommand, Request, Response},
+    exam,
     provision::LAB_DIR,
     session::Session,
 };
@@ -86,10 +86,10 @@ fn request(name: &str, argument: Option<String>) -> Option<Request> {
             let task = argument;
             return Some(Request::Solution { task, can_ask });
         }
-        "next" => ExamCommand::Next,
-        "skip" => ExamCommand::Skip,
-        "goto" => ExamCommand::Goto(argument),
-        "finish" => ExamCommand::Finish,
+        "flag" => return Some(Request::Flag(argument)),
+        "next" => LeaveCommand::Next,
+        "skip" => LeaveCommand::Skip,
+        "finish" => LeaveCommand::Finish,
         _ => return None,
     };
     Some(Request::Leave { command, can_ask })
@@ -136,7 +136,7 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
 
 /// All lab commands.
 const LAB_COMMANDS: &[&str] = &[
-    "task", "hint", "solution", "check", "next", "skip", "goto", "finish",
+    "task", "hint", "solution", "check", "next", "skip", "flag", "finish",
 ];
 
 fn node_socket() -> PathBuf {
@@ -155,9 +155,10 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let json = word == "check" && take_json_flag(&mut rest);
+    let seconds = take_seconds_flag(&word, &mut rest);
     let most = usize::from(matches!(
         word.as_str(),
-        "hint" | "solution" | "goto" | "task" | "check"
+        "hint" | "solution" | "flag" | "task" | "check"
     ));
     if rest.len() > most || rest.iter().any(|arg| arg.starts_with('-')) {
         eprintln!(
@@ -167,13 +168,15 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
         );
         return ExitCode::from(status::USAGE);
     }
-    let Some(request) = request(&word, rest.pop()) else {
+    let finish_in = seconds.map(|seconds| Request::Exam(exam::Request::FinishIn { seconds }));
+    let Some(request) = finish_in.or_else(|| request(&word, rest.pop())) else {
         return ExitCode::from(status::USAGE);
     };
+    let leaves = matches!(request, Request::Leave { .. }) || seconds == Some(0);
     match send_request(&node_socket(), &request, json) {
         // Block until the node shuts down, so that the shell doesn't read input meant for the next
         // lab.
-        Ok(status::DONE) if matches!(request, Request::Leave { .. }) => loop {
+        Ok(status::DONE) if leaves => loop {
             std::thread::park();
         },
         Ok(status) => ExitCode::from(status),
@@ -182,6 +185,13 @@ pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
             ExitCode::from(status::COULD_NOT_CHECK)
         }
     }
+}
+
+/// Removes the arguments of `finish --in SECONDS`, and returns the number.
+fn take_seconds_flag(word: &str, args: &mut Vec<String>) -> Option<u64> {
+    let line = args.join("=");
+    let seconds = line.strip_prefix("--in=").filter(|_| word == "finish")?;
+    seconds.parse().ok().inspect(|_| args.clear())
 }
 
 /// Removes `--format json` from the arguments and returns whether it was there.
@@ -216,21 +226,21 @@ fn usage(word: &str) -> &'static str {
         }
         "next" => {
             "usage: next\n\n\
-             Grades this lab and leaves it, as `exit` does, and starts the following one.\n\
-             In an exam: finishes this lab for good. To come back to it later, use `skip`."
+             Grades this lab and leaves it, as `exit` does, and starts the following one."
         }
-        "skip" => {
-            "usage: skip\n\nIn a drill: goes on to another.\nIn an exam: postpones this lab until you have seen the others."
+        "skip" => "usage: skip\n\nIn a drill: goes on to another.",
+        "flag" => {
+            "usage: flag [TASK]\n\n\
+             In an exam: marks the task with this number, or that of this host, as one to\n\
+             come back to, or removes the mark. It has no effect on the grade."
         }
-        "goto" => {
-            "usage: goto LAB\n\n\
-             In an exam: postpones this lab and opens another unfinished one.\n\
-             `task` shows the labs' numbers."
+        "finish" => {
+            "usage: finish [--in SECONDS]\n\n\
+             Ends the exam and grades it. With --in, leaves you no more than that time."
         }
-        "finish" => "usage: finish\n\nEnds the exam and grades it.",
         _ => {
             "usage: task [TASK | all | review]\n\n\
-             Shows one line per task, and in an exam also the other labs and the clock.\n\
+             Shows one line per task, or on a host of an exam that host's task.\n\
              Given a task's id or number, shows that task in full. `all` shows everything;\n\
              `review` explains the lab once you have solved it or seen its solution."
         }

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use memory::MemoryWatch;
 
-mod memory;
+pub(crate) mod memory;
 
 /// Limits for a script. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

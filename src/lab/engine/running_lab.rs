@@ -283,6 +283,16 @@ impl RunningLab {
         Ok(progress(&record))
     }
 
+    /// Notes that the student has seen the solution for these values, as in an exam's report.
+    ///
+    /// # Errors
+    /// The session's record can't be read or written.
+    pub fn mark_helped(&self) -> Result<(), Error> {
+        let mut record = self.session.load()?;
+        record.helped.clone_from(&record.tasks);
+        Ok(self.session.save(&record)?)
+    }
+
     /// Total time spent in the lab, excluding breaks.
     fn worked(&self) -> Duration {
         self.worked_before.saturating_add(self.since.elapsed())
@@ -322,7 +332,11 @@ impl RunningLab {
     /// As for [`Self::prepare`].
     pub fn reset(mut self, on_event: OnEvent<'_>) -> Result<Self, Error> {
         let (session, record) = (self.session.clone(), self.session.load()?);
-        let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
+        let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
+        // The retry of an exam's task has only some of the lab's tasks.
+        if lab.sha256 == record.lab_sha256 {
+            lab.tasks.retain(|task| record.tasks.contains(&task.id));
+        }
         // The lab's author may have edited it meanwhile.
         let can_copy =
             self.template.is_some() && lab.sha256 == self.lab.sha256 && self.can_be_copied();

@@ -234,7 +234,12 @@ impl Session {
         Self::below(home, &home.join("exams"), name)
     }
 
-    /// The session of the lab `name` in this exam.
+    /// Whether this is the session of an exam itself.
+    pub fn is_exam(&self) -> bool {
+        self.dir == Self::for_exam(&self.home, &self.name).dir
+    }
+
+    /// The session of the host `name` in this exam.
     pub fn lab(&self, name: &Name) -> Self {
         Self::below(&self.home, &self.dir, name)
     }

@@ -21,7 +21,9 @@ pub use df::run as run_df;
 pub use hostnamectl::run as run_hostnamectl;
 pub use procps::{run_pgrep, run_ps};
 pub use relay::run as run_relay;
-pub use ssh::{run as run_ssh, run_copy as run_scp, run_keyscan, start as start_sshd};
+pub use ssh::{
+    USER_KEY, gateway, run as run_ssh, run_copy as run_scp, run_keyscan, start as start_sshd,
+};
 pub use su::run as run_su;
 pub use sudo::broker::{accept as accept_sudo, listen as listen_for_sudo};
 pub use sudo::{run as run_sudo, visudo::run as run_visudo};

@@ -22,6 +22,7 @@ use crate::support::{Home, LAB, Running, labs, program, run};
 const FOR_LEARNERS: &[&str] = &[
     "README.md",
     "book/src/first-lab.md",
+    "book/src/exams.md",
     "book/src/lab-format.md",
     "book/src/differences.md",
     "book/src/threat-model.md",
@@ -109,10 +110,9 @@ fn at_a_terminal(home: &Home, block: &Block, word: &str) {
     let words = line.split_whitespace();
     let words: Vec<&str> = words.skip_while(|word| *word == "kubedrill").collect();
     let mut terminal = Running::on_a_terminal(home, &words);
-    terminal.await_text("root@");
+    terminal.await_text(if word == "finish" { "@base" } else { "root@" });
     terminal.send(&format!("{word}\n"));
     if word == "finish" {
-        // The other labs are open yet.
         terminal.await_text("[y/N]");
         terminal.send("y\n");
     }

@@ -4,12 +4,13 @@ use std::fs;
 use std::path::PathBuf;
 
 use predicates::str::contains;
-use serde_json::Value;
+use serde_json::{Value, json};
+use testkit::{ensure, eventually};
 
-use crate::support::{Ended, Home, LAB, Running, labs, run};
+use crate::support::{Ended, Home, LAB, Running, labs, rerun_as_an_ordinary_user, run};
 
-/// The solution of a lab made by `new`.
-const SOLVE: &str = "kubectl create configmap owner -n team --from-literal=name=$owner\n";
+/// The solution of a lab made by `new`, if its `owner` is `ada`.
+const SOLVE: &str = "kubectl create configmap owner -n team --from-literal=name=ada\n";
 
 const PACK: &str = r#"[pack]
 id = "trial"
@@ -62,65 +63,150 @@ fn grade(ended: &Ended) -> Value {
     serde_json::from_str(&ended.stdout).unwrap_or_else(|error| panic!("{error}: {ended:?}"))
 }
 
+/// Like [`pack`], but each lab has two machines without a cluster, and is solved by `/root/done`.
+fn pack_without_clusters(home: &Home) {
+    for (name, competency) in [("one", "workloads/configuration"), ("two", "storage/none")] {
+        let dir = home.path().join("labs").join(name);
+        fs::create_dir_all(&dir).expect("a directory");
+        let text = format!(
+            "[lab]\nid = \"{name}\"\ntitle = \"Secret title\"\ncompetencies = [\"{competency}\"]\n\
+             [cluster]\ncontrol_planes = 0\nspare = 2\n[[task]]\nid = \"config\"\n\
+             text = \"Create the file.\"\n[[task.check]]\nfile = \"/root/done\"\n"
+        );
+        fs::write(dir.join("lab.toml"), text).expect("written");
+    }
+    fs::create_dir_all(home.path().join("labs/packs")).expect("a directory");
+    fs::write(home.path().join("labs/packs/trial.toml"), PACK).expect("written");
+}
+
+#[track_caller]
+fn expect_texts(output: &str, texts: &[&str]) {
+    for text in texts {
+        assert!(output.contains(text), "{text:?}: {output}");
+    }
+}
+
+/// Types `line` once the terminal shows a prompt that ends with `place`.
+#[track_caller]
+fn type_at(terminal: &mut Running, place: &str, line: &str) {
+    let before = eventually(&format!("a prompt on {place}"), || {
+        let output = terminal.output();
+        let last = output.lines().last().unwrap_or_default();
+        let is_prompt = ["$ ", "# "].map(|sign| last.ends_with(&format!("{place}:~{sign}")));
+        ensure(is_prompt.contains(&true), &output).map(|()| output.matches('\n').count())
+    });
+    terminal.send(&format!("{line}\n"));
+    eventually("the end of the line", || {
+        let output = terminal.output();
+        ensure(output.matches('\n').count() > before, output)
+    });
+}
+
 #[test]
-fn a_scripted_exam_is_graded_by_weight() {
+fn a_scripted_exam_is_graded_by_weight_and_teaches() {
     let home = Home::new();
     pack(&home);
-    // The first lab keeps the changes that were made before it was skipped.
     let script = format!(
-        "check\nhint config\ntouch /root/mark; skip\necho second $(ls /root)\n{SOLVE}next\n\
-         echo first $(ls /root)\nnext\n"
+        "hostname; type kubectl; task all; flag 1; task\n\
+         ssh host01 'kubectl get namespace team -o name; sudo -i whoami; sleep 1000 &>/dev/null &'\n\
+         ssh host02 <<'END'\ntask; check; hint\n{SOLVE}END\n\
+         ssh host01 pgrep -c -f '^sleep.1000'; ssh host01 exit 7; echo status $?\n\
+         ssh host03; ssh ada@host01 true\n"
     );
-    let ended = exam(&home, &["--seed", "1"], &script).expect(1);
-    for line in ["second\n", "first mark\n", "there is no `check` in an exam"] {
-        assert!(ended.stderr.contains(line), "{line:?}: {ended:?}");
-    }
+    let values = ["--set", "one.owner=grace", "--set", "two.owner=ada"];
+    let ended = exam(&home, &values, &script).expect(1);
+    let told = [
+        "\nbase\n",
+        "kubectl: not found",
+        "Task 1 (70 %)  ssh host01\n",
+        " 1  host01  70 %  flagged",
+        "namespace/team\nroot\n",
+        "Task 2 (30 %)  ssh host02\n",
+        "not available in an exam",
+        "created\n1\nstatus 7\n",
+        "Could not resolve hostname host03",
+        "ada@host01: Permission denied",
+        "exams/reports/trial.json",
+    ];
+    expect_texts(&ended.stderr, &told);
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 3000, "{ended:?}");
     assert_eq!(paper["passed"], false);
-    assert_eq!(
-        paper["competencies"][0]["competency"],
-        "workloads/configuration"
-    );
-    assert_eq!(
-        paper["items"][0]["report"]["tasks"][0]["earned_hundredths"],
-        0
-    );
+    let domains = json!([
+        { "domain": "workloads", "weight": 70, "earned_hundredths": 0 },
+        { "domain": "storage", "weight": 30, "earned_hundredths": 3000 },
+    ]);
+    assert_eq!(paper["domains"], domains);
+    assert_eq!(paper["tasks"][0]["flagged"], true);
+    assert_eq!(paper["tasks"][1]["missing"], json!([]));
     home.await_no_processes();
     assert!(!home.path().join("exams/sessions/trial").exists());
-    // The grade outlives the exam.
-    assert!(
-        ended.stderr.contains("exams/reports/trial.json"),
-        "{ended:?}"
-    );
-    let again = exam(&home, &["--report"], "").expect(0);
-    assert_eq!(again.stdout, ended.stdout);
 
-    // Seventy per cent is a pass, and the exam ends with its input.
-    let ended = exam(&home, &["--set", "one.owner=ada"], SOLVE).expect(0);
-    let paper = grade(&ended);
-    assert_eq!(paper["earned_hundredths"], 7000, "{ended:?}");
-    assert_eq!(paper["passed"], true);
-    assert_eq!(paper["items"][1]["report"], Value::Null);
-    home.await_no_processes();
+    // The report outlives the exam.
+    assert_eq!(
+        exam(&home, &["--report"], "").expect(0).stdout,
+        ended.stdout
+    );
+    let details = run(&mut home.kubedrill(["exam", "trial", "--report=1"]), "").expect(0);
+    let taught = [
+        "Task 1: Keep a value in a ConfigMap",
+        "Create a ConfigMap `owner`",
+        "What was missing",
+        "\nexit 7\n",
+        "--from-literal=name=grace",
+        "`kubedrill exam trial --retry 1`",
+    ];
+    expect_texts(&details.stdout, &taught);
+    let script = "kubectl create configmap owner -n team --from-literal=name=grace";
+    let retried = grade(&exam(&home, &["--retry", "1"], script).expect(0));
+    assert_eq!(retried["seed"], paper["seed"]);
+    assert_eq!(retried["given"], json!({ "owner": "grace" }));
+    assert_eq!(retried["helped"], json!(["config"]));
+    let unknown = exam(&home, &["--retry", "3"], "").expect(2);
+    expect_texts(&unknown.stderr, &["choose from 1 to 2"]);
+}
+
+#[test]
+fn nothing_tells_the_candidate_which_labs_the_exam_has() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    let look =
+        "cat /proc/self/mountinfo /etc/profile.d/kubedrill.sh; env; task all; kubedrill help";
+    let script = format!(
+        "{look}\nssh host02 sudo -i bash -s <<<'{look}; solution; task review; task config'\n"
+    );
+    let ended = exam(&home, &[], &script).expect(1);
+    expect_texts(
+        &ended.stderr,
+        &["sessions/host02/", "there is no task `config`"],
+    );
+    for secret in [
+        "/two",
+        "Secret title",
+        "'config'",
+        "storage/none",
+        "/root/done",
+    ] {
+        assert!(!ended.stderr.contains(secret), "{secret}: {ended:?}");
+    }
+    // Reading the tasks has booted nothing.
+    assert_eq!(grade(&ended)["items"][0]["report"], Value::Null);
 }
 
 #[test]
 fn an_interrupted_exam_resumes_with_its_clock_running() {
     let home = Home::new();
-    pack(&home);
+    pack_without_clusters(&home);
     let kept = home.path().join("exams/sessions/trial/exam.json");
     let mut first = Running::start(&mut home.kubedrill(["exam", "trial"]));
-    first.send(&format!("{SOLVE}next\ntouch /root/mark; echo here\n"));
-    first.await_text("here\n");
+    first.send(
+        "flag 2; echo note >notes; ssh host01 'sudo touch /root/done; echo done; sleep inf'\n",
+    );
+    first.await_text("done\n");
     let busy = exam(&home, &[], "").expect(2);
     assert!(busy.stderr.contains("is already running"), "{busy:?}");
     first.signal("TERM");
-    let ended = first.wait();
-    assert!(
-        ended.stderr.contains("`kubedrill exam trial` resumes"),
-        "{ended:?}"
-    );
+    expect_texts(&first.wait().stderr, &["`kubedrill exam trial` resumes"]);
     home.await_no_processes();
 
     let listed = run(&mut home.kubedrill(["list"]), "").expect(0);
@@ -131,28 +217,29 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     );
     // Without a terminal to confirm on, nothing is discarded.
     let refused = exam(&home, &[], "").expect(2);
-    assert!(
-        refused.stderr.contains("--resume to continue"),
-        "{refused:?}"
-    );
-    assert!(kept.exists());
+    expect_texts(&refused.stderr, &["--resume to continue"]);
 
-    // As if half an hour had passed but for a moment in which to go on.
+    let mut second = Running::start(&mut home.kubedrill(["exam", "trial", "--resume"]));
+    second.send("cat notes; task; ssh host01 sudo ls /root; echo seen\n");
+    second.await_text("seen\n");
+    expect_texts(
+        &second.output(),
+        &["note\n", "30 %  flagged", "done\nseen\n"],
+    );
+    second.kill();
+    home.await_no_processes();
+
+    // The time runs out during the break.
     let text = fs::read_to_string(&kept).expect("the exam");
-    let mut sitting: Value = serde_json::from_str(&text).expect("JSON");
-    let mut late = |started_at: &str| {
-        sitting["started_at"] = started_at.into();
-        fs::write(&kept, sitting.to_string()).expect("written");
-    };
-    late("2020-01-01T00:00:00Z");
+    let mut state: Value = serde_json::from_str(&text).expect("JSON");
+    state["started_at"] = "2020-01-01T00:00:00Z".into();
+    fs::write(&kept, state.to_string()).expect("written");
     let ended = exam(&home, &["--resume"], "echo not read\n").expect(0);
     assert!(ended.stderr.contains("Time is up."), "{ended:?}");
     assert!(!ended.stderr.contains("not read\n"), "{ended:?}");
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 7000);
     assert_eq!(paper["used_seconds"], 1800);
-    // Labs that the interruption left ungraded are graded now.
-    assert!(paper["items"][1]["report"].is_object(), "{ended:?}");
     assert!(!kept.exists());
     let none = exam(&home, &["--resume"], "").expect(2);
     assert!(none.stderr.contains("has not been started"), "{none:?}");
@@ -162,105 +249,139 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
 }
 
 #[test]
-fn open_labs_can_be_listed_and_entered() {
+fn the_clock_reaches_every_terminal_and_the_end_restores_them() {
+    const ALTERNATE_SCREEN: &str = "\x1b[?1049h";
     let home = Home::new();
-    pack(&home);
-    // From the first to the second, back by name, and not to where one is.
-    let script = format!(
-        "touch /root/mark; goto 2\ntask\n{SOLVE}goto one\necho first $(ls /root)\ngoto 1\n\
-         next\ngoto 1\nskip\nkubectl -n team get configmap owner\nnext\n"
-    );
-    let ended = exam(&home, &["--seed", "1"], &script).expect(1);
-    let overview = [" 70 %  skipped", " 30 %  here"];
-    let told = [
-        "first mark\n",
-        "you are already in that lab",
-        "you finished lab 1",
-        "no other lab",
-    ];
-    for line in overview.iter().chain(&told) {
-        assert!(ended.stderr.contains(line), "{line:?}: {ended:?}");
+    pack_without_clusters(&home);
+    let mut main = Running::on_a_small_terminal(&home, &["exam", "trial"]);
+    type_at(&mut main, "@base", "ssh host01");
+    type_at(&mut main, "@etcd1", "ssh etcd2");
+    type_at(&mut main, "@etcd2", "stty size; exit");
+    type_at(&mut main, "@etcd1", "sudo -i");
+    type_at(&mut main, "root@etcd1", "touch done");
+    // As an editor does.
+    let editor = r"printf '\e[?1049h\e[?25l'; stty raw; echo editing $((6 * 7)); sleep inf";
+    type_at(&mut main, "root@etcd1", editor);
+    main.await_text("editing 42");
+    expect_texts(&main.output(), &["24 80"]);
+
+    let mut other = Running::on_a_terminal(&home, &["shell"]);
+    for minutes in [15, 5] {
+        type_at(
+            &mut other,
+            "@base",
+            &format!("finish --in {}", minutes * 60),
+        );
+        for terminal in [&mut main, &mut other] {
+            terminal.await_text(&format!("*** {minutes} minutes left in the exam ***"));
+        }
+        other.send("\n");
+        other.await_text(&format!("[{minutes} min] "));
     }
-    assert!(!ended.stderr.contains("NotFound"), "{ended:?}");
-    assert_eq!(grade(&ended)["earned_hundredths"], 3000, "{ended:?}");
+    type_at(&mut other, "@base", "finish --in 0");
+    expect_texts(&other.wait().expect(0).stdout, &["The exam has ended"]);
+    let ended = main.wait().expect(0);
+    let (_, last) = ended
+        .stdout
+        .rsplit_once(ALTERNATE_SCREEN)
+        .expect("a screen");
+    assert!(last.starts_with("\x1b[?1049l"), "{last:?}");
+    // A terminal that was still raw would lack the carriage return.
+    expect_texts(
+        last,
+        &["\x1b[?25h", "Time is up.\r\n", "Passed: 70 of 100 %"],
+    );
+    home.await_no_processes();
+
+    let paper = grade(&exam(&home, &["--report"], "").expect(0));
+    assert_eq!(paper["ending"], "time-up");
+    let commands = paper["tasks"][0]["commands"].as_array().expect("a list");
+    let typed = commands.iter().map(|one| json!([one["node"], one["text"]]));
+    let expected = json!([
+        ["etcd1", "ssh etcd2"],
+        ["etcd2", "stty size; exit"],
+        ["etcd1", "sudo -i"],
+        ["etcd1", "touch done"],
+        ["etcd1", editor],
+    ]);
+    assert_eq!(typed.collect::<Value>(), expected);
 }
 
 #[test]
-fn exam_commands_navigate_in_a_terminal() {
+fn leaving_and_finishing_need_confirmation() {
     let home = Home::new();
-    let mut file = pack(&home);
-    let path = file.display().to_string();
-    let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
-    sitting.await_text("Lab 1 of 2, 70 % of the exam. 30 minutes left.");
-    sitting.await_text("root@");
-    sitting.send("finish\n");
-    sitting.await_text("1 lab was not started, 30 minutes are left. End the exam? [y/N]");
-    sitting.send("kubectl get pods\n");
-    sitting.await_text("Please answer n (no) or y (yes).");
+    pack_without_clusters(&home);
+    let mut sitting = Running::on_a_terminal(&home, &["exam", "trial"]);
+    type_at(&mut sitting, "@base", "flag 2; finish");
+    sitting.await_text("1 task is flagged. 2 tasks are not started. End the exam? [y/N]");
     sitting.send("\n");
     sitting.await_text("Nothing was changed.");
-    sitting.send("next\n");
-    sitting.await_text("for good");
-    sitting.send("y\n");
-    sitting.await_text("Lab 2 of 2");
-    sitting.await_text("  70 %  done");
-    let more = run(&mut home.kubedrill(["shell"]), "hostname; ls /root").expect(0);
-    assert!(more.stdout.starts_with("controlplane\n"), "{more:?}");
-    // The student can come back after leaving the shell.
-    sitting.send("exit\n");
-    sitting.await_text("resumes this lab");
-    assert_eq!(sitting.wait().status, 1);
-    home.await_no_processes();
-    let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
-    sitting.await_text("[R/s]");
-    sitting.send("\n");
-    sitting.await_text("Lab 2 of 2");
-    // This is the only open lab, so there is no prompt.
-    sitting.send("finish\n");
-    sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
-    let ended = sitting.wait();
-    assert_eq!(ended.status, 1);
-    assert!(
-        ended.stdout.contains("--report` shows it again"),
-        "{ended:?}"
-    );
-    home.await_no_processes();
-
-    // These commands exist only in exams.
-    assert!(file.pop() && file.pop());
-    let mut start = home.kubedrill(["start", "--discard"]);
-    let ended = run(start.arg(file.join("one")), "skip\nnext\n").expect(1);
-    assert!(ended.stderr.contains("works only in an exam"), "{ended:?}");
-    assert!(ended.stderr.contains("is running a script"), "{ended:?}");
-}
-
-#[test]
-fn the_exam_continues_when_a_lab_fails_to_start() {
-    let home = Home::new();
-    let file = pack(&home);
-    let broken = home.path().join("labs/one/lab.toml");
-    let mut text = fs::read_to_string(&broken).expect("a lab");
-    text += "\n[[setup]]\nrun = \"exit 3\"\n";
-    fs::write(&broken, text).expect("written");
-    let path = file.display().to_string();
-    let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
-    sitting.await_text("go to [a]nother lab, or [f]inish the exam? [A/f]");
-    sitting.send("a\n");
-    sitting.await_text("Lab 2 of 2");
-    sitting.await_text("root@");
     // Other terminals see the exam too.
+    let task = run(&mut home.kubedrill(["task", "2"]), "").expect(0);
+    expect_texts(&task.stdout, &["(30 %, flagged)  ssh host02"]);
     home.command(["check"])
         .assert()
         .code(2)
         .stderr(contains("graded at the end"));
-    sitting.send("next\n");
-    sitting.await_text("for good");
+    type_at(&mut sitting, "@base", "exit");
+    sitting.await_text("Take a break?");
     sitting.send("y\n");
-    sitting.await_text("[t]ry again, or [f]inish the exam? [T/f]");
-    sitting.send("f\n");
-    sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
-    assert_eq!(sitting.wait().status, 1);
+    expect_texts(
+        &sitting.wait().expect(1).stdout,
+        &["`kubedrill exam trial` resumes"],
+    );
     home.await_no_processes();
+
+    let mut sitting = Running::on_a_terminal(&home, &["exam", "trial"]);
+    sitting.await_text("[R/s]");
+    sitting.send("\n");
+    type_at(&mut sitting, "@base", "exit");
+    sitting.await_text("Take a break?");
+    sitting.send("\n");
+    type_at(&mut sitting, "@base", "finish");
+    sitting.await_text("End the exam? [y/N]");
+    sitting.send("y\n");
+    let texts = [
+        "Not passed: 0 of 100 %, pass mark 66 %",
+        "--report` shows it again",
+    ];
+    expect_texts(&sitting.wait().expect(1).stdout, &texts);
+    home.await_no_processes();
+
+    // These commands exist only in exams.
+    let mut start = home.kubedrill(["start", "--discard", "one"]);
+    let ended = run(&mut start, "flag 1\nnext\n").expect(1);
+    expect_texts(
+        &ended.stderr,
+        &["works only in an exam", "is running a script"],
+    );
+}
+
+#[test]
+fn the_exam_continues_when_a_host_fails_to_start() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    let broken = home.path().join("labs/one/lab.toml");
+    let mut text = fs::read_to_string(&broken).expect("a lab");
+    text += "\n[[setup]]\nrun = \"echo the fault; exit 3\"\n";
+    fs::write(&broken, text).expect("written");
+    let script = "ssh host01 true; echo status $?; ssh host02 sudo touch /root/done";
+    let ended = exam(&home, &[], script).expect(3);
+    expect_texts(
+        &ended.stderr,
+        &["host01 could not be started", "status 255"],
+    );
+    assert!(!ended.stderr.contains("the fault"), "{ended:?}");
+    let paper = grade(&ended);
+    assert_eq!(paper["earned_hundredths"], 3000);
+    expect_texts(&paper["tasks"][0]["failure"].to_string(), &["the fault"]);
+    home.await_no_processes();
+}
+
+#[test]
+#[ignore = "repeats this module; `.ci/full user` runs it"]
+fn tests_pass_as_an_ordinary_user() {
+    rerun_as_an_ordinary_user(module_path!(), &[]);
 }
 
 #[test]

@@ -391,7 +391,8 @@ fn hostile_saved_state_is_harmless() {
     user.write("labs/packs/trial.toml", &pack("trial", "mine"));
     user.run(&["start", "mine"], "hint one; touch /root/done")
         .expect(0);
-    user.run(&["exam", "trial"], "touch /root/done").expect(0);
+    user.run(&["exam", "trial"], "ssh host01 sudo touch /root/done")
+        .expect(0);
     let result = |kind: &str| {
         let mut files =
             fs::read_dir(user.path(STATE).join("progress").join(kind)).expect("results");

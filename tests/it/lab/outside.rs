@@ -87,19 +87,22 @@ fn tools_are_downloaded_only_on_request_and_with_the_right_checksum() {
         let refused = kubedrill(args, "").expect(4);
         assert!(refused.stderr.contains("requires helm"), "{refused:?}");
     }
-    let exam = kubedrill(&["exam", "labs/packs/trial.toml"], "next\nnext\n").expect(1);
+    let exam = kubedrill(&["exam", "labs/packs/trial.toml"], "").expect(1);
     assert!(
-        exam.stderr.contains("takes the place of `needy`"),
+        exam.stdout.contains("took the place of `needy`"),
         "{exam:?}"
     );
 
     let no_spare = pack.replace("pool = [\"one\", \"two\"]", "lab = \"one\"");
     fs::write(home.path().join("labs/packs/trial.toml"), no_spare).unwrap();
-    let exam = kubedrill(&["exam", "labs/packs/trial.toml"], "next\n").expect(1);
-    for text in [&exam.stderr, &exam.stdout] {
-        assert!(text.contains("`needy` is left out"), "{exam:?}");
+    let exam = kubedrill(&["exam", "labs/packs/trial.toml"], "").expect(1);
+    assert!(
+        exam.stderr.contains("missing for 1 of the tasks"),
+        "{exam:?}"
+    );
+    for text in ["`needy` was left out", "0 of 100 %, not started"] {
+        assert!(exam.stdout.contains(text), "{exam:?}");
     }
-    assert!(exam.stdout.contains("one  0/100 %"), "{exam:?}");
     let assigned = kubedrill(&["exam", "labs/packs/trial.toml", "--assignment"], "").expect(4);
     assert!(assigned.stderr.contains("an assignment is"), "{assigned:?}");
 

@@ -95,22 +95,14 @@ fn an_exam_outlives_its_program_and_a_reboot() {
     let home = Home::new();
     pack(&home);
     let mut terminal = copy_on_a_terminal(&home, "exam labs/packs/trial.toml");
-    terminal.await_text("root@controlplane");
+    terminal.await_text("@base");
     replace(&home.path().join("copy"));
-    terminal.send("reboot\n");
-    terminal.await_text("controlplane is up again.");
-    terminal.send("skip\n");
-    await_count(&terminal, "None.", 2);
-    terminal.send("exit\n");
-    let ended = terminal.wait();
-    assert!(
-        ended.stdout.contains("the clock keeps running"),
-        "{ended:?}"
-    );
-
-    let mut exam = home.kubedrill(["exam", "labs/packs/trial.toml", "--again"]);
-    let ended = run(&mut exam, "reboot\nnext\npoweroff\n").expect(0);
-    assert_eq!(ended.stderr.matches("is up again").count(), 2, "{ended:?}");
+    terminal
+        .send("ssh -n host01 sudo reboot; ssh -n host02 sudo poweroff; ssh -n host02 hostname\n");
+    await_count(&terminal, "controlplane is shutting down.", 2);
+    terminal.await_text("\ncontrolplane\r\n");
+    terminal.send("finish </dev/null\n");
+    terminal.wait().expect(0);
 }
 
 #[test]

@@ -308,8 +308,10 @@ fn a_resumed_run_belongs_to_the_lab_and_the_pack_that_set_it_up() {
         fs::write(dir.join("trial.toml"), pack).expect("written");
     }
     let mut terminal = Running::on_a_terminal(&home, &["exam", "labs/packs/trial.toml"]);
-    terminal.await_text("root@");
-    terminal.send("exit\n");
+    terminal.await_text("@base");
+    terminal.send("ssh -n host01 sudo touch /root/done; exit\n");
+    terminal.await_text("[y/N]");
+    terminal.send("y\n");
     terminal.wait();
     let resume = |pack| run(&mut home.kubedrill(["exam", "--resume", pack]), "");
     resume("other/packs/trial.toml").expect(2);

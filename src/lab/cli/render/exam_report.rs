@@ -1,185 +1,245 @@
-//! The grade of an exam.
+//! The report of an exam.
 
 use std::fmt::Write;
 
-use grade::{ExamReport, exam_report::ItemReport, verdict::points};
-use lab_format::pack::Replacements;
-use unicode_width::UnicodeWidthStr as _;
+use engine::exam::{Ending, Report, TaskReport};
+use grade::{exam_report::ItemReport, verdict::points};
+use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use super::{grades::verdict, tasks::MAX_LISTED_LABS};
-use crate::{
-    fit::{Part, excerpt, fit},
-    page::Page,
-};
+use super::{exam::text_and_docs, solution::solution};
+use crate::{fit::excerpt, page::Page, paint::Paint};
 
-/// Renders an exam's grade: one line per lab on a terminal, otherwise with all findings.
-pub fn render(exam_report: &ExamReport, page: Page) -> String {
-    let labs = match page.rows {
-        Some(_) => table(exam_report, page),
-        None => exam_report
-            .items
-            .iter()
-            .map(|one| item(one, page))
-            .collect(),
-    };
-    let mut competencies = String::from("By competency, weakest first:\n");
-    for one in &exam_report.competencies {
-        let _ = writeln!(competencies, "  {:>3} %  {}", one.percent(), one.competency);
-    }
-    let mut end = result(exam_report, page);
-    for words in replacements(&exam_report.replacements) {
-        let _ = write!(end, "\n{}", page.wrap_hanging("", "", &words));
-    }
+/// From this width on, the candidate's commands stand beside the solution instead of above it.
+const TWO_COLUMNS: usize = 120;
+
+/// The whole report. A terminal gets one line per task, anything else their details too. The
+/// verdict comes last, so that it stays on screen.
+pub fn whole(report: &Report, page: Page) -> String {
+    let mut parts = Vec::new();
     if page.rows.is_none() {
-        let (pack, seed, provenance) =
-            (&exam_report.pack, exam_report.seed, &exam_report.provenance);
-        let _ = write!(end, "\nExam {pack}, seed {seed} ({provenance}).");
+        parts.extend(report.items().map(|item| details(report, item, page)));
     }
-    // Prefer a lab that was started, because it has findings to show.
-    let weak = || exam_report.items.iter().filter(|item| is_weak(item));
-    let begun = weak().find(|item| item.report.is_some());
-    if let Some(first) = begun.or_else(|| weak().next()) {
-        let words = match page.rows {
-            None => {
-                let weak: Vec<&str> = weak().map(|item| item.lab.as_str()).collect();
-                format!(
-                    "Practise these labs with hints and a review (`kubedrill start LAB`): {}.",
-                    weak.join(", ")
-                )
-            }
-            Some(_) => format!(
-                "Details: `kubedrill exam {} --report={}`. To practise that lab with hints and \
-                 a review: `kubedrill start {1}`.",
-                exam_report.pack, first.lab
-            ),
-        };
-        let _ = write!(end, "\n{}", page.wrap_hanging("", "", &words));
-    }
-    let parts = vec![
-        Part::fixed(labs),
-        Part::flexible(competencies, "  …"),
-        Part::fixed(end),
-    ];
-    // Let a long list of labs scroll away instead of displacing the competencies.
-    match exam_report.items.len() > MAX_LISTED_LABS {
-        true => fit(parts, page.unlimited()),
-        false => fit(parts, page),
+    parts.extend([table(report, page), domains(report), result(report, page)]);
+    parts.join("\n")
+}
+
+fn score(earned_hundredths: u32, weight: u32) -> String {
+    format!("{} of {weight} %", points(earned_hundredths))
+}
+
+fn is_solved(item: &ItemReport) -> bool {
+    item.earned_hundredths >= item.weight.saturating_mul(100)
+}
+
+/// The time spent, or why there is none.
+fn time(task: &TaskReport, item: &ItemReport) -> String {
+    match (&task.failure, &item.report) {
+        (Some(_), _) => "not graded".into(),
+        (None, None) => "not started".into(),
+        (None, Some(_)) => {
+            let (minutes, seconds) = (task.spent_seconds / 60, task.spent_seconds % 60);
+            format!("{minutes} min {seconds:02} s")
+        }
     }
 }
 
-/// A note for each drawn lab that the exam doesn't have.
-pub fn replacements(replacements: &Replacements) -> impl Iterator<Item = String> {
-    replacements.iter().map(|(lab, other)| match other {
-        Some(other) => format!(
-            "`{other}` takes the place of `{lab}`, which needs a program that is missing: see \
-             `kubedrill tools`."
-        ),
-        None => format!(
-            "`{lab}` is left out, and the other labs are scaled to 100 %. It needs a program that \
-             is missing: see `kubedrill tools`."
-        ),
-    })
-}
-
-fn is_weak(item: &ItemReport) -> bool {
-    item.earned_hundredths < item.weight.saturating_mul(100)
-}
-
-/// One line per lab, with the tasks that were lost.
-fn table(exam_report: &ExamReport, page: Page) -> String {
-    let width = exam_report.items.iter().map(|item| item.lab.len());
-    let width = width.max().unwrap_or(0);
-    let mut text = String::new();
-    for item in &exam_report.items {
-        let lost = item.report.as_ref().map(grade::Report::unsolved);
-        let state = match lost.as_deref() {
-            None => "not started".to_owned(),
-            Some([]) => page.paint.green("solved"),
-            Some(lost) => format!("lost: {}", lost.join(", ")),
-        };
-        let score = format!("{} of {} %", points(item.earned_hundredths), item.weight);
-        let line = format!("{:<width$}  {score:>13}  ", item.lab);
+/// One line per task.
+fn table(report: &Report, page: Page) -> String {
+    let mut text = format!("TASK  {:>12}  {:>11}  TITLE\n", "SCORE", "TIME");
+    for (task, item) in report.items() {
+        let score = score(item.earned_hundredths, item.weight);
+        let line = format!(
+            "{:>4}  {score:>12}  {:>11}  ",
+            task.number,
+            time(task, item)
+        );
         let left = page.columns.unwrap_or(usize::MAX);
-        let left = left.saturating_sub(line.width());
-        let state = match state.starts_with("lost") {
-            true => excerpt(&state, left),
-            false => state,
+        let line = format!(
+            "{line}{}",
+            excerpt(&item.title, left.saturating_sub(line.width()))
+        );
+        let _ = match is_solved(item) {
+            true => writeln!(text, "{}", page.paint.green(&line)),
+            false => writeln!(text, "{line}"),
         };
-        let _ = writeln!(text, "{line}{state}");
     }
     text
 }
 
-/// The findings for one lab of the exam.
-pub fn item(item: &ItemReport, page: Page) -> String {
-    let paint = page.paint;
-    let score = format!("{}/{} %", points(item.earned_hundredths), item.weight);
-    let mut text = format!("{}  {}", paint.bold(&item.lab), paint.dim(&score));
-    text += match &item.report {
-        None => "  not started\n",
-        Some(_) => "\n",
+fn domains(report: &Report) -> String {
+    let mut text = String::new();
+    for domain in &report.domains {
+        let score = score(domain.earned_hundredths, domain.weight);
+        let _ = writeln!(text, "{score:>18}  {}", domain.domain);
+    }
+    text
+}
+
+/// The verdict, and what to do next.
+fn result(report: &Report, page: Page) -> String {
+    let (grade, paint) = (&report.grade, page.paint);
+    let wrap = |words: &str| page.wrap_hanging("", "", words);
+    let (used, all) = (grade.used_seconds / 60, grade.minutes);
+    let time = match report.ending {
+        Ending::TimeUp => format!("time was up after {used} of {all} minutes"),
+        Ending::Finished | Ending::Left => format!("{used} of {all} minutes used"),
     };
-    for task in item.report.iter().flat_map(|report| &report.tasks) {
-        let _ = writeln!(text, "  {}  {}", verdict(task, paint), task.id);
-        for finding in task.findings() {
-            let _ = writeln!(text, "{}", page.wrap_hanging("    ", "    ", &finding));
-        }
+    let score = score(grade.earned_hundredths, 100);
+    let score = format!("{score}, pass mark {} %; {time}", grade.pass_percent);
+    let mut lines = vec![match (grade.passed, report.is_inconclusive()) {
+        (true, _) => paint.green(&wrap(&format!("Passed: {score}"))),
+        (false, true) => paint.yellow(&wrap(&format!(
+            "Not passed: {score}. Some tasks could not be checked, so you may have done better."
+        ))),
+        (false, false) => paint.bold(&wrap(&format!("Not passed: {score}"))),
+    }];
+    lines.extend(grade.replacements.iter().map(|(lab, other)| {
+        wrap(&match other {
+            Some(other) => format!(
+                "`{other}` took the place of `{lab}`, which needs a program that is missing: see \
+                 `kubedrill tools`."
+            ),
+            None => format!(
+                "`{lab}` was left out, and the other tasks are scaled to 100 %. It needs a program \
+                 that is missing: see `kubedrill tools`."
+            ),
+        })
+    }));
+    // Prefer a task that was started, because it has more to show.
+    let weak = || report.items().filter(|(_, item)| !is_solved(item));
+    let begun = weak().find(|(_, item)| item.report.is_some());
+    let (pack, seed, provenance) = (&grade.pack, grade.seed, &grade.provenance);
+    if page.rows.is_none() {
+        lines.push(format!("Exam {pack}, seed {seed} ({provenance})."));
+    } else if let Some((task, _)) = begun.or_else(|| weak().next()) {
+        lines.push(wrap(&format!(
+            "`kubedrill exam {pack} --report={}` shows what was missing in that task, and your \
+             commands with the solution.",
+            task.number
+        )));
     }
-    if let Some(report) = &item.report {
-        let _ = writeln!(text, "{}.", page.wrap_hanging("  ", "  ", &report.origin()));
-        if !report.remark.is_empty() {
-            let _ = writeln!(
-                text,
-                "{}.",
-                page.wrap_hanging("  Note: ", "        ", &report.remark)
-            );
+    lines.join("\n") + "\n"
+}
+
+/// All there is to learn from one task.
+pub fn details(report: &Report, (task, item): (&TaskReport, &ItemReport), page: Page) -> String {
+    let paint = page.paint;
+    let heading = format!("Task {}: {}", task.number, item.title);
+    let score = score(item.earned_hundredths, item.weight);
+    let flag = if task.flagged { ", flagged" } else { "" };
+    let about = format!("{score}, {}{flag}; {}", time(task, item), item.competency);
+    let text = text_and_docs(&task.text, &task.docs, page);
+    let mut parts = vec![format!(
+        "{}\n{}\n{text}",
+        paint.bold(&heading),
+        paint.dim(&about)
+    )];
+    let section = |title, body: String| format!("{}\n{body}", paint.bold(title));
+    if let Some(failure) = &task.failure {
+        parts.push(section("Its host failed", page.text("   ", failure) + "\n"));
+    }
+    if !task.missing.is_empty() {
+        let line = |finding: &String| page.wrap_hanging(" - ", "   ", finding) + "\n";
+        parts.push(section(
+            "What was missing",
+            task.missing.iter().map(line).collect(),
+        ));
+    }
+    let remark = item.report.as_ref().map_or("", |report| &report.remark);
+    if !remark.is_empty() {
+        parts.push(page.wrap_hanging("Note: ", "      ", remark) + ".\n");
+    }
+    parts.push(commands_and_solution(task, page));
+    if !task.review.trim().is_empty() {
+        parts.push(section("Why", page.text("   ", &task.review) + "\n"));
+    }
+    if !is_solved(item) {
+        let (pack, number) = (&report.grade.pack, task.number);
+        let mut next =
+            format!("   The same task again: `kubedrill exam {pack} --retry {number}`\n");
+        if let Some(lab) = &task.practise {
+            let _ = writeln!(next, "   A lab to practise: `kubedrill start {lab}`");
         }
+        parts.push(section("Next", next));
+    }
+    parts.join("\n")
+}
+
+fn commands_and_solution(task: &TaskReport, page: Page) -> String {
+    let titles = ["Your commands", "A solution"];
+    let solution = |page| match &task.solution {
+        Some(walkthrough) => solution(walkthrough, page),
+        None => "# The lab has none for these values.\n".into(),
+    };
+    let Some(columns) = page.columns.filter(|columns| *columns >= TWO_COLUMNS) else {
+        let [left, right] = titles.map(|title| page.paint.bold(title));
+        return format!("{left}\n{}\n{right}\n{}", commands(task), solution(page));
+    };
+    let width = (columns - 3) / 2;
+    let half = Page {
+        paint: Paint { on: false },
+        columns: Some(width),
+        rows: None,
+    };
+    let heading = side_by_side(titles[0], titles[1], width);
+    let body = side_by_side(&commands(task), &solution(half), width);
+    format!("{}\n{body}", page.paint.bold(heading.trim_end()))
+}
+
+/// The candidate's commands, with a comment wherever the user or the node changes.
+fn commands(task: &TaskReport) -> String {
+    let (mut text, mut place) = (String::new(), None);
+    for command in &task.commands {
+        let (user, node) = (&command.user, &command.node);
+        if place.replace((user, node)) != Some((user, node)) {
+            let _ = writeln!(text, "# {user}@{node}");
+        }
+        let _ = writeln!(text, "{}", command.text);
+    }
+    if text.is_empty() {
+        "# None.\n".into()
+    } else {
+        text
+    }
+}
+
+/// Two plain texts in columns of `width`.
+fn side_by_side(left: &str, right: &str, width: usize) -> String {
+    let (left, right) = (broken(left, width), broken(right, width));
+    let mut text = String::new();
+    for row in 0..left.len().max(right.len()) {
+        let [left, right] = [&left, &right].map(|lines| lines.get(row).map_or("", String::as_str));
+        let gap = " ".repeat(width.saturating_sub(left.width()));
+        let _ = writeln!(text, "{}", format!("{left}{gap} │ {right}").trim_end());
     }
     text
 }
 
-/// The verdict, the score and the time used.
-fn result(exam_report: &ExamReport, page: Page) -> String {
-    let score = format!(
-        "{} of 100 %, pass mark {} %; {} of {} minutes used",
-        points(exam_report.earned_hundredths),
-        exam_report.pass_percent,
-        exam_report.used_seconds / 60,
-        exam_report.minutes
-    );
-    match (exam_report.passed, exam_report.is_inconclusive()) {
-        (true, _) => page.paint.green(&format!("Passed: {score}")),
-        (false, true) => {
-            let words = format!(
-                "Not passed: {score}. Some tasks could not be checked and count neither for nor \
-                 against you."
-            );
-            page.paint.yellow(&page.wrap_hanging("", "", &words))
+/// The lines of `text`, broken where they get wider than `width`.
+fn broken(text: &str, width: usize) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in text.lines() {
+        let mut part = String::new();
+        for letter in line.chars() {
+            if part.width() + letter.width().unwrap_or(0) > width {
+                lines.push(std::mem::replace(&mut part, "  ".into()));
+            }
+            part.push(letter);
         }
-        (false, false) => page.paint.bold(&format!("Not passed: {score}")),
+        lines.push(part);
     }
+    lines
 }
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
-    use crate::paint::Paint;
 
     #[test]
-    fn the_grade_of_a_long_exam_keeps_its_competencies() {
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/packs/cka.toml");
-        let pack = grade::load_pack(&file).expect("a pack");
-        let grade = ExamReport::new(&pack, 1, 0, vec![None; pack.items.len()]);
-        let page = Page {
-            paint: Paint { on: false },
-            columns: Some(80),
-            rows: Some(24),
-        };
-        let text = render(&grade, page);
-        for item in &pack.items {
-            assert!(text.contains(&item.competency), "{text}");
-        }
+    fn columns_stay_aligned() {
+        assert_eq!(
+            side_by_side("ls\n备份备份\n", "abcdefgh\n\nc\nd\n", 6),
+            "ls     │ abcdef\n备份备 │   gh\n  份   │\n       │ c\n       │ d\n"
+        );
     }
 }

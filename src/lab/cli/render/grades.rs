@@ -293,7 +293,7 @@ pub fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
     text
 }
 
-pub(super) fn verdict(task: &TaskReport, paint: Paint) -> String {
+fn verdict(task: &TaskReport, paint: Paint) -> String {
     if task.solved() {
         paint.green("passed")
     } else if task.failed() && task.earned_hundredths > 0 {

@@ -1,6 +1,7 @@
 //! Renders tasks, hints and grades as text.
 
-mod exam_report;
+pub mod exam;
+pub mod exam_report;
 mod grades;
 mod hints;
 mod par;
@@ -8,7 +9,6 @@ mod response;
 mod solution;
 mod tasks;
 
-pub use exam_report::{item, render, replacements};
 pub use grades::{Graded, report, score, suggest_next_lab};
 pub use par::against_par;
 pub use response::response;

@@ -6,7 +6,7 @@ use engine::{
 };
 use grade::TaskReport;
 
-use super::{Graded, LabScreen, hints, solution};
+use super::{Graded, LabScreen, exam, hints, solution};
 use crate::page::Page;
 
 /// What a command prints, and how it ends.
@@ -53,13 +53,11 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
         Response::Tasks {
             lab,
             progress,
-            exam,
             selection,
         } => {
             let asked = LabScreen {
                 lab: &lab,
                 progress,
-                clock: exam.as_ref(),
                 page,
             };
             match selection {
@@ -71,6 +69,7 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
                 Selection::All => asked.full_text(),
             }
         }
+        Response::Exam { view, shown } => exam::shown(&view, shown, page),
         Response::Review(review) => page.text("", &review) + "\n",
         Response::Hints(all) => hints::overview(&all),
         Response::Hint(status, hint) => hints::hint(&status, hint.as_ref(), page),
@@ -97,10 +96,7 @@ fn task_status(task: &TaskReport) -> u8 {
 /// The help text that lists a node's commands.
 fn node_commands(is_exam: bool, page: Page) -> String {
     let (of, commands) = match is_exam {
-        true => (
-            "exam",
-            "`task`, `next`, `skip`, `goto` and `finish`; `exit` takes a break",
-        ),
+        true => ("exam", "`task`, `flag` and `finish`"),
         false => (
             "lab",
             "`task`, `hint`, `solution`, `check` and `next`; `exit` leaves and grades",

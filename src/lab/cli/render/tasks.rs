@@ -3,10 +3,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use engine::{
-    exam::{ExamView, LabEntry, LabState, minutes},
-    view::{LabView, Progress, TaskView},
-};
+use engine::view::{LabView, Progress, TaskView};
 use grade::verdict::points;
 use unicode_width::UnicodeWidthStr as _;
 
@@ -16,15 +13,10 @@ use crate::{
     page::Page,
 };
 
-/// The most labs of an exam that leave room for other things on a screen, at one per line.
-pub const MAX_LISTED_LABS: usize = 9;
-
 /// A lab as presented to the student.
 pub struct LabScreen<'a> {
     pub lab: &'a LabView,
     pub progress: Progress,
-    /// `None` outside an exam.
-    pub clock: Option<&'a ExamView>,
     pub page: Page,
 }
 
@@ -49,27 +41,19 @@ impl LabScreen<'_> {
         )
     }
 
-    /// The introduction, and a line for each task and each lab of an exam.
+    /// The introduction, and a line for each task.
     pub fn overview(&self) -> String {
         if self.page.rows.is_none() {
             return self.full_text();
         }
         let rest = self.page.paint.dim("… `task all` shows the rest.");
-        let words = match self.clock {
-            None => {
-                "`task TASK` shows one with its docs, `hint` and `solution` help, `check` grades."
-            }
-            Some(_) => {
-                "`task TASK` shows one in full. `next`, `skip`, `goto NUMBER`, `finish` move you \
-                 through the exam."
-            }
-        };
+        let words =
+            "`task TASK` shows one with its docs, `hint` and `solution` help, `check` grades.";
         fit(
             vec![
                 Part::fixed(self.heading()),
                 Part::flexible(self.intro(), rest),
                 Part::fixed(self.table()),
-                Part::fixed(self.labs_in_brief()),
                 Part::fixed(self.page.paint.dim(&self.page.text("", words))),
             ],
             self.page,
@@ -86,7 +70,6 @@ impl LabScreen<'_> {
         let mut parts = vec![Part::fixed(self.heading()), Part::fixed(self.intro())];
         let tasks = self.lab.tasks.iter().map(|task| self.task_with_docs(task));
         parts.extend(tasks.map(Part::fixed));
-        parts.push(Part::fixed(self.labs()));
         fit(parts, self.page.unlimited())
     }
 
@@ -124,31 +107,17 @@ impl LabScreen<'_> {
         self.page.text("", &self.lab.intro)
     }
 
-    /// The title, the points and the time left, which in an exam is the exam's.
+    /// The title, the points and the time left.
     fn heading(&self) -> String {
         let paint = self.page.paint;
-        let time = match self.clock {
-            None => format!(", {}", time_left(self.lab, self.progress.worked)),
-            Some(_) => String::new(),
-        };
-        let about = format!("{} points{time}", self.lab.points());
+        let time = time_left(self.lab, self.progress.worked);
+        let about = format!("{} points, {time}", self.lab.points());
         let wide = self.lab.title.width() + 2 + about.width();
         let gap = match self.page.columns {
             Some(columns) if columns < wide => "\n",
             _ => "  ",
         };
-        let title = format!("{}{gap}{}", paint.bold(&self.lab.title), paint.dim(&about));
-        let Some(clock) = self.clock else {
-            return title;
-        };
-        let weight = clock.labs.get(clock.here).map_or(0, |place| place.weight);
-        let heading = format!(
-            "Lab {} of {}, {weight} % of the exam. {} left.",
-            clock.here + 1,
-            clock.labs.len(),
-            minutes(clock.time_left)
-        );
-        format!("{}\n{title}", paint.bold(&heading))
+        format!("{}{gap}{}", paint.bold(&self.lab.title), paint.dim(&about))
     }
 
     /// The tasks that were unsolved at the last check.
@@ -184,16 +153,12 @@ impl LabScreen<'_> {
 
     /// What to type next.
     fn command_hints(&self) -> String {
-        let words = match self.clock {
-            None if self.lab.is_drill => {
+        let words = match self.lab.is_drill {
+            true => {
                 "`check` grades, `hint` and `solution` help, `next` or `skip` go on, `exit` ends."
             }
-            None => {
+            false => {
                 "`task` lists tasks, `hint` and `solution` help, `check` grades, `exit` leaves."
-            }
-            Some(_) => {
-                "`task` shows all tasks and labs. `next` finishes this lab, `skip` and `goto \
-                 NUMBER` postpone it, `finish` ends the exam."
             }
         };
         self.page.paint.dim(&self.page.text("", words))
@@ -227,58 +192,6 @@ impl LabScreen<'_> {
             let _ = writeln!(text, "{}", format!("{line}{gist}").trim_end());
         }
         text
-    }
-
-    /// One line per lab of the exam; empty outside an exam.
-    fn labs(&self) -> String {
-        let mut text = String::new();
-        let labs = self.clock.map_or(&[][..], |clock| &clock.labs[..]);
-        for (at, place) in labs.iter().enumerate() {
-            let _ = writeln!(text, "{}", self.exam_lab_line(at, place));
-        }
-        text
-    }
-
-    /// The same, but a long exam gets only the numbers of the labs that are left.
-    fn labs_in_brief(&self) -> String {
-        let Some(clock) = self
-            .clock
-            .filter(|clock| clock.labs.len() > MAX_LISTED_LABS)
-        else {
-            return self.labs();
-        };
-        let mut words = String::new();
-        for (state, label) in [
-            (LabState::Skipped, "Skipped"),
-            (LabState::ToCome, "To come"),
-        ] {
-            let places = (1..).zip(&clock.labs);
-            let places = places.filter(|(_, place)| place.state == state);
-            let numbers: Vec<String> = places.map(|(at, _)| format!("{at}")).collect();
-            if !numbers.is_empty() {
-                let _ = write!(words, "{label}: {}. ", numbers.join(", "));
-            }
-        }
-        self.page
-            .wrap_hanging("", "", &(words + "`task all` lists all labs."))
-    }
-
-    fn exam_lab_line(&self, at: usize, place: &LabEntry) -> String {
-        let state = match place.state {
-            LabState::Here => "here",
-            LabState::Done => "done",
-            LabState::Skipped => "skipped",
-            LabState::ToCome => "to come",
-        };
-        let line = format!("{:>3}  {:>2} %  {state:<7}  ", at + 1, place.weight);
-        let left = self.page.columns.unwrap_or(usize::MAX);
-        let left = left.saturating_sub(line.width());
-        let line = format!("{line}{}", excerpt(&place.title, left));
-        match place.state {
-            LabState::Here => self.page.paint.bold(&line),
-            LabState::Done => self.page.paint.dim(&line),
-            LabState::Skipped | LabState::ToCome => line,
-        }
     }
 }
 
@@ -329,26 +242,6 @@ mod tests {
         }
     }
 
-    /// An exam with this many labs.
-    fn clock(labs: usize) -> ExamView {
-        let place = |at: usize| LabEntry {
-            lab: format!("lab-{at}"),
-            title: "A lab whose title is as long as titles are, or a word longer".into(),
-            weight: 11,
-            state: [
-                LabState::Done,
-                LabState::Here,
-                LabState::Skipped,
-                LabState::ToCome,
-            ][at.min(3)],
-        };
-        ExamView {
-            labs: (0..labs).map(place).collect(),
-            here: 1,
-            time_left: Duration::from_secs(5400),
-        }
-    }
-
     /// Panics if `text` doesn't fit above the prompt, or has a long line that could be wrapped.
     #[track_caller]
     fn expect_in_view(what: &str, text: &str, page: Page) {
@@ -364,18 +257,13 @@ mod tests {
     fn every_labs_opening_screen_fits_the_terminal() {
         let all = labs();
         assert!(all.len() > 60);
-        let (short, long) = (clock(MAX_LISTED_LABS), clock(20));
-        for (lab, clock) in all
-            .iter()
-            .flat_map(|lab| [(lab, None), (lab, Some(&short)), (lab, Some(&long))])
-        {
+        for lab in &all {
             let asked = |page| LabScreen {
                 lab,
                 progress: Progress::default(),
-                clock,
                 page,
             };
-            let name = format!("{} {}", lab.id, clock.is_some());
+            let name = lab.id.to_string();
             let page = page(80, 24);
             let (opening, overview) = (asked(page).opening_screen(), asked(page).overview());
             expect_in_view(&name, &opening, page);
@@ -386,18 +274,13 @@ mod tests {
                 opening.contains(asked(page).task(first).trim_end()),
                 "{opening}"
             );
-            let time = match clock {
-                Some(_) => "90 minutes left".to_owned(),
-                None => format!("about {} minutes", lab.minutes),
-            };
+            let time = format!("about {} minutes", lab.minutes);
             for text in [&opening, &overview] {
                 assert!(text.contains(&time) && text.contains("`task"), "{text}");
             }
             for task in &lab.tasks {
                 assert!(overview.contains(&format!("  {} ", task.id)), "{overview}");
             }
-            let is_long = clock.is_some_and(|clock| clock.labs.len() > MAX_LISTED_LABS);
-            assert_eq!(overview.contains("Skipped: 3. To come: 4, 5, "), is_long);
             // Without a terminal, everything is shown.
             let whole = asked(page.unlimited()).opening_screen();
             assert!(
@@ -415,7 +298,6 @@ mod tests {
         let asked = LabScreen {
             lab: &lab,
             progress: Progress::default(),
-            clock: None,
             page: page(80, 24),
         };
         let opening = asked.opening_screen();
@@ -435,7 +317,6 @@ mod tests {
                 earned_hundredths: 400,
                 ..Progress::default()
             },
-            clock: None,
             page: page(80, 24),
         };
         let opening = asked.opening_screen();
@@ -476,7 +357,6 @@ mod tests {
         let asked = LabScreen {
             lab,
             progress: Progress::default(),
-            clock: None,
             page: page(80, 24).unlimited(),
         };
         let task = lab.tasks.iter().find(|task| task.spans_nodes).expect("one");

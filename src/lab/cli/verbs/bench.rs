@@ -2,6 +2,7 @@
 
 mod class;
 mod control_plane;
+mod exam;
 
 use std::{
     path::Path,
@@ -24,6 +25,9 @@ use crate::{
 pub fn run(args: &Bench) -> Result<u8, Error> {
     if args.control_plane {
         return control_plane::run(args);
+    }
+    if let Some(pack) = &args.exam {
+        return exam::run(pack);
     }
     if args.life_cycle {
         return life_cycle(args.runs.max(1));

@@ -60,7 +60,6 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     let asked = LabScreen {
         lab: &LabView::new(&running_lab.lab),
         progress: Progress::default(),
-        clock: None,
         page: page.unlimited(),
     };
     let mut screen = Pager::new(args.fast);

@@ -1,7 +1,7 @@
 //! `schema`: prints JSON schemas for lab files, packs and reports.
 
 use engine::submissions::Graded;
-use grade::{ExamReport, Report};
+use grade::Report;
 
 use crate::{
     args::{Schema, SchemaKind},
@@ -13,7 +13,7 @@ pub fn run(args: &Schema) -> Result<u8, Error> {
         SchemaKind::Lab => grade::FORMAT.schema().clone(),
         SchemaKind::Pack => lab_format::pack::schema(),
         SchemaKind::Report => schemars::schema_for!(Report).to_value(),
-        SchemaKind::Exam => schemars::schema_for!(ExamReport).to_value(),
+        SchemaKind::Exam => schemars::schema_for!(engine::exam::Report).to_value(),
         SchemaKind::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
         SchemaKind::Gradebook => schemars::schema_for!(report::Gradebook).to_value(),
         SchemaKind::Reference => {

@@ -1,4 +1,4 @@
-//! `shell`: opens another shell on a node of a running lab or exam.
+//! `shell`: opens another shell on a node of a running lab, or on an exam's `base`.
 
 use std::io::{self, IsTerminal};
 
@@ -25,6 +25,9 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         None => resolve(args.node.as_deref(), None)?,
     };
     let session = running(wanted)?;
+    if session.is_exam() {
+        return super::exam::open_shell(&session, wanted_node.as_deref());
+    }
     let Some(sandbox) = Sandbox::attach(&session.sandbox_dir())? else {
         let message = format!("the nodes of `{}` are not running", session.name);
         return Err(Error::Usage(message));

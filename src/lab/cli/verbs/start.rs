@@ -81,6 +81,9 @@ pub fn run(args: Start) -> Result<u8, Error> {
             RunningLab::prepare_from(template.as_ref(), lab, session.clone(), overrides, on_event)
         })?
     };
+    if args.helped {
+        running_lab.mark_helped()?;
+    }
     if !interactive {
         return run_script(&running_lab, &args);
     }
@@ -149,6 +152,8 @@ fn args_for(next: &NextLab, previous: Start) -> Start {
         resume: false,
         again: false,
         copy_from: None,
+        only_task: Vec::new(),
+        helped: false,
         ..previous
     }
 }
@@ -246,7 +251,6 @@ fn greet(running_lab: &RunningLab) -> Result<(), Error> {
     let asked = LabScreen {
         lab: &LabView::new(&running_lab.lab),
         progress: running_lab.progress()?,
-        clock: None,
         page: Page::for_stdout(),
     };
     print!("{}", asked.opening_screen());

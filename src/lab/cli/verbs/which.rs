@@ -25,24 +25,17 @@ pub(super) fn resolve<'a>(
     })
 }
 
-/// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
-fn exam_lab(wanted: Option<&str>) -> Result<Option<Session>, Error> {
-    for room in Session::all_exams(&host::home()?)? {
-        let labs = room.labs()?;
-        let mut fitting = labs
-            .into_iter()
-            .filter(|lab| wanted.is_none_or(|name| lab.name == name || room.name == name));
-        if let Some(lab) = fitting.find(Session::is_running) {
-            return Ok(Some(lab));
-        }
-    }
-    Ok(None)
+/// The running exam `wanted`; `None` matches any.
+fn exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
+    let is_wanted = |exam: &Session| wanted.is_none_or(|name| exam.name == name);
+    let mut exams = Session::all_exams(&host::home()?)?.into_iter();
+    Ok(exams.find(|exam| is_wanted(exam) && exam.is_running()))
 }
 
-/// Finds a running lab, either standalone or in an exam.
+/// Finds a running lab, or else a running exam.
 pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
     match super::running(wanted) {
         Ok(session) => Ok(session),
-        Err(error) => exam_lab(wanted)?.ok_or(error),
+        Err(error) => exam(wanted)?.ok_or(error),
     }
 }

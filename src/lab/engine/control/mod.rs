@@ -17,10 +17,11 @@ use grade::Report;
 pub use onward::{DrillSeries, NextLab};
 use serde::{Deserialize, Serialize};
 pub use server::{LabControl, serving};
+pub(crate) use server::{listen, write_reply};
 
 use crate::{
     Event, OnEvent,
-    exam::{ExamCommand, ExamView},
+    exam::{self, ExamView, Shown},
     socket::{with_short_path, write_line},
     view::{HintStatus, HintView, LabView, Progress},
     walkthrough::Walkthrough,
@@ -46,10 +47,21 @@ pub enum Request {
     Reset,
     Stop,
     Leave {
-        command: ExamCommand,
+        command: LeaveCommand,
         /// Whether the client can ask the user for confirmation, and hasn't yet.
         can_ask: bool,
     },
+    /// In an exam: toggles a task's flag.
+    Flag(Option<String>),
+    Exam(exam::Request),
+}
+
+/// A command that leaves a lab or an exam.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeaveCommand {
+    Next,
+    Skip,
+    Finish,
 }
 
 impl Request {
@@ -79,9 +91,11 @@ pub enum Response {
     Tasks {
         lab: LabView,
         progress: Progress,
-        /// `None` outside an exam.
-        exam: Option<ExamView>,
         selection: Selection,
+    },
+    Exam {
+        view: ExamView,
+        shown: Shown,
     },
     Review(String),
     Hints(Vec<HintStatus>),

@@ -16,10 +16,11 @@ use std::{
 use grade::Report;
 use lab_format::{Lab, layout, model::Task};
 
-use super::{DrillSeries, Message, NextLab, Reply, Request, Response, Selection, onward};
+use super::{
+    DrillSeries, LeaveCommand, Message, NextLab, Reply, Request, Response, Selection, onward,
+};
 use crate::{
     Error, OnEvent, RunningLab,
-    exam::{CommandOutcome, ExamCommand, ExamHandle},
     host::PARENT,
     host_access,
     socket::{self, write_line},
@@ -37,21 +38,11 @@ pub struct LabControl {
     pub(super) drills: DrillSeries,
     /// Whether the lab is running a script, which can't start over.
     pub(super) is_script: bool,
-    /// `None` outside an exam.
-    pub clock: Option<ExamHandle>,
     /// The report from the last `check` of the whole lab, if any.
     told: Mutex<Option<Report>>,
 }
 
 impl LabControl {
-    /// The state for a lab in an exam.
-    pub fn exam(clock: ExamHandle) -> Self {
-        Self {
-            clock: Some(clock),
-            ..Self::default()
-        }
-    }
-
     /// The state for a lab that may be one of a series of drills.
     pub fn in_series(drills: DrillSeries) -> Self {
         Self {
@@ -96,17 +87,16 @@ pub fn serving<T>(
     let (listener, (done, working)) = opened.map_err(Error::io("listen on", &socket))?;
     let host_socket = running_lab.session.host_socket();
     let for_host = socket::listen(&host_socket).map_err(Error::io("listen on", &host_socket))?;
-    let is_exam = control.clock.is_some();
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
         scope.spawn(|| socket::serve(&listener, &done, |one| answer(one, running_lab, control)));
-        scope.spawn(|| host_access::serve(&for_host, running_lab, is_exam, &done));
+        scope.spawn(|| host_access::serve(&for_host, running_lab, &done));
         let _working = working;
         work()
     })
 }
 
-fn listen(socket: &Path) -> io::Result<UnixListener> {
+pub(crate) fn listen(socket: &Path) -> io::Result<UnixListener> {
     let listener = socket::listen(socket)?;
     // A node's root is a different user on the host.
     fs::set_permissions(socket, fs::Permissions::from_mode(0o777))?;
@@ -118,10 +108,13 @@ fn answer(stream: &UnixStream, running_lab: &RunningLab, control: &LabControl) -
     tracing::debug!(?request, "received");
     // The client may have disconnected.
     let on_event = |event| drop(write_line(stream, &Message::Event(event)));
-    let response = match &control.clock {
-        Some(clock) => respond_in_exam(request, running_lab, clock),
-        None => respond(request, running_lab, control, &on_event),
-    };
+    write_reply(stream, respond(request, running_lab, control, &on_event))
+}
+
+pub(crate) fn write_reply(
+    stream: &UnixStream,
+    response: Result<Response, Error>,
+) -> io::Result<()> {
     let reply = Reply {
         response: response.unwrap_or_else(|error| Response::Error {
             status: error.status(),
@@ -145,7 +138,7 @@ fn respond(
     }
     match request {
         Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
-        Request::Task(task) => tasks(task.as_deref(), running_lab, None),
+        Request::Task(task) => tasks(task.as_deref(), running_lab),
         Request::Hint(task) => hint(task.as_deref(), running_lab),
         Request::Solution { task, can_ask } => {
             let task = task.map(|task| find(&running_lab.lab, &task));
@@ -153,19 +146,22 @@ fn respond(
         }
         Request::Mode => Ok(Response::Mode { is_exam: false }),
         Request::Leave {
-            command: ExamCommand::Next,
+            command: LeaveCommand::Next,
             can_ask,
         } => onward::next(can_ask, running_lab, control, on_event),
         Request::Leave {
-            command: ExamCommand::Skip,
+            command: LeaveCommand::Skip,
             ..
         } if layout::is_drill(&running_lab.lab.dir) => {
             onward::next(false, running_lab, control, on_event)
         }
-        Request::Leave { command, .. } => refuse(&format!(
-            "`{}` works only in an exam; use `exit` to leave and grade this lab",
-            command.name()
-        )),
+        Request::Leave {
+            command: LeaveCommand::Skip,
+            ..
+        } => refuse("`skip` works only in a drill; use `exit` to leave and grade this lab"),
+        Request::Leave { .. } | Request::Flag(_) | Request::Exam(_) => {
+            refuse("that works only in an exam; use `exit` to leave and grade this lab")
+        }
         Request::Reset if control.is_script => {
             refuse("this lab is running a script and can't start over; `kubedrill stop` stops it")
         }
@@ -186,33 +182,6 @@ fn respond(
             Ok(Response::Accepted)
         }
     }
-}
-
-/// An exam has no `check`, `hint` or `solution`.
-fn respond_in_exam(
-    request: Request,
-    running_lab: &RunningLab,
-    clock: &ExamHandle,
-) -> Result<Response, Error> {
-    let name = match request {
-        Request::Task(task) => return tasks(task.as_deref(), running_lab, Some(clock)),
-        Request::Mode => return Ok(Response::Mode { is_exam: true }),
-        Request::Leave { command, can_ask } => {
-            return Ok(match clock.take(&command, can_ask)? {
-                CommandOutcome::Leaves(_) => Response::Accepted,
-                CommandOutcome::Asks(question) => Response::Confirm(question),
-            });
-        }
-        Request::Check(_) => "check",
-        Request::Hint(_) => "hint",
-        Request::Solution { .. } => "solution",
-        Request::Reset => "reset",
-        Request::Stop => "stop",
-    };
-    Err(Error::Usage(format!(
-        "there is no `{name}` in an exam: it is graded at the end. `next` opens the next lab, \
-         `finish` ends the exam."
-    )))
 }
 
 fn check(
@@ -265,11 +234,7 @@ fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
 
 /// Answers `task`: an overview, one task, `all`, or the `review` of a lab that is solved or
 /// whose solution was shown.
-fn tasks(
-    wanted: Option<&str>,
-    running_lab: &RunningLab,
-    clock: Option<&ExamHandle>,
-) -> Result<Response, Error> {
+fn tasks(wanted: Option<&str>, running_lab: &RunningLab) -> Result<Response, Error> {
     let record = running_lab.session.load()?;
     let (lab, progress) = (&running_lab.lab, running_lab.progress_in(&record));
     let is_solved = |task: &Task| progress.solved_after.contains_key(&task.id);
@@ -283,9 +248,7 @@ fn tasks(
                 .count(),
         ),
         Some(("all", _)) => Selection::All,
-        Some(("review", _))
-            if clock.is_none() && (is_helped || lab.tasks.iter().all(is_solved)) =>
-        {
+        Some(("review", _)) if is_helped || lab.tasks.iter().all(is_solved) => {
             return Ok(Response::Review(lab.review.clone()));
         }
         Some(("review", _)) => {
@@ -298,7 +261,6 @@ fn tasks(
     Ok(Response::Tasks {
         lab: LabView::new(lab),
         progress,
-        exam: clock.map(ExamHandle::view),
         selection,
     })
 }

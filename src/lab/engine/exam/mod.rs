@@ -1,55 +1,78 @@
 //! Exams: a pack's labs against one clock, graded at the end.
+//!
+//! The candidate's shells run on `base`, a machine without a cluster. Each lab is a host that `ssh`
+//! boots at first use. [`Exam::run`] needs no terminal: front ends use [`send`] and [`shell`].
 
-mod handle;
+mod base;
+pub mod bench;
+mod clock;
+mod grading;
+mod host;
+mod protocol;
+mod report;
+mod server;
+mod ssh;
 mod state;
+mod work;
 
 use std::{
-    path::PathBuf,
-    time::{Duration, Instant},
+    io,
+    sync::{Condvar, Mutex, MutexGuard, PoisonError},
+    thread,
 };
 
-use grade::{ExamReport, Provenance, Report};
-pub use handle::{
-    CommandOutcome, ExamCommand, ExamHandle, ExamView, LabEntry, LabState, Leave, minutes,
-};
+pub use base::{RESTORE_TERMINAL, script_shell, shell};
+pub use clock::minutes;
+pub use host::host_name;
 use lab_format::{
-    Name, Pack,
+    Lab, Name, Pack,
     pack::{Item, Overrides, Replacements},
 };
-pub use state::{ExamState, saved_report};
+pub use protocol::{Ending, Event, ExamView, Request, Shown, TaskView, send};
+pub use report::{DomainReport, Report, Retry, TaskReport, TypedCommand};
+pub use state::ExamState;
 
 use crate::{
-    Error, OnEvent, RunningLab,
+    Error,
     host::{Home, Requirements},
     lab_tools,
-    progress::{Attempt, Best, Kind},
-    running_lab::record_attempt,
     session::{BinaryOverrides, Lock, Session},
     startup::can_run,
 };
+use host::Host;
+
+/// How to draw an exam.
+#[derive(Debug, Clone, Default)]
+pub struct Options {
+    pub seed: u64,
+    /// The variables that are set instead of drawn.
+    pub given: Overrides,
+    pub overrides: BinaryOverrides,
+    /// Whether labs whose tools are missing are replaced with others of the pack, or else left out.
+    pub may_replace: bool,
+}
 
 /// An exam in progress. It holds the lock of the exam's session.
-pub struct ExamRun {
+pub struct Exam {
     /// With the labs that the seed has drawn.
-    pub pack: Pack,
-    pub session: Session,
-    state: ExamState,
+    pack: Pack,
+    session: Session,
+    /// One for each of the pack's items.
+    hosts: Vec<Host>,
+    has_users: bool,
+    state: Mutex<ExamState>,
+    /// Signals a new ending or time limit in `state`.
+    changed: Condvar,
     _lock: Lock,
 }
 
-impl ExamRun {
-    /// Draws the labs and starts the clock, deleting any unfinished attempt. If `may_replace`, labs
-    /// whose tools are missing are replaced with others of the pack, or else left out.
+impl Exam {
+    /// Draws the labs and starts the clock, deleting any unfinished attempt.
     ///
     /// # Errors
-    /// A lab can't run on this machine, which the student must learn before the clock starts.
-    pub fn begin(
-        pack: &Pack,
-        seed: u64,
-        given: Overrides,
-        overrides: BinaryOverrides,
-        may_replace: bool,
-    ) -> Result<Self, Error> {
+    /// The exam can't run on this machine, which the candidate must learn before the clock starts.
+    pub fn begin(pack: &Pack, options: Options) -> Result<Self, Error> {
+        let (seed, may_replace) = (options.seed, options.may_replace);
         let has_tools = |item: &Item| lab_tools::missing(&item.tools).is_empty();
         let replacements = match may_replace {
             true => pack.replacements(seed, &has_tools),
@@ -57,209 +80,197 @@ impl ExamRun {
         };
         let pack = pack.drawn_with(seed, &replacements);
         let is_drawn = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
-        if let Some(lab) = given.keys().find(|lab| !is_drawn(lab)) {
+        if let Some(lab) = options.given.keys().find(|lab| !is_drawn(lab)) {
             return Err(Error::Usage(format!(
                 "--set names the lab `{lab}`, which the seed {seed} doesn't draw"
             )));
         }
         let home = Home::for_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
-        let lock = session.lock()?;
-        let needs = requirements(&pack).map_err(|error| match error {
+        let labs = load_labs(&pack, seed, &options.given)?;
+        let needs = requirements(&pack, &labs).map_err(|error| match error {
             Error::NoLabTool { lab, tool } if !may_replace => Error::NoAssignmentTool { lab, tool },
             other => other,
         })?;
+        let lock = session.lock()?;
         session.clear()?;
-        needs.into_iter().try_for_each(|one| home.check_room(one))?;
-        let state = ExamState {
-            replacements,
-            ..ExamState::new(&pack, seed, given, overrides)
-        };
+        if let Err(lack) = home.check_room(needs) {
+            session.remove()?;
+            return Err(lack.into());
+        }
+        let state = ExamState::new(&pack, options, replacements);
         state.save(&session)?;
-        Ok(Self {
-            pack,
-            session,
-            state,
-            _lock: lock,
-        })
+        Self::new(pack, labs, session, state, lock)
     }
 
-    /// Continues the unfinished attempt `sitting`, whose clock has kept running.
+    /// Continues an unfinished attempt, whose clock has kept running.
     ///
     /// # Errors
     /// It was started from another pack, or another version of it or of its labs.
     pub fn resume(pack: &Pack, state: ExamState) -> Result<Self, Error> {
         let pack = pack.drawn_with(state.seed, &state.replacements);
-        let (then, now) = (&state.provenance, Provenance::new(&pack.file, &pack.sha256));
-        let is_known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
-        let is_same = then.source == now.source && then.sha256 == now.sha256;
-        if !is_same || !state.queue.iter().all(is_known) {
+        let then = &state.provenance;
+        let now = grade::Provenance::new(&pack.file, &pack.sha256);
+        if then.source != now.source
+            || then.sha256 != now.sha256
+            || state.tasks.len() != pack.items.len()
+        {
             return Err(Error::Usage(format!(
                 "the exam `{}` has changed since you started it ({then}); use --again",
                 pack.id
             )));
         }
         let session = Session::for_exam(&Home::for_sessions()?.path, &pack.id);
+        let lock = session.lock()?;
+        session.require_no_links()?;
+        let labs = load_labs(&pack, state.seed, &state.given)?;
+        Self::new(pack, labs, session, state, lock)
+    }
+
+    fn new(
+        pack: Pack,
+        labs: Vec<Lab>,
+        session: Session,
+        state: ExamState,
+        lock: Lock,
+    ) -> Result<Self, Error> {
+        let hosts = labs.into_iter().enumerate();
+        let hosts = hosts.map(|(index, lab)| Host::new(index, lab, &session, &state.overrides));
         Ok(Self {
-            _lock: session.lock()?,
+            hosts: hosts.collect::<Result<_, _>>()?,
+            has_users: sandbox::maps_users(),
             pack,
             session,
-            state,
+            state: Mutex::new(state),
+            changed: Condvar::new(),
+            _lock: lock,
         })
     }
 
-    pub fn seed(&self) -> u64 {
-        self.state.seed
+    /// What [`send`] and [`shell`] need.
+    pub fn session(&self) -> &Session {
+        &self.session
     }
 
     /// The labs that were replaced or left out because their tools are missing.
-    pub fn replacements(&self) -> &Replacements {
-        &self.state.replacements
+    pub fn replacements(&self) -> Replacements {
+        self.state().replacements.clone()
     }
 
-    fn time_limit(&self) -> Duration {
-        Duration::from_secs(u64::from(self.pack.minutes) * 60)
-    }
-
-    pub fn time_left(&self) -> Duration {
-        self.time_limit().saturating_sub(self.state.elapsed())
-    }
-
-    /// The labs that aren't finished, the current one first.
-    pub fn unfinished(&self) -> &[Name] {
-        &self.state.queue
-    }
-
-    /// Starts a lab, or resumes it if it was started before.
+    /// Runs the exam until it ends. Then grades it, saves the report and the result, and deletes the
+    /// session. Returns `None` if the candidate has only left for a break.
     ///
     /// # Errors
-    /// As for [`RunningLab::prepare`] and [`RunningLab::resume`].
-    pub fn boot(&self, lab: &Name, on_event: OnEvent<'_>) -> Result<RunningLab, Error> {
-        let item = self.pack.items.iter().find(|item| item.lab == *lab);
-        let item = item.ok_or_else(|| Error::Usage(format!("the exam has no lab `{lab}`")))?;
-        let session = self.session.lab(lab);
-        if session.load().is_ok_and(|record| record.ready) {
-            return RunningLab::resume(session, on_event);
+    /// `base` can't be started, or a file can't be written. The exam can then be resumed.
+    pub fn run(self, on_event: &(dyn Fn(Event) + Sync)) -> Result<Option<Report>, Error> {
+        let ending = self.state().ending();
+        let ending = match ending {
+            Some(ending) => ending,
+            None => self.open(on_event)?,
+        };
+        self.state().save(&self.session)?;
+        on_event(Event::Ended(ending));
+        if ending == Ending::Left {
+            return Ok(None);
         }
-        let given = self.state.given.get(lab).cloned().unwrap_or_default();
-        let mut loaded = grade::load_with(&item.dir, self.state.seed, &given)?;
-        loaded.tasks.retain(|task| item.tasks.contains(&task.id));
-        RunningLab::prepare(loaded, session, self.state.overrides.clone(), on_event)
+        let report = self.grade(ending, on_event)?;
+        self.session.remove()?;
+        Ok(Some(report))
     }
 
-    /// Notes that the student is about to work on `lab`, which must be graded from then on.
-    ///
-    /// # Errors
-    /// The state can't be saved.
-    pub fn enter(&mut self, lab: &Name) -> Result<ExamHandle, Error> {
-        self.state.open = Some(lab.clone());
-        self.state.save(&self.session)?;
-        let here = self.pack.items.iter().position(|item| item.lab == *lab);
-        // If the deadline overflows, treat the time as used up.
-        let now = Instant::now();
-        let ends = now.checked_add(self.time_left()).unwrap_or(now);
-        let places = self.state.places(&self.pack);
-        Ok(ExamHandle::new(
-            places,
-            here.unwrap_or(0),
-            ends,
-            self.state.warned,
-        ))
-    }
-
-    /// Remembers what the student confirmed in a lab, so that they aren't asked again.
-    pub fn save_confirmations(&mut self, clock: &ExamHandle) {
-        self.state.warned = clock.is_warned();
-    }
-
-    /// Records a lab's grade. It is saved by the next [`Self::leave`] or [`Self::finish`].
-    pub fn record(&mut self, lab: &Name, report: Report) {
-        self.state.reports.insert(lab.clone(), report);
-        self.state.open.take_if(|open| open == lab);
-    }
-
-    /// Leaves the current lab, or with `None` stays there for after a break. Returns whether the
-    /// student wants another lab.
-    ///
-    /// # Errors
-    /// The state can't be saved.
-    pub fn leave(&mut self, leave: Option<Leave>) -> Result<bool, Error> {
-        let goes_on = leave.is_some_and(|leave| self.state.leave(&self.pack, leave));
-        self.state.save(&self.session)?;
-        Ok(goes_on)
-    }
-
-    /// The labs that were started, but that an interruption or a failure left ungraded.
-    pub fn ungraded(&self) -> Vec<Name> {
-        let is_ungraded = |lab: &&Name| {
-            let is_started = || {
-                self.session
-                    .lab(lab)
-                    .load()
-                    .is_ok_and(|record| record.ready)
+    /// Lets the candidate work. When it returns, no shell is left.
+    fn open(&self, on_event: &(dyn Fn(Event) + Sync)) -> Result<Ending, Error> {
+        let base = base::boot(&self.session, self.has_users)?;
+        let deadline = self.state().deadline();
+        clock::publish(&self.session, deadline)?;
+        let failed = Error::io("listen in", self.session.dir());
+        let (closed, open) = io::pipe().map_err(failed)?;
+        thread::scope(|scope| {
+            // Dropping this ends the threads that listen.
+            let open = open;
+            let server = server::Server {
+                exam: self,
+                scope,
+                closed: &closed,
             };
-            self.state.open.as_ref() == Some(lab)
-                || !self.state.reports.contains_key(*lab) && is_started()
-        };
-        let labs = self.pack.items.iter().map(|item| &item.lab);
-        labs.filter(is_ungraded).cloned().collect()
+            server.serve_base()?;
+            on_event(Event::Opened);
+            let ending = self.keep_time(&base, on_event);
+            drop(open);
+            // Each `ssh` ends with `base`, and takes its shell on the host along.
+            base.stop()?;
+            Ok(ending)
+        })
     }
 
-    /// Grades the exam and saves its report, whose path is returned too. The caller then calls
-    /// [`Self::record_attempt`] and removes the session.
-    ///
-    /// # Errors
-    /// A file can't be written.
-    pub fn finish(&mut self) -> Result<(ExamReport, PathBuf), Error> {
-        self.state.open = None;
-        self.state.save(&self.session)?;
-        let used = self.state.elapsed().min(self.time_limit());
-        let items = self.pack.items.iter();
-        let reports = items.map(|item| self.state.reports.get(&item.lab).cloned());
-        let paper = ExamReport {
-            replacements: self.state.replacements.clone(),
-            ..ExamReport::new(&self.pack, self.seed(), used.as_secs(), reports.collect())
-        };
-        let file = state::save_report(&Home::for_sessions()?.path, &paper)?;
-        Ok((paper, file))
+    fn state(&self) -> MutexGuard<'_, ExamState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds the finished exam to the student's progress.
-    ///
-    /// # Errors
-    /// The file can't be written.
-    pub fn record_attempt(&self, paper: &ExamReport) -> Result<(), Error> {
-        let attempt = Attempt {
-            started_at: self.state.started_at.clone(),
-            seed: paper.seed,
-            worked_seconds: paper.used_seconds,
-            helped: Vec::new(),
-            hinted_hundredths: 0,
-            competencies: paper.competencies.clone(),
-            result: Best {
-                points: 100,
-                earned_hundredths: paper.earned_hundredths,
-                solved: paper.passed,
-                at: jiff::Timestamp::now().to_string(),
-            },
+    /// Changes the state and saves it. A failure to save must not keep the candidate from working;
+    /// it is reported at the end.
+    fn update<T>(&self, change: impl FnOnce(&mut ExamState) -> T) -> T {
+        let mut state = self.state();
+        let result = change(&mut state);
+        if let Err(error) = state.save(&self.session) {
+            tracing::debug!(%error, "could not save the exam");
+        }
+        self.changed.notify_all();
+        result
+    }
+
+    fn view(&self) -> ExamView {
+        let state = self.state();
+        let task = |((host, item), task): ((&Host, &Item), &state::TaskState)| TaskView {
+            number: host.index + 1,
+            host: host.name().to_owned(),
+            weight: item.weight,
+            text: host.text(),
+            docs: host.docs(),
+            flagged: task.flagged,
+            visited: !task.visits.is_empty(),
         };
-        record_attempt(Kind::Exam, &self.pack.file, attempt)
+        let tasks = self.hosts.iter().zip(&self.pack.items).zip(&state.tasks);
+        ExamView {
+            title: self.pack.title.clone(),
+            intro: self.pack.intro.clone(),
+            seed: state.seed,
+            minutes: self.pack.minutes,
+            pass_percent: self.pack.pass,
+            seconds_left: state.seconds_left(),
+            has_users: self.has_users,
+            tasks: tasks.map(task).collect(),
+            ending: state.ending(),
+        }
     }
 }
 
-/// The resources that each lab of the exam needs. Fails if one can't run on this machine.
-fn requirements(pack: &Pack) -> Result<Vec<Requirements>, Error> {
-    let (mut needs, mut without_users) = (Vec::new(), Vec::new());
-    for item in &pack.items {
-        let lab = grade::load(&item.dir, 0)?;
-        match can_run(&lab) {
+/// The labs of a drawn pack, each with only the tasks that count.
+fn load_labs(pack: &Pack, seed: u64, given: &Overrides) -> Result<Vec<Lab>, Error> {
+    let load = |item: &Item| {
+        let given = given.get(&item.lab).cloned().unwrap_or_default();
+        let mut lab = grade::load_with(&item.dir, seed, &given)?;
+        lab.tasks.retain(|task| item.tasks.contains(&task.id));
+        Ok(lab)
+    };
+    pack.items.iter().map(load).collect()
+}
+
+/// The resources that all hosts need together. Fails if one can't run on this machine.
+fn requirements(pack: &Pack, labs: &[Lab]) -> Result<Requirements, Error> {
+    let (mut sum, mut without_users) = (Requirements::default(), Vec::new());
+    for lab in labs {
+        match can_run(lab) {
             Err(Error::NoUsers(_)) => without_users.push(format!("`{}`", lab.id)),
             other => other?,
         }
-        needs.push(Requirements::for_cluster(lab.cluster));
+        let needs = Requirements::for_cluster(lab.cluster);
+        sum.bytes += needs.bytes;
+        sum.files += needs.files;
+        sum.memory_bytes += needs.memory_bytes;
     }
     if without_users.is_empty() {
-        return Ok(needs);
+        return Ok(sum);
     }
     let labs = without_users.join(", ");
     Err(Error::NoUsers(format!(

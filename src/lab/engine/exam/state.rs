@@ -1,28 +1,29 @@
-//! The state of an exam in progress, saved between labs and across interruptions.
+//! The state of an exam in progress, which outlasts interruptions.
 //!
 //! ```text
 //! <home>/exams/sessions/<pack>/
 //!   exam.json      the [`ExamState`]
 //!   lock           held by the kubedrill that runs the exam
-//!   sessions/…     the sessions of its labs
-//! <home>/exams/reports/<pack>.json
-//!                  the report of the last finished attempt
+//!   sandbox/, lab/ as in a lab's session, for `base`
+//!   sessions/…     the sessions of its labs. They are named after their hosts, because nodes see
+//!                  these paths in their mount tables.
 //! ```
 
-use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Duration};
+use std::{io, path::PathBuf, time::Duration};
 
-use grade::{ExamReport, Provenance, Report};
+use grade::Provenance;
+use jiff::Timestamp;
 use lab_format::{
-    Name, Pack,
-    pack::{Item, Overrides, Replacements},
-    state_file,
+    Pack,
+    pack::{Overrides, Replacements},
 };
 use serde::{Deserialize, Serialize};
 
-use super::handle::{LabEntry, LabState, Leave};
+use super::{Ending, Options, TypedCommand, work::Visit};
 use crate::{
     Error,
     session::{BinaryOverrides, Session},
+    startup,
 };
 
 /// The saved state of an exam.
@@ -34,156 +35,129 @@ pub struct ExamState {
     pub seed: u64,
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,
+    /// The pack's time limit, unless the candidate has brought the end forward.
+    pub(super) limit_seconds: u64,
+    /// The time used, once the candidate has finished.
+    finished_after_seconds: Option<u64>,
+    /// Whether the candidate is leaving for a break.
+    #[serde(skip)]
+    is_leaving: bool,
     /// Variables set with `--set`.
-    pub given: Overrides,
-    #[serde(alias = "engine")]
-    pub overrides: BinaryOverrides,
+    pub(super) given: Overrides,
+    pub(super) overrides: BinaryOverrides,
     /// The drawn labs whose tools were missing.
-    #[serde(default)]
-    pub replacements: Replacements,
-    /// The unfinished labs, the current one first.
-    pub queue: Vec<Name>,
-    /// The lab that has been entered but not graded since. Stays set after an interruption.
-    pub open: Option<Name>,
-    /// Whether the student has confirmed once that `next` is final.
-    #[serde(default)]
-    pub warned: bool,
-    /// Each lab's report from when the student last left it.
-    pub reports: BTreeMap<Name, Report>,
+    pub(super) replacements: Replacements,
+    /// One for each of the drawn pack's items.
+    pub(super) tasks: Vec<TaskState>,
 }
 
-/// The path of the report of the last finished attempt at `pack`.
-pub fn report_file(at: &Path, pack: &Name) -> PathBuf {
-    at.join("exams/reports").join(format!("{pack}.json"))
+/// What has happened to one task.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct TaskState {
+    pub flagged: bool,
+    /// Oldest first.
+    pub visits: Vec<Visit>,
+    /// Why the last attempt to start or grade its host failed, if it did.
+    pub failure: Option<String>,
+    /// `None` until it is graded.
+    pub report: Option<grade::Report>,
+    /// What was typed in its shells. They are collected when it is graded.
+    pub commands: Vec<TypedCommand>,
 }
 
-/// Saves an exam's report and returns its path.
-///
-/// # Errors
-/// The file can't be written.
-pub fn save_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
-    let path = report_file(at, &paper.pack);
-    let text =
-        serde_json::to_vec_pretty(paper).map_err(|error| Error::Failed(error.to_string()))?;
-    let dir = path.parent().unwrap_or(at);
-    fs::create_dir_all(dir)
-        .and_then(|()| state_file::replace(&path, &text))
-        .map_err(Error::io("write", &path))?;
-    Ok(path)
-}
-
-/// Loads the report of the last finished attempt at `pack`.
-///
-/// # Errors
-/// There is none, or it is damaged.
-pub fn saved_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
-    let path = report_file(at, pack);
-    let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
-        Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return Err(Error::Usage(format!(
-                "there is no report for the exam `{pack}`: you haven't finished it yet"
-            )));
-        }
-        Err(source) => return Err(Error::io("read", &path)(source)),
-    };
-    serde_json::from_slice(&text)
-        .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
-}
-
-fn file(room: &Session) -> PathBuf {
-    room.dir().join("exam.json")
+fn file(session: &Session) -> PathBuf {
+    session.dir().join("exam.json")
 }
 
 impl ExamState {
-    pub fn new(pack: &Pack, seed: u64, given: Overrides, overrides: BinaryOverrides) -> Self {
+    pub(super) fn new(pack: &Pack, options: Options, replacements: Replacements) -> Self {
         Self {
             title: pack.title.clone(),
             provenance: Provenance::new(&pack.file, &pack.sha256),
-            seed,
-            started_at: jiff::Timestamp::now().to_string(),
-            given,
-            overrides,
-            replacements: Replacements::new(),
-            queue: pack.items.iter().map(|item| item.lab.clone()).collect(),
-            open: None,
-            warned: false,
-            reports: BTreeMap::new(),
+            seed: options.seed,
+            started_at: Timestamp::now().to_string(),
+            limit_seconds: u64::from(pack.minutes) * 60,
+            finished_after_seconds: None,
+            is_leaving: false,
+            given: options.given,
+            overrides: options.overrides,
+            replacements,
+            tasks: vec![TaskState::default(); pack.items.len()],
         }
     }
 
-    /// Loads the state of the exam in `room`; `None` if it was never started.
+    /// Loads the state of the exam in `session`; `None` if it was never started.
     ///
     /// # Errors
     /// The file is damaged or unreadable.
-    pub fn load(room: &Session) -> Result<Option<Self>, Error> {
-        if !room.is_ours() {
+    pub fn load(session: &Session) -> Result<Option<Self>, Error> {
+        if !session.is_ours() {
             return Ok(None);
         }
-        let path = file(room);
-        let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
-            Ok(text) => text,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(source) => return Err(Error::io("read", &path)(source)),
-        };
-        serde_json::from_slice(&text)
-            .map(Some)
-            .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
-    }
-
-    /// Saves the state atomically.
-    ///
-    /// # Errors
-    /// The file can't be written.
-    pub fn save(&self, room: &Session) -> Result<(), Error> {
-        let path = file(room);
-        let text =
-            serde_json::to_vec_pretty(self).map_err(|error| Error::Failed(error.to_string()))?;
-        state_file::replace(&path, &text).map_err(Error::io("write", &path))
-    }
-
-    /// What the student sees of each lab in `pack`.
-    pub fn places(&self, pack: &Pack) -> Vec<LabEntry> {
-        let place = |item: &Item| LabEntry {
-            lab: item.lab.to_string(),
-            title: item.title.clone(),
-            weight: item.weight,
-            state: match self.queue.iter().position(|lab| *lab == item.lab) {
-                None => LabState::Done,
-                Some(0) => LabState::Here,
-                Some(_) if self.reports.contains_key(&item.lab) => LabState::Skipped,
-                Some(_) => LabState::ToCome,
-            },
-        };
-        pack.items.iter().map(place).collect()
-    }
-
-    /// Leaves the current lab. Returns false if the student ended the exam.
-    pub fn leave(&mut self, pack: &Pack, leave: Leave) -> bool {
-        match leave {
-            Leave::Next => drop(self.queue.remove(0)),
-            Leave::Skip => self.queue.rotate_left(1),
-            Leave::Goto(at) => {
-                self.queue.rotate_left(1);
-                let wanted = pack.items.get(at).map(|item| &item.lab);
-                let place = self.queue.iter().position(|lab| Some(lab) == wanted);
-                if let Some(place) = place {
-                    let lab = self.queue.remove(place);
-                    self.queue.insert(0, lab);
-                }
-            }
-            Leave::Finish => return false,
+        match startup::load(&file(session)) {
+            Err(Error::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
+            other => other.map(Some),
         }
-        true
     }
 
-    /// How long ago the exam began.
+    pub(super) fn save(&self, session: &Session) -> Result<(), Error> {
+        startup::save(&file(session), self)
+    }
+
+    /// When the exam began. An invalid time counts as long ago.
+    pub(super) fn begun(&self) -> Timestamp {
+        self.started_at.parse().unwrap_or_default()
+    }
+
+    /// How long ago the exam began. A start in the future counts as no time used.
     pub fn elapsed(&self) -> Duration {
-        let begun = self.started_at.parse::<jiff::Timestamp>();
-        // A start time that is invalid or in the future counts as no time used.
-        begun
-            .ok()
-            .and_then(|begun| Duration::try_from(jiff::Timestamp::now().duration_since(begun)).ok())
-            .unwrap_or_default()
+        Duration::try_from(Timestamp::now().duration_since(self.begun())).unwrap_or_default()
+    }
+
+    pub(super) fn elapsed_ms(&self) -> u64 {
+        u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// Rounded up.
+    pub fn seconds_left(&self) -> u64 {
+        self.limit_seconds.saturating_sub(self.used_seconds())
+    }
+
+    pub(super) fn used_seconds(&self) -> u64 {
+        let used = self.finished_after_seconds;
+        used.unwrap_or_else(|| self.elapsed().as_secs().min(self.limit_seconds))
+    }
+
+    /// When the time is up, in seconds since the epoch.
+    pub(super) fn deadline(&self) -> i64 {
+        let begun = self.begun().as_second();
+        begun.saturating_add_unsigned(self.limit_seconds)
+    }
+
+    /// `None` while the candidate can work.
+    pub(super) fn ending(&self) -> Option<Ending> {
+        if self.finished_after_seconds.is_some() {
+            Some(Ending::Finished)
+        } else if self.seconds_left() == 0 {
+            Some(Ending::TimeUp)
+        } else {
+            self.is_leaving.then_some(Ending::Left)
+        }
+    }
+
+    /// Does nothing if the exam has already ended.
+    pub(super) fn finish(&mut self) {
+        if self.ending().is_none() {
+            self.finished_after_seconds = Some(self.used_seconds());
+        }
+    }
+
+    pub(super) fn finish_in(&mut self, seconds: u64) {
+        let limit_seconds = self.used_seconds().saturating_add(seconds);
+        self.limit_seconds = self.limit_seconds.min(limit_seconds);
+    }
+
+    pub(super) fn leave(&mut self) {
+        self.is_leaving = true;
     }
 }

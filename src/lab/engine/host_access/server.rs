@@ -8,18 +8,15 @@ use std::{
 use grade::inspect::Inspector;
 use serde_json::{Value, json};
 
-use super::{Failure, NOT_IN_AN_EXAM, Request, kubeconfig::ApiPort};
+use super::{Failure, Request, kubeconfig::ApiPort};
 use crate::{Error, RunningLab, host::PARENT, socket};
 
 /// Serves requests until the other end of `done` is closed. The processes that they have started end
 /// then too.
-pub fn serve(listener: &UnixListener, lab: &RunningLab, is_exam: bool, done: &io::PipeReader) {
+pub fn serve(listener: &UnixListener, lab: &RunningLab, done: &io::PipeReader) {
     let is_graded = env::var_os(PARENT).is_some();
-    let refusal = match (is_exam, is_graded) {
-        (true, _) => Some(NOT_IN_AN_EXAM),
-        (_, true) => Some("this lab is being graded, so it can't be reached from the host"),
-        _ => None,
-    };
+    let refusal =
+        is_graded.then_some("this lab is being graded, so it can't be reached from the host");
     let grader_dir = lab.session.grader_dir();
     let mut inspector = Inspector::new(&lab.sandbox, &grader_dir, &lab.topology);
     let mut api_port = ApiPort::default();

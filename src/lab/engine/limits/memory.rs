@@ -75,6 +75,11 @@ impl MemoryWatch {
     }
 }
 
+/// The PIDs of all our descendants.
+pub(crate) fn descendants() -> Vec<u32> {
+    MemoryWatch::new(0).descendants()
+}
+
 fn interval(free_bytes: u64) -> Duration {
     Duration::from_millis(free_bytes / MAX_GROWTH_BYTES_PER_MS).min(MAX_INTERVAL)
 }
@@ -108,7 +113,7 @@ fn is_descendant(
 }
 
 /// A file of a process, in which names need not be UTF-8; empty if the process has exited.
-fn read_lossy(process: &str, file: &str) -> String {
+pub(crate) fn read_lossy(process: &str, file: &str) -> String {
     let bytes = fs::read(format!("/proc/{process}/{file}")).unwrap_or_default();
     String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -2,12 +2,13 @@
 
 use std::{ffi::OsString, path::Path};
 
-use grade::{ExamReport, Provenance, verdict::points};
+use grade::{Provenance, verdict::points};
 use lab_format::Lab;
 
 use super::result::{CaseResult, seconds, verdicts};
 use crate::{
-    Error,
+    Error, eventually,
+    exam::{Report, host_name},
     isolated_run::{self, Run},
     lab_tools,
     session::BinaryOverrides,
@@ -53,24 +54,46 @@ pub(super) fn load(file: &Path, seed: u64) -> Result<Vec<Exam>, Error> {
 
 /// Takes the exam twice: untouched and solved.
 pub(super) fn prove(exam: &Exam, overrides: &BinaryOverrides) -> [CaseResult; 2] {
-    let untouched = "next\n".repeat(exam.labs.len());
-    let mut solved = String::new();
-    let mut values = Vec::new();
-    for lab in &exam.labs {
+    let (mut untouched, mut solved, mut values) = (String::new(), String::new(), Vec::new());
+    for (index, lab) in exam.labs.iter().enumerate() {
+        untouched += &on_host(index, "");
         // Prefer a solution that works for any values.
         let any = lab.solutions.iter().find(|one| one.given.is_empty());
-        if let Some(solution) = any.or(lab.solutions.first()) {
-            solved += &solution.text;
-            for (name, value) in &solution.given {
-                values.push(format!("{}.{name}={value}", lab.id));
-            }
-        }
-        solved += "\nnext\n";
+        let Some(solution) = any.or(lab.solutions.first()) else {
+            solved += &on_host(index, "");
+            continue;
+        };
+        let given = solution.given.iter();
+        values.extend(given.map(|(name, value)| format!("{}.{name}={value}", lab.id)));
+        // Other variables may depend on these. If it fails, so does the exam, and says why.
+        let with_given = grade::load_with(&lab.dir, exam.seed, &solution.given);
+        let script = preamble(with_given.as_ref().unwrap_or(lab)) + &solution.text;
+        solved += &on_host(index, &script);
     }
     [
         prove_case(exam, "untouched", &untouched, &[], overrides, 0),
         prove_case(exam, "solved", &solved, &values, overrides, 100),
     ]
+}
+
+/// The command on `base` that runs `script` as root, the way a candidate gets there.
+fn on_host(index: usize, script: &str) -> String {
+    let (host, script) = (host_name(index), grade::quote(script));
+    format!("ssh {host} sudo -i bash -s <<<{script}\n")
+}
+
+/// Gives a script what it has in a lab: `eventually`, and the variables that the text shows.
+fn preamble(lab: &Lab) -> String {
+    let (_, body) = eventually::definition();
+    let mut text = format!("eventually{body}\nexport -f eventually\n");
+    for (name, value) in lab
+        .vars
+        .iter()
+        .filter(|(name, _)| lab.shown.contains(*name))
+    {
+        text += &format!("export {name}={}\n", grade::quote(value));
+    }
+    text
 }
 
 fn prove_case(
@@ -88,13 +111,13 @@ fn prove_case(
     for value in values {
         args.extend(["--set".into(), value.into()]);
     }
-    let run: Result<Run<ExamReport>, Error> =
+    let run: Result<Run<Report>, Error> =
         isolated_run::run_program(&args, seed, script.as_bytes(), overrides);
     match run {
         Ok(run) => {
             proof.seconds = seconds(run.took);
-            proof.score = format!("{} of 100", points(run.report.earned_hundredths));
-            let reports = run.report.items.iter();
+            proof.score = format!("{} of 100", points(run.report.grade.earned_hundredths));
+            let reports = run.report.grade.items.iter();
             let reports = reports.filter_map(|item| item.report.as_ref());
             proof.verdicts = reports.map(verdicts).collect();
             proof.reason = mismatch(&run.report, percent);
@@ -107,11 +130,14 @@ fn prove_case(
 }
 
 /// Why the grade is not `percent`; empty if it is.
-fn mismatch(report: &ExamReport, percent: u32) -> String {
-    if let Some(lab) = report.replacements.keys().next() {
+fn mismatch(report: &Report, percent: u32) -> String {
+    if let Some(lab) = report.grade.replacements.keys().next() {
         return format!("the lab `{lab}` needs a program that is missing");
     }
-    for item in &report.items {
+    for (task, item) in report.items() {
+        if let Some(failure) = &task.failure {
+            return format!("the lab `{}` failed: {failure}", item.lab);
+        }
         match &item.report {
             None => return format!("the lab `{}` was not started", item.lab),
             Some(report) if report.is_inconclusive() => {

@@ -27,6 +27,9 @@ pub use network::POD_CIDR_FILE;
 /// The directory on a node with the socket for `check`, `task` and `hint`.
 pub const LAB_DIR: &str = "/run/kubedrill-lab";
 
+/// The name of the machine on which an exam's candidate sits.
+pub(crate) const BASE: &str = "base";
+
 /// The commands that kubedrill provides on every node.
 const PROGRAMS: &[&str] = &[
     "service",
@@ -70,7 +73,7 @@ const PROGRAMS: &[&str] = &[
     "solution",
     "next",
     "skip",
-    "goto",
+    "flag",
     "finish",
     "kubedrill",
 ];
@@ -138,6 +141,18 @@ pub fn nodes(
     let sites = mirror_server::sites(&files.collect(), now);
     sandbox.sites = Some(sites.map_err(|error| Error::Certificates(error.to_string()))?);
     Ok(sandbox)
+}
+
+/// The machine on which an exam's candidate sits. It has no cluster, and no tools for one.
+pub(crate) fn base(exam: &Session) -> SandboxSpec {
+    let mut sandbox = SandboxSpec::new(exam.sandbox_dir());
+    let mut node = NodeSpec::new(BASE, sandbox.subnet.host(2));
+    let programs = ["ssh", "scp", "sudo", "task", "flag", "finish", "kubedrill"];
+    node.programs = programs.map(String::from).into();
+    node.hidden.extend(runtime::host_programs());
+    node.binds.push(socket_bind(exam));
+    sandbox.nodes.push(node);
+    sandbox
 }
 
 /// The control planes, and then the workers.
@@ -274,7 +289,7 @@ fn profile(lab: &Lab) -> File {
 const COMPLETE: &str = r#"if [ -n "$BASH_VERSION" ] && [ -n "$PS1" ]; then
   complete -W "$TASKS" hint solution check
   complete -W "$TASKS all" task
-  complete -W '' next skip goto finish
+  complete -W '' next skip finish
 fi
 unset TASKS
 "#;

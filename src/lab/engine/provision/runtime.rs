@@ -74,7 +74,7 @@ pub fn install(node: &mut NodeSpec, session: &Session, version: Version, install
 
 /// Where the host may have programs of its own that would pass for the packages', or precede them
 /// in the `PATH`.
-fn host_programs() -> impl Iterator<Item = PathBuf> {
+pub(super) fn host_programs() -> impl Iterator<Item = PathBuf> {
     let directories = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
     let names = packages::PROGRAMS.into_iter();
     let names = names.filter(|name| !TOOLS.contains(name));

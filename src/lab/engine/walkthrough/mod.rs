@@ -3,13 +3,14 @@
 mod values;
 
 use lab_format::{Lab, model::Script, task_marker};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{eventually, script};
 use values::Values;
 
 /// A solution, or the part of it that one task needs.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Walkthrough {
     pub title: String,
     /// The ids of the tasks that it gives away.
@@ -18,7 +19,7 @@ pub struct Walkthrough {
 }
 
 /// Commands, and why they are typed.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Step {
     /// The tasks whose part starts here. Empty if the previous part continues.
     pub starts: Vec<String>,
@@ -28,7 +29,7 @@ pub struct Step {
 }
 
 /// One command, which may span lines.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Command {
     /// With the run's values in place of the lab's variables, and without `eventually`.
     pub typed: String,

@@ -2,19 +2,22 @@
 
 use std::io::{self, BufReader, IsTerminal as _, Read as _, Write as _};
 use std::net::{TcpStream, ToSocketAddrs as _};
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 use std::{thread, time::Duration};
 
+use nix::errno::Errno;
 use nix::sys::signal::{SigSet, Signal};
 use posix::getopt::Parser;
 use sandbox::guest::{RawMode, User, window_size};
 
-use super::config::Config;
-use super::host_keys;
+use super::config::{Config, user_file};
 use super::{
-    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, WINDOW, read_frame, write_frame,
+    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, USER_KEY, WINDOW, read_frame,
+    write_frame,
 };
+use super::{gateway, host_keys};
 
 const USAGE: &str = "usage: ssh [-qTt] [-i identity_file] [-l login_name] [-o option] [-p port]\n           destination [command [argument ...]]";
 
@@ -37,9 +40,12 @@ struct Options {
 
 /// The entry point.
 pub fn run(words: &[String]) -> ExitCode {
-    let outcome = parse(words)
-        .and_then(configure)
-        .and_then(|options| run_session(&options));
+    let outcome = parse(words).and_then(configure).and_then(|options| {
+        match Path::new(gateway::SOCKET).exists() {
+            true => run_through_gateway(&options),
+            false => run_session(&options),
+        }
+    });
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(text) => {
@@ -172,22 +178,55 @@ fn describe_failure(options: &Options, error: &io::Error) -> String {
     format!("ssh: connect to host {host} port {port}: {reason}")
 }
 
+impl Options {
+    /// Whether the remote command gets a terminal. Says so if it can't have the one it wants.
+    fn allocates_tty(&self) -> bool {
+        let wanted = self.tty.unwrap_or(self.command.is_empty());
+        let tty = wanted && (self.force_tty || (io::stdin().is_terminal() && !self.no_input));
+        if wanted && !tty && !self.config.is_quiet() {
+            eprintln!("Pseudo-terminal will not be allocated because stdin is not a terminal.");
+        }
+        tty
+    }
+
+    fn remote_user(&self) -> String {
+        self.user.clone().unwrap_or_else(local_user)
+    }
+
+    fn remote_command(&self) -> Option<String> {
+        (!self.command.is_empty()).then(|| self.command.join(" "))
+    }
+}
+
+fn term() -> String {
+    std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned())
+}
+
+fn run_through_gateway(options: &Options) -> Result<u8, String> {
+    if options.port.is_some_and(|port| port != PORT) {
+        return Err(describe_failure(options, &Errno::ECONNREFUSED.into()));
+    }
+    let login = gateway::Login {
+        host: options.host.clone(),
+        user: options.remote_user(),
+        command: options.remote_command(),
+        term: options.allocates_tty().then(term),
+    };
+    gateway::log_in(&login, options.no_input, options.config.is_quiet())
+}
+
 fn run_session(options: &Options) -> Result<u8, String> {
     let (host, stream) = (&options.host, connect(options)?);
     let refused = |error: io::Error| describe_failure(options, &error);
-    let terminal = io::stdin().is_terminal();
-    let wanted = options.tty.unwrap_or(options.command.is_empty());
-    let tty = wanted && (options.force_tty || (terminal && !options.no_input));
-    if wanted && !tty && !options.config.is_quiet() {
-        eprintln!("Pseudo-terminal will not be allocated because stdin is not a terminal.");
-    }
+    let (terminal, tty) = (io::stdin().is_terminal(), options.allocates_tty());
     let (columns, rows) = window_size().unwrap_or((80, 24));
+    let key = std::fs::read_to_string(KEY);
     let hello = Hello {
-        user: options.user.clone().unwrap_or_else(local_user),
-        key: std::fs::read_to_string(KEY).ok(),
-        command: (!options.command.is_empty()).then(|| options.command.join(" ")),
+        user: options.remote_user(),
+        key: (key.or_else(|_| std::fs::read_to_string(user_file(USER_KEY)))).ok(),
+        command: options.remote_command(),
         tty,
-        term: std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned()),
+        term: term(),
         columns,
         rows,
     };

@@ -1,10 +1,11 @@
-//! `ssh` between nodes. Root has a key for all accounts on all nodes, and nobody else can log in.
+//! `ssh` between nodes. Root has a key for all accounts on all nodes. Others need a [`USER_KEY`].
 //! This is not the SSH protocol: the server sends its host key, and the client one line of JSON
 //! that says what to run, followed by frames.
 
 mod client;
 mod config;
 mod copy;
+pub mod gateway;
 mod host_keys;
 mod server;
 
@@ -20,6 +21,9 @@ pub use host_keys::run_keyscan;
 pub(crate) use server::serve;
 pub use server::start;
 
+/// A file in `~/.ssh`. Its owner can log in to every account that has the same.
+pub const USER_KEY: &str = "id_kubedrill";
+
 /// Where every node listens.
 const PORT: u16 = 22;
 
@@ -27,7 +31,7 @@ const PORT: u16 = 22;
 #[derive(Debug, Serialize, Deserialize)]
 struct Hello {
     user: String,
-    /// The contents of [`KEY`], if the client can read it.
+    /// The contents of [`KEY`], if the client can read it, or else of its [`USER_KEY`].
     key: Option<String>,
     /// A command for the user's shell; `None` starts a login shell.
     command: Option<String>,

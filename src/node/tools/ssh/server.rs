@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
 use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::{ChildStdin, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
@@ -17,7 +18,8 @@ use sandbox::guest::{self, Context as _, User};
 use sandbox::{Error, Exec, Result};
 
 use super::{
-    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, WINDOW, read_frame, write_frame,
+    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, USER_KEY, WINDOW, read_frame,
+    write_frame,
 };
 
 /// How long to wait for the client to disconnect after it is sent the exit status.
@@ -149,8 +151,12 @@ fn exit_code(status: ExitStatus) -> u32 {
 }
 
 fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
-    let has_key = std::fs::read_to_string(KEY).is_ok_and(|key| hello.key == Some(key));
-    let user = User::find(&hello.user).ok().filter(|_| has_key);
+    let is_key = |path: &Path| {
+        std::fs::read_to_string(path).is_ok_and(|key| hello.key.as_ref() == Some(&key))
+    };
+    let has_key =
+        |user: &User| is_key(KEY.as_ref()) || is_key(&user.home.join(".ssh").join(USER_KEY));
+    let user = User::find(&hello.user).ok().filter(has_key);
     let user = user.ok_or_else(|| {
         // An unknown user gets the same error as a wrong key.
 

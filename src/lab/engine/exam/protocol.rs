@@ -1,0 +1,139 @@
+//! What a front end or a shell can ask of a running exam. Shells get these types too, so they
+//! have nothing that names a lab or decides a grade.
+
+use std::{io, time::Duration};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{Error, control, session::Session};
+
+/// A request to a running exam. Tasks are numbered from 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Request {
+    View,
+    /// Sets a task's flag, or with `None` toggles it.
+    Flag {
+        task: usize,
+        flagged: Option<bool>,
+    },
+    /// Ends the exam and has it graded.
+    Finish,
+    /// Brings the end forward. Time can't be added.
+    FinishIn {
+        seconds: u64,
+    },
+    /// Switches the hosts off for a break. The clock keeps running.
+    Leave,
+}
+
+/// What the candidate sees of the exam at one moment. It is the answer to every [`Request`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ExamView {
+    pub title: String,
+    /// May be empty.
+    pub intro: String,
+    pub seed: u64,
+    /// The time limit.
+    pub minutes: u32,
+    pub pass_percent: u32,
+    pub seconds_left: u64,
+    /// False if this machine can map only one user, so that the candidate is root everywhere.
+    pub has_users: bool,
+    /// Never empty.
+    pub tasks: Vec<TaskView>,
+    /// `None` while the candidate can work.
+    pub ending: Option<Ending>,
+}
+
+/// What the candidate sees of one task.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TaskView {
+    pub number: usize,
+    /// The name to give `ssh` on `base`.
+    pub host: String,
+    /// Percent of the exam.
+    pub weight: u32,
+    /// Markdown, like a lab's texts.
+    pub text: String,
+    /// Links to documentation.
+    pub docs: Vec<String>,
+    pub flagged: bool,
+    /// Whether the candidate has been on its host.
+    pub visited: bool,
+}
+
+/// Which part of an [`ExamView`] a command in a shell has asked for. Tasks are numbered from 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Shown {
+    Clock,
+    Overview,
+    Task(usize),
+    All,
+    Flag(usize),
+}
+
+/// Why the candidate's work has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Ending {
+    Finished,
+    TimeUp,
+    /// For a break.
+    Left,
+}
+
+/// What [`super::Exam::run`] reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Event {
+    /// Requests and shells are accepted from now on. An exam that is resumed after its end
+    /// doesn't open.
+    Opened,
+    /// Every terminal on `base` has been told so.
+    Warning { minutes_left: u64 },
+    /// All shells have been ended.
+    Ended(Ending),
+    /// So many of the hosts that were used have been graded.
+    Grading { done: usize, total: usize },
+}
+
+impl ExamView {
+    pub fn time_left(&self) -> Duration {
+        Duration::from_secs(self.seconds_left)
+    }
+
+    /// What to ask before [`Request::Finish`].
+    pub fn finish_question(&self) -> String {
+        let count = |fits: fn(&TaskView) -> bool, what: &str| match self
+            .tasks
+            .iter()
+            .filter(|task| fits(task))
+            .count()
+        {
+            0 => String::new(),
+            1 => format!(" 1 task is {what}."),
+            count => format!(" {count} tasks are {what}."),
+        };
+        format!(
+            "You have {} left.{}{} End the exam?",
+            super::minutes(self.time_left()),
+            count(|task| task.flagged, "flagged"),
+            count(|task| !task.visited, "not started"),
+        )
+    }
+}
+
+/// Sends `request` to the exam that runs in `session`, in this process or another.
+///
+/// # Errors
+/// The exam isn't open, or refuses the request.
+pub fn send(session: &Session, request: Request) -> Result<ExamView, Error> {
+    let socket = session.socket();
+    let failed = Error::io("reach the exam at", &socket);
+    let reply = control::send(&socket, &control::Request::Exam(request), &|_| ());
+    match reply.map_err(failed)?.response {
+        control::Response::Exam { view, .. } => Ok(view),
+        control::Response::Error { message, .. } => Err(Error::Usage(message)),
+        _ => Err(failed(io::ErrorKind::InvalidData.into())),
+    }
+}
