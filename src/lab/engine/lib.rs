@@ -14,6 +14,7 @@ pub mod error;
 mod event;
 mod eventually;
 pub mod exam;
+mod exam_state;
 mod faults;
 pub mod host;
 pub mod host_access;

@@ -19,8 +19,13 @@ const COMMANDS: &str =
 
 /// The opening screen. `missing_tools` counts the labs that were replaced or left out.
 pub fn welcome(view: &ExamView, missing_tools: usize, page: Page) -> String {
+    let noun = if view.tasks.len() == 1 {
+        "task"
+    } else {
+        "tasks"
+    };
     let heading = format!(
-        "{}: {} tasks, {} minutes, {} % to pass. Seed {}.",
+        "{}: {} {noun}, {} minutes, {} % to pass. Seed {}.",
         view.title,
         view.tasks.len(),
         view.minutes,

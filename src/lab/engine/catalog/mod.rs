@@ -18,7 +18,7 @@ use serde::Serialize;
 
 pub use self::entry::{Entry, Kind, State, Status};
 pub use self::search_path::{LABS, SearchPath};
-use crate::{Error, exam::ExamState, progress, session::Session};
+use crate::{Error, exam_state::ExamState, progress, session::Session};
 
 /// What there is to practise.
 #[derive(Debug, Default, Serialize)]

@@ -21,7 +21,7 @@ pub(crate) use server::{listen, write_reply};
 
 use crate::{
     Event, OnEvent,
-    exam::{self, ExamView, Shown},
+    exam_state::view::{ExamView, Request as ExamRequest, Shown},
     socket::{with_short_path, write_line},
     view::{HintStatus, HintView, LabView, Progress},
     walkthrough::Walkthrough,
@@ -53,7 +53,7 @@ pub enum Request {
     },
     /// In an exam: toggles a task's flag.
     Flag(Option<String>),
-    Exam(exam::Request),
+    Exam(ExamRequest),
 }
 
 /// A command that leaves a lab or an exam.

@@ -4,11 +4,13 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::Duration};
 
 use sandbox::{Exec, NodeState, Sandbox};
 
-use super::{minutes, work};
+use super::minutes;
 use crate::{
     Error,
     bootstrap::run_step,
-    eventually, node_program,
+    eventually,
+    exam_state::work,
+    node_program,
     provision::{self, BASE},
     session::Session,
 };

@@ -52,15 +52,6 @@ pub(super) fn publish(session: &Session, deadline: i64) -> Result<(), Error> {
         .map_err(Error::io("write", &path))
 }
 
-/// Formats an exam's remaining time: in minutes, rounded up, or in seconds below one minute.
-pub fn minutes(time: Duration) -> String {
-    match time.as_secs_f64() {
-        ..60.0 => format!("{} s", time.as_secs()),
-        ..=60.0 => "1 minute".to_owned(),
-        seconds => format!("{:.0} minutes", (seconds / 60.0).ceil()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -74,20 +65,6 @@ mod tests {
         assert_eq!(given, [(1800, 30), (900, 15), (300, 5)]);
         for (before, now, minutes) in [(1800, 1799, None), (300, 300, None), (7200, 530, Some(9))] {
             assert_eq!(warning(before, now), minutes, "{before} to {now}");
-        }
-    }
-
-    #[test]
-    fn minutes_are_rounded_up() {
-        for (millis, text) in [
-            (0, "0 s"),
-            (59_900, "59 s"),
-            (60_000, "1 minute"),
-            (60_100, "2 minutes"),
-            (7_199_990, "120 minutes"),
-            (7_200_000, "120 minutes"),
-        ] {
-            assert_eq!(minutes(Duration::from_millis(millis)), text);
         }
     }
 }

@@ -12,12 +12,11 @@ use std::{
 use grade::ExamReport;
 use lab_format::Name;
 
-use super::{
-    Ending, Event, Exam, Report, Retry, TaskReport, host::Host, report, state::TaskState, work,
-};
+use super::{Ending, Event, Exam, Report, Retry, TaskReport, host::Host, report};
 use crate::{
     Error,
     catalog::Catalog,
+    exam_state::{TaskState, work},
     progress::{Attempt, Best, Kind},
     reboot,
     running_lab::record_attempt,

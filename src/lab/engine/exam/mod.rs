@@ -8,12 +8,9 @@ pub mod bench;
 mod clock;
 mod grading;
 mod host;
-mod protocol;
 mod report;
 mod server;
 mod ssh;
-mod state;
-mod work;
 
 use std::{
     io,
@@ -22,35 +19,28 @@ use std::{
 };
 
 pub use base::{RESTORE_TERMINAL, script_shell, shell};
-pub use clock::minutes;
 pub use host::host_name;
 use lab_format::{
     Lab, Name, Pack,
     pack::{Item, Overrides, Replacements},
 };
-pub use protocol::{Ending, Event, ExamView, Request, Shown, TaskView, send};
-pub use report::{DomainReport, Report, Retry, TaskReport, TypedCommand};
-pub use state::ExamState;
+pub use report::{DomainReport, Report, Retry, TaskReport};
+pub use server::send;
 
+pub use crate::exam_state::{
+    ExamState, Options,
+    view::{Ending, Event, ExamView, Request, Shown, TaskView, minutes},
+    work::TypedCommand,
+};
 use crate::{
     Error,
+    exam_state::TaskState,
     host::{Home, Requirements},
     lab_tools,
-    session::{BinaryOverrides, Lock, Session},
+    session::{Lock, Session},
     startup::can_run,
 };
 use host::Host;
-
-/// How to draw an exam.
-#[derive(Debug, Clone, Default)]
-pub struct Options {
-    pub seed: u64,
-    /// The variables that are set instead of drawn.
-    pub given: Overrides,
-    pub overrides: BinaryOverrides,
-    /// Whether labs whose tools are missing are replaced with others of the pack, or else left out.
-    pub may_replace: bool,
-}
 
 /// An exam in progress. It holds the lock of the exam's session.
 pub struct Exam {
@@ -221,7 +211,7 @@ impl Exam {
 
     fn view(&self) -> ExamView {
         let state = self.state();
-        let task = |((host, item), task): ((&Host, &Item), &state::TaskState)| TaskView {
+        let task = |((host, item), task): ((&Host, &Item), &TaskState)| TaskView {
             number: host.index + 1,
             host: host.name().to_owned(),
             weight: item.weight,

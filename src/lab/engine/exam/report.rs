@@ -11,7 +11,7 @@ use lab_format::{Lab, Name, state_file};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Ending;
+use super::{Ending, TypedCommand};
 use crate::{Error, walkthrough::Walkthrough};
 
 /// The grade of an exam, and what there is to learn from it.
@@ -63,17 +63,6 @@ pub struct TaskReport {
     /// The lab to practise next; null if the task was solved, or no lab trains its competency.
     pub practise: Option<Name>,
     pub retry: Retry,
-}
-
-/// A command that the candidate entered.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TypedCommand {
-    /// Since the start of the exam.
-    pub after_ms: u64,
-    pub node: String,
-    pub user: String,
-    /// Without control characters, except line breaks.
-    pub text: String,
 }
 
 /// What it takes to have a task again, as an ordinary lab with the same values.

@@ -7,12 +7,28 @@ use std::{
     thread::{self, Scope},
 };
 
-use super::{Exam, Request, Shown, clock, host::Host};
+use super::{Exam, ExamView, Request, Shown, clock, host::Host};
 use crate::{
     Error,
     control::{self, LeaveCommand, Response},
+    session::Session,
     socket,
 };
+
+/// Sends `request` to the exam that runs in `session`, in this process or another.
+///
+/// # Errors
+/// The exam isn't open, or refuses the request.
+pub fn send(session: &Session, request: Request) -> Result<ExamView, Error> {
+    let socket = session.socket();
+    let failed = Error::io("reach the exam at", &socket);
+    let reply = control::send(&socket, &control::Request::Exam(request), &|_| ());
+    match reply.map_err(failed)?.response {
+        Response::Exam { view, .. } => Ok(view),
+        Response::Error { message, .. } => Err(Error::Usage(message)),
+        _ => Err(failed(io::ErrorKind::InvalidData.into())),
+    }
+}
 
 /// Listens on an exam's sockets, each on a thread of its own.
 #[derive(Clone, Copy)]

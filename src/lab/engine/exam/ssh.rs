@@ -30,9 +30,8 @@ use super::{
     clock,
     host::Host,
     server::Server,
-    work::Visit,
 };
-use crate::{Error, RunningLab, reboot, socket::write_line};
+use crate::{Error, RunningLab, exam_state::work::Visit, reboot, socket::write_line};
 
 /// More than the kernel allows for a command's arguments.
 const MAX_LOGIN_BYTES: u64 = 4 << 20;

@@ -1,12 +1,10 @@
 //! What a front end or a shell can ask of a running exam. Shells get these types too, so they
 //! have nothing that names a lab or decides a grade.
 
-use std::{io, time::Duration};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::{Error, control, session::Session};
 
 /// A request to a running exam. Tasks are numbered from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +81,7 @@ pub enum Ending {
     Left,
 }
 
-/// What [`super::Exam::run`] reports.
+/// What a running exam reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     /// Requests and shells are accepted from now on. An exam that is resumed after its end
@@ -116,24 +114,37 @@ impl ExamView {
         };
         format!(
             "You have {} left.{}{} End the exam?",
-            super::minutes(self.time_left()),
+            minutes(self.time_left()),
             count(|task| task.flagged, "flagged"),
             count(|task| !task.visited, "not started"),
         )
     }
 }
 
-/// Sends `request` to the exam that runs in `session`, in this process or another.
-///
-/// # Errors
-/// The exam isn't open, or refuses the request.
-pub fn send(session: &Session, request: Request) -> Result<ExamView, Error> {
-    let socket = session.socket();
-    let failed = Error::io("reach the exam at", &socket);
-    let reply = control::send(&socket, &control::Request::Exam(request), &|_| ());
-    match reply.map_err(failed)?.response {
-        control::Response::Exam { view, .. } => Ok(view),
-        control::Response::Error { message, .. } => Err(Error::Usage(message)),
-        _ => Err(failed(io::ErrorKind::InvalidData.into())),
+/// Formats an exam's remaining time: in minutes, rounded up, or in seconds below one minute.
+pub fn minutes(time: Duration) -> String {
+    match time.as_secs_f64() {
+        ..60.0 => format!("{} s", time.as_secs()),
+        ..=60.0 => "1 minute".to_owned(),
+        seconds => format!("{:.0} minutes", (seconds / 60.0).ceil()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn minutes_are_rounded_up() {
+        for (millis, text) in [
+            (0, "0 s"),
+            (59_900, "59 s"),
+            (60_000, "1 minute"),
+            (60_100, "2 minutes"),
+            (7_199_990, "120 minutes"),
+            (7_200_000, "120 minutes"),
+        ] {
+            assert_eq!(minutes(Duration::from_millis(millis)), text);
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The state of an exam in progress, which outlasts interruptions.
+//! The state of an exam in progress, which outlasts interruptions, and the candidate's view of it.
+//! [`crate::exam`] runs the exam.
 //!
 //! ```text
 //! <home>/exams/sessions/<pack>/
@@ -8,6 +9,9 @@
 //!   sessions/…     the sessions of its labs. They are named after their hosts, because nodes see
 //!                  these paths in their mount tables.
 //! ```
+
+pub mod view;
+pub mod work;
 
 use std::{io, path::PathBuf, time::Duration};
 
@@ -19,12 +23,26 @@ use lab_format::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Ending, Options, TypedCommand, work::Visit};
+use self::{
+    view::Ending,
+    work::{TypedCommand, Visit},
+};
 use crate::{
     Error,
     session::{BinaryOverrides, Session},
     startup,
 };
+
+/// How to draw an exam.
+#[derive(Debug, Clone, Default)]
+pub struct Options {
+    pub seed: u64,
+    /// The variables that are set instead of drawn.
+    pub given: Overrides,
+    pub overrides: BinaryOverrides,
+    /// Whether labs whose tools are missing are replaced with others of the pack, or else left out.
+    pub may_replace: bool,
+}
 
 /// The saved state of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -36,24 +54,24 @@ pub struct ExamState {
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,
     /// The pack's time limit, unless the candidate has brought the end forward.
-    pub(super) limit_seconds: u64,
+    pub(crate) limit_seconds: u64,
     /// The time used, once the candidate has finished.
     finished_after_seconds: Option<u64>,
     /// Whether the candidate is leaving for a break.
     #[serde(skip)]
     is_leaving: bool,
     /// Variables set with `--set`.
-    pub(super) given: Overrides,
-    pub(super) overrides: BinaryOverrides,
+    pub(crate) given: Overrides,
+    pub(crate) overrides: BinaryOverrides,
     /// The drawn labs whose tools were missing.
-    pub(super) replacements: Replacements,
+    pub(crate) replacements: Replacements,
     /// One for each of the drawn pack's items.
-    pub(super) tasks: Vec<TaskState>,
+    pub(crate) tasks: Vec<TaskState>,
 }
 
 /// What has happened to one task.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct TaskState {
+pub(crate) struct TaskState {
     pub flagged: bool,
     /// Oldest first.
     pub visits: Vec<Visit>,
@@ -70,7 +88,7 @@ fn file(session: &Session) -> PathBuf {
 }
 
 impl ExamState {
-    pub(super) fn new(pack: &Pack, options: Options, replacements: Replacements) -> Self {
+    pub(crate) fn new(pack: &Pack, options: Options, replacements: Replacements) -> Self {
         Self {
             title: pack.title.clone(),
             provenance: Provenance::new(&pack.file, &pack.sha256),
@@ -100,12 +118,12 @@ impl ExamState {
         }
     }
 
-    pub(super) fn save(&self, session: &Session) -> Result<(), Error> {
+    pub(crate) fn save(&self, session: &Session) -> Result<(), Error> {
         startup::save(&file(session), self)
     }
 
     /// When the exam began. An invalid time counts as long ago.
-    pub(super) fn begun(&self) -> Timestamp {
+    pub(crate) fn begun(&self) -> Timestamp {
         self.started_at.parse().unwrap_or_default()
     }
 
@@ -114,7 +132,7 @@ impl ExamState {
         Duration::try_from(Timestamp::now().duration_since(self.begun())).unwrap_or_default()
     }
 
-    pub(super) fn elapsed_ms(&self) -> u64 {
+    pub(crate) fn elapsed_ms(&self) -> u64 {
         u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
@@ -123,19 +141,19 @@ impl ExamState {
         self.limit_seconds.saturating_sub(self.used_seconds())
     }
 
-    pub(super) fn used_seconds(&self) -> u64 {
+    pub(crate) fn used_seconds(&self) -> u64 {
         let used = self.finished_after_seconds;
         used.unwrap_or_else(|| self.elapsed().as_secs().min(self.limit_seconds))
     }
 
     /// When the time is up, in seconds since the epoch.
-    pub(super) fn deadline(&self) -> i64 {
+    pub(crate) fn deadline(&self) -> i64 {
         let begun = self.begun().as_second();
         begun.saturating_add_unsigned(self.limit_seconds)
     }
 
     /// `None` while the candidate can work.
-    pub(super) fn ending(&self) -> Option<Ending> {
+    pub(crate) fn ending(&self) -> Option<Ending> {
         if self.finished_after_seconds.is_some() {
             Some(Ending::Finished)
         } else if self.seconds_left() == 0 {
@@ -146,18 +164,18 @@ impl ExamState {
     }
 
     /// Does nothing if the exam has already ended.
-    pub(super) fn finish(&mut self) {
+    pub(crate) fn finish(&mut self) {
         if self.ending().is_none() {
             self.finished_after_seconds = Some(self.used_seconds());
         }
     }
 
-    pub(super) fn finish_in(&mut self, seconds: u64) {
+    pub(crate) fn finish_in(&mut self, seconds: u64) {
         let limit_seconds = self.used_seconds().saturating_add(seconds);
         self.limit_seconds = self.limit_seconds.min(limit_seconds);
     }
 
-    pub(super) fn leave(&mut self) {
+    pub(crate) fn leave(&mut self) {
         self.is_leaving = true;
     }
 }

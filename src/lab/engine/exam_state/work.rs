@@ -6,20 +6,30 @@ use grade::verdict::escape_controls;
 use jiff::Timestamp;
 use node_tools::gateway::Login;
 use sandbox::Sandbox;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::TypedCommand;
-
 /// Where a node's shells record each command, as `SECONDS USER NUMBER COMMAND` and a zero byte.
-pub(super) const LOG: &str = "/var/log/exam-commands";
+pub(crate) const LOG: &str = "/var/log/exam-commands";
 
 /// The candidate can write anything there, and the report has to stay readable.
 const MAX_LOG_BYTES: u64 = 128 << 10;
 const MAX_COMMAND_CHARS: usize = 4000;
 
+/// A command that the candidate entered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TypedCommand {
+    /// Since the start of the exam.
+    pub after_ms: u64,
+    pub node: String,
+    pub user: String,
+    /// Without control characters, except line breaks.
+    pub text: String,
+}
+
 /// One `ssh` from `base`. Times count from the start of the exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Visit {
+pub(crate) struct Visit {
     from_ms: u64,
     pub until_ms: u64,
     user: String,
@@ -59,7 +69,7 @@ fn printable(command: &str) -> String {
 }
 
 /// The commands that the shells on all nodes have recorded.
-pub(super) fn recorded(sandbox: &Sandbox, begun: Timestamp) -> Vec<TypedCommand> {
+pub(crate) fn recorded(sandbox: &Sandbox, begun: Timestamp) -> Vec<TypedCommand> {
     let mut commands = Vec::new();
     for node in sandbox.nodes() {
         let mut bytes = Vec::new();
@@ -93,7 +103,7 @@ fn parse(entry: &str, node: &str, begun: Timestamp) -> Option<TypedCommand> {
 /// The seconds spent on each task, given its visits and commands. Time counts for the host of the
 /// latest login or command, as long as the candidate is logged in there. So a terminal that is
 /// left open adds nothing, and no moment counts twice.
-pub(super) fn spent_seconds(tasks: &[(&[Visit], &[TypedCommand])]) -> Vec<u64> {
+pub(crate) fn spent_seconds(tasks: &[(&[Visit], &[TypedCommand])]) -> Vec<u64> {
     let mut marks = Vec::new();
     for (index, (visits, commands)) in tasks.iter().enumerate() {
         marks.extend(visits.iter().map(|visit| (visit.from_ms, index)));
