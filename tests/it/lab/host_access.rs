@@ -131,9 +131,9 @@ fn kubectl_works_on_the_host(lab: &Lab) -> u16 {
 
 fn a_port_is_forwarded(lab: &Lab) -> (Running, u16) {
     let port = testkit::free_port();
-    let args = ["forward", "controlplane:8080", "--port", &port.to_string()];
+    let args = ["forward", "node01:8080", "--port", &port.to_string()];
     let mut forward = Running::start(&mut lab.home.kubedrill(args));
-    forward.await_text(&format!("127.0.0.1:{port} to controlplane:8080"));
+    forward.await_text(&format!("127.0.0.1:{port} to node01:8080"));
     let get = || {
         let mut stream = TcpStream::connect(("127.0.0.1", port))?;
         stream.write_all(b"GET / HTTP/1.0\r\n\r\n")?;
@@ -271,7 +271,7 @@ fn keys_and_their_history_are_shown(lab: &Lab) {
 fn the_picture_follows_failures(lab: &Lab) {
     let has_web = |cluster: &Value| {
         let web = json!({
-            "namespace": "default", "name": "web", "node": "controlplane", "status": "Running",
+            "namespace": "default", "name": "web", "node": "node01", "status": "Running",
             "ready": "1/1", "restarts": 0, "key": "/registry/pods/default/web",
         });
         cluster["pods"]
@@ -281,7 +281,7 @@ fn the_picture_follows_failures(lab: &Lab) {
     let healthy = lab.await_answer(json!("Cluster"), |cluster| {
         has_web(cluster) && cluster["nodes"][0]["is_api_ready"] == true
     });
-    assert_eq!(column(&healthy["nodes"], "status"), "Ready");
+    assert_eq!(column(&healthy["nodes"], "status"), "Ready Ready");
     assert_eq!(column(&healthy["members"], "health"), "healthy");
     assert_eq!(healthy["members"][0]["status"]["is_leader"], true);
 

@@ -95,7 +95,10 @@ impl Drop for Forwarder {
 /// The lab refuses, or the process that forwards fails.
 pub fn run(session: &Session, port: &Port, target: SocketAddr) -> Result<(), Error> {
     loop {
-        let Access { sandbox, .. } = Access::request(session)?;
+        let sandbox = match Access::request(session) {
+            Err(_) if !session.is_running() => return Ok(()),
+            access => access?.sandbox,
+        };
         let mut forwarder = Forwarder::start(&sandbox, port, &[target], Stdio::inherit())?;
         // Each start of the lab has its own network, and its own time in the record.
         let started_at = || session.load().ok().map(|record| record.started_at);
@@ -108,9 +111,6 @@ pub fn run(session: &Session, port: &Port, target: SocketAddr) -> Result<(), Err
         }
         drop(forwarder);
         thread::sleep(RESET_TIMEOUT);
-        if !session.is_running() {
-            return Ok(());
-        }
     }
 }
 

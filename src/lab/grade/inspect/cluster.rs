@@ -1,6 +1,6 @@
 //! Puts together the picture of a lab.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use futures_util::future::{join, join_all};
 use kube_api::{
@@ -17,21 +17,11 @@ use wire::{
 
 use super::{
     members::{Lab, Reader, Report, within},
+    programs::{API_SERVER, ByMachine, ETCD},
     readable::escape,
     types::{Cluster, Health, Member, MemberStatus, Node, Pod},
 };
 use crate::live::Api;
-
-const ETCD: &str = "etcd";
-const API_SERVER: &str = "kube-apiserver";
-const PROGRAMS: [&str; 6] = [
-    ETCD,
-    API_SERVER,
-    "kube-controller-manager",
-    "kube-scheduler",
-    "kubelet",
-    "containerd",
-];
 
 /// How many objects of a kind are read.
 const MAX_OBJECTS: i64 = 500;
@@ -40,10 +30,17 @@ const MAX_OBJECTS: i64 = 500;
 type Reports<'a> = BTreeMap<&'a str, Result<&'a Report, &'a String>>;
 
 /// Looks at the lab once.
-pub async fn read(lab: &Lab<'_>, api: &Api) -> Cluster {
-    // This blocks, so it must not run while a request's time limit does.
-    let names = lab.topology.addresses.keys();
-    let mut nodes = Vec::from_iter(names.map(|name| machine(lab, name)));
+pub async fn read(lab: &Lab<'_>, api: &Api, programs: &ByMachine) -> Cluster {
+    let machine = |(name, address): (&String, &Ipv4Addr)| Node {
+        name: name.clone(),
+        address: *address,
+        is_up: lab.is_up(name),
+        programs: programs.get(name).cloned().unwrap_or_default(),
+        is_api_ready: None,
+        status: None,
+        roles: Vec::new(),
+    };
+    let mut nodes = Vec::from_iter(lab.topology.addresses.iter().map(machine));
     let servers = nodes.iter_mut().filter(|node| runs(node, API_SERVER));
     let ask_server = async |node: &mut Node| {
         let ready = within(api.with_address(node.address).ready()).await;
@@ -63,20 +60,6 @@ pub async fn read(lab: &Lab<'_>, api: &Api) -> Cluster {
         cluster.objects_error = added.err();
     }
     cluster
-}
-
-fn machine(lab: &Lab<'_>, name: &str) -> Node {
-    let processes = lab.sandbox.node_processes(name).unwrap_or_default();
-    let runs = |program: &&str| processes.iter().any(|one| one.name() == *program);
-    Node {
-        name: name.to_owned(),
-        address: lab.topology.addresses[name],
-        is_up: lab.is_up(name),
-        programs: PROGRAMS.into_iter().filter(runs).map(Into::into).collect(),
-        is_api_ready: None,
-        status: None,
-        roles: Vec::new(),
-    }
 }
 
 /// `original` are the machines that had a member at the start. They count only while no member says

@@ -8,6 +8,7 @@ mod cluster;
 mod history;
 mod keys;
 mod members;
+mod programs;
 mod readable;
 pub mod types;
 mod worker;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     cluster, history, keys,
     members::{Lab, within},
+    programs::Programs,
     types::{HistoryQuery, KeysQuery},
 };
 use crate::{
@@ -48,28 +49,36 @@ fn serve() -> io::Result<()> {
     let mut setup: Setup = serde_json::from_str(&lines.next().transpose()?.unwrap_or_default())?;
     let sandbox = Sandbox::attach(&setup.sandbox_dir).map_err(io::Error::other)?;
     let sandbox = sandbox.ok_or(io::ErrorKind::NotFound)?;
+    let mut programs = Programs::default();
     for line in lines {
         let query = serde_json::from_str(&line?)?;
-        if setup.topology.accepts_new_ca
-            && let Some(name) = setup.topology.control_plane(&sandbox)
-        {
-            let sandbox = &sandbox;
-            adopt_authorities(&mut setup.certificates, &Node { sandbox, name });
+        if setup.topology.accepts_new_ca {
+            follow_new_authorities(&mut setup, &sandbox);
         }
         // Dropping the runtime closes all connections, so none is open between two queries.
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
-        let answer = runtime.block_on(answer(query, &setup, &sandbox));
+        let answer = runtime.block_on(answer(query, &setup, &sandbox, &mut programs));
         writeln!(io::stdout(), "{}", serde_json::to_string(&answer)?)?;
     }
     Ok(())
+}
+
+/// Uses the CAs of the first control plane that has any.
+fn follow_new_authorities(setup: &mut Setup, sandbox: &Sandbox) {
+    let names = setup.topology.control_planes.iter();
+    let mut nodes = names.map(|name| Node { sandbox, name });
+    if let Some(node) = nodes.find(|node| node.text("/etc/kubernetes/pki/ca.key").is_ok()) {
+        adopt_authorities(&mut setup.certificates, &node);
+    }
 }
 
 async fn answer(
     query: Query,
     setup: &Setup,
     sandbox: &Sandbox,
+    programs: &mut Programs,
 ) -> Result<serde_json::Value, String> {
     let lab = Lab {
         sandbox,
@@ -79,7 +88,7 @@ async fn answer(
     let answer = match query {
         Query::Cluster => {
             let api = Api::new(&setup.certificates, Ipv4Addr::LOCALHOST)?;
-            serde_json::to_value(cluster::read(&lab, &api).await)
+            serde_json::to_value(cluster::read(&lab, &api, programs.read(sandbox)).await)
         }
         Query::Keys(query) => {
             let member = lab.member(query.node.as_deref()).await?;
