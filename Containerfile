@@ -1,8 +1,10 @@
 # kubedrill in a container. This file has not been built with Docker or Podman yet.
 #
 #   docker build -t kubedrill -f Containerfile .
-#   docker run -it --rm --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
-#     --security-opt systempaths=unconfined kubedrill start etcd-backup-restore
+#   docker run -it --rm --init -p 127.0.0.1:7680:7680 --security-opt seccomp=unconfined \
+#     --security-opt apparmor=unconfined --security-opt systempaths=unconfined kubedrill
+#
+# That starts the desk and prints its URL. Arguments run another command, such as `start LAB`.
 #
 # Labs need user namespaces with their own mounts and /proc.
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
@@ -11,11 +13,19 @@
 # The Job of `kubedrill grade --print-job` relies on this image's user ID and KUBEDRILL_HOME.
 
 FROM docker.io/library/rust:1-slim-trixie AS build
-RUN useradd --create-home build
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends ca-certificates curl \
+ && useradd --create-home build
 USER build
 WORKDIR /home/build/kubedrill
 COPY --chown=build . .
-RUN cargo build --release --locked --bin kubedrill
+RUN .ci/xterm /home/build/xterm \
+ && KUBEDRILL_XTERM=/home/build/xterm cargo build --release --locked --bin kubedrill
+
+# The release workflow replaces this stage with its own binary and licence texts, by
+# `--build-context program=DIR`.
+FROM scratch AS program
+COPY --from=build /home/build/kubedrill/target/release/kubedrill /usr/local/bin/
 
 FROM docker.io/library/debian:trixie-slim
 # Tools for students: the nodes use the programs in this image.
@@ -33,11 +43,20 @@ RUN chmod u-s /usr/bin/newuidmap /usr/bin/newgidmap \
  && echo drill:2000:60000 >/etc/subuid \
  && echo drill:2000:60000 >/etc/subgid \
  && install --directory --owner=drill --group=drill /var/lib/kubedrill
-COPY --from=build /home/build/kubedrill/target/release/kubedrill /usr/local/bin/
+COPY --from=program /usr/ /usr/
+# Some labs need Helm. `--build-arg HELM=no` leaves it out.
+ARG HELM=yes
+RUN if [ "$HELM" = yes ]; then \
+      XDG_CACHE_HOME=/tmp/cache kubedrill tools fetch helm \
+      && install /tmp/cache/kubedrill/tools/helm-*/helm /usr/local/bin/ \
+      && rm -r /tmp/cache; \
+    fi
 ENV KUBEDRILL_HOME=/var/lib/kubedrill LANG=C.UTF-8
 # To resume labs in a later container, use `-v kubedrill:/var/lib/kubedrill`.
 VOLUME /var/lib/kubedrill
 USER drill
 WORKDIR /home/drill
+EXPOSE 7680
 ENTRYPOINT ["kubedrill"]
-CMD ["list"]
+# A published port leads to the container's own address, not to its loopback address.
+CMD ["desk", "--listen", "0.0.0.0", "--port", "7680", "--no-open"]
