@@ -226,7 +226,8 @@ fn usage(word: &str) -> &'static str {
         }
         "next" => {
             "usage: next\n\n\
-             Grades this lab and leaves it, as `exit` does, and starts the following one."
+             Grades this lab and leaves it, as `exit` does, and starts the following one.\n\
+             In a drill: goes on to another, and asks first if this one isn't solved."
         }
         "skip" => "usage: skip\n\nIn a drill: goes on to another.",
         "flag" => {

@@ -80,7 +80,7 @@ pub fn absolute(path: &Path) -> Result<PathBuf, Error> {
 }
 
 /// The labs directly in a directory, sorted by name.
-pub fn labs_in(dir: &Path) -> Vec<PathBuf> {
+fn labs_in(dir: &Path) -> Vec<PathBuf> {
     search(SearchPath::default(), |search| search.labs_in(dir))
 }
 

@@ -131,7 +131,7 @@ fn name_for(dir: &Path) -> String {
     let name = words.join("-").to_ascii_lowercase();
     match name.as_str() {
         // The lab would take the place of `labs` itself, or of its directory of packs.
-        "" | "packs" => "scenario".to_owned(),
+        "" | "drills" | "packs" => "scenario".to_owned(),
         name => format!("{name:.63}"),
     }
 }

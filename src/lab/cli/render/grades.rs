@@ -491,7 +491,11 @@ mod tests {
                 } else {
                     assert!(text.contains("\nSolved: "), "{text}");
                 }
-                assert!(solved == 0 || text.contains("after 4 minutes"), "{text}");
+                let time = match graded.lab.is_drill {
+                    true => "\nTime: 4:00, ",
+                    false => "after 4 minutes",
+                };
+                assert!(solved == 0 || text.contains(time), "{text}");
             }
         }
     }

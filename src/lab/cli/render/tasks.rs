@@ -111,7 +111,10 @@ impl LabScreen<'_> {
     fn heading(&self) -> String {
         let paint = self.page.paint;
         let time = time_left(self.lab, self.progress.worked);
-        let about = format!("{} points, {time}", self.lab.points());
+        let about = match self.lab.is_drill {
+            true => time,
+            false => format!("{} points, {time}", self.lab.points()),
+        };
         let wide = self.lab.title.width() + 2 + about.width();
         let gap = match self.page.columns {
             Some(columns) if columns < wide => "\n",
@@ -221,12 +224,14 @@ pub fn time_left(lab: &LabView, worked: Duration) -> String {
 mod tests {
     use std::path::{Path, PathBuf};
 
+    use engine::catalog::SearchPath;
+
     use super::*;
     use crate::{fit::rows, paint::Paint};
 
     fn labs() -> Vec<LabView> {
         let labs_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        let dirs = crate::find::labs_in(&labs_dir).into_iter();
+        let dirs = SearchPath::new([labs_dir]).labs().into_iter();
         // Several seeds, to get both long and short values.
         let load = |dir: PathBuf| {
             [1, 2, 3].map(|seed| LabView::new(&grade::load(&dir, seed).expect("a lab")))
@@ -274,9 +279,12 @@ mod tests {
                 opening.contains(asked(page).task(first).trim_end()),
                 "{opening}"
             );
-            let time = format!("about {} minutes", lab.minutes);
+            let (time, command) = match lab.is_drill {
+                true => (format!("par {}:00", lab.minutes), "`check"),
+                false => (format!("about {} minutes", lab.minutes), "`task"),
+            };
             for text in [&opening, &overview] {
-                assert!(text.contains(&time) && text.contains("`task"), "{text}");
+                assert!(text.contains(&time) && text.contains(command), "{text}");
             }
             for task in &lab.tasks {
                 assert!(overview.contains(&format!("  {} ", task.id)), "{overview}");

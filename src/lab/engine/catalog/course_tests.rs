@@ -116,7 +116,11 @@ fn drills_are_short_and_differ_per_run() {
         assert!(drill.domain.is_some(), "{name} has no domain");
         assert_eq!(runs[0].tasks.len(), 1, "{name}");
         let texts = BTreeSet::from_iter(runs.iter().map(|run| &run.tasks[0].text));
-        assert!(texts.len() > 1, "{name} has no drawn value in its text");
+        let is_drawn = texts.len() > 1 || !runs[0].selectors.is_empty();
+        assert!(
+            is_drawn,
+            "{name} draws neither a value in its text nor a fault"
+        );
     }
 }
 
