@@ -24,7 +24,7 @@ pub struct Order {
 /// A course. A lab may be in several. New students are led through the first.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Track {
-    /// The name for `kubedrill list --track`.
+    /// What `--track` of `kubedrill list` takes.
     pub id: Name,
     /// Shown as a heading.
     #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
