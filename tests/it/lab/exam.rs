@@ -194,6 +194,23 @@ fn nothing_tells_the_candidate_which_labs_the_exam_has() {
 }
 
 #[test]
+fn the_host_cannot_reach_an_exam() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    let mut exam = Running::start(&mut home.kubedrill(["exam", "trial"]));
+    exam.send("ssh host01 'echo booted; sleep inf'\n");
+    exam.await_text("booted\n");
+    for line in ["kubeconfig trial", "forward host01:22", "cp host01:a b"] {
+        let refused = run(&mut home.kubedrill(line.split(' ')), "").expect(2);
+        expect_texts(&refused.stderr, &["an exam can't be reached"]);
+    }
+    let grader = home
+        .path()
+        .join("exams/sessions/trial/sessions/host01/grader");
+    assert!(grader.is_dir() && !grader.join("host.sock").exists());
+}
+
+#[test]
 fn an_interrupted_exam_resumes_with_its_clock_running() {
     let home = Home::new();
     pack_without_clusters(&home);

@@ -1,8 +1,8 @@
 //! Reaching a lab from the host: a kubeconfig, forwarded ports and copies of files.
 //!
 //! All of it, and [`crate::inspect`], goes through a second socket of the lab. That one lies among
-//! the grader's files, where neither a node nor another user can open it. A connection carries one
-//! request and one `Result`, each a line of JSON.
+//! the grader's files, where neither a node nor another user can open it, and an exam's hosts
+//! have none. A connection carries one request and one `Result`, each a line of JSON.
 
 pub mod copy;
 pub mod forward;
