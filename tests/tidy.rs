@@ -373,7 +373,17 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/import",
         &["lab/format", "lab/grade", "node/image", "node/mirror"],
     ),
-    ("lab/desk", &["lab/engine"]),
+    (
+        "lab/desk",
+        &[
+            "base/net",
+            "lab/engine",
+            "lab/format",
+            "lab/grade",
+            "node/image",
+            "node/sandbox",
+        ],
+    ),
     (
         "lab/cli",
         &[

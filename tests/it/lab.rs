@@ -10,6 +10,7 @@ mod class;
 mod connect;
 mod course;
 mod custom_kinds;
+mod desk;
 mod exam;
 mod faults;
 mod fields;

@@ -5,6 +5,7 @@ pub mod import;
 
 mod codes;
 mod course;
+mod desk;
 mod exam;
 mod grade;
 mod job;
@@ -21,6 +22,7 @@ use engine::{session, submissions::Code};
 
 pub use self::codes::{Codes, CodesFormat};
 pub use self::course::{Drill, List, ListState};
+pub use self::desk::Desk;
 pub use self::exam::Exam;
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
@@ -54,6 +56,8 @@ pub enum Verb {
     Drill(Drill),
     /// Take an exam: several labs against the clock, graded at the end
     Exam(Exam),
+    /// Do labs and exams in your browser
+    Desk(Desk),
     /// Open another root shell on a node of a running lab
     Shell(Shell),
     /// Show the tasks of a running lab, or one of them
@@ -265,7 +269,10 @@ pub struct Start {
     /// Delete an earlier run of this lab and start over
     #[arg(long)]
     pub again: bool,
-    /// Format of the grade when standard input is not a terminal
+    /// Open the lab in your browser, as `kubedrill desk` does
+    #[arg(long, conflicts_with_all = ["discard", "make_template", "copy_from", "mutate", "Limits"])]
+    pub browser: bool,
+    /// Format of the grade when standard input is not a terminal, or of the URL
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     /// When standard input is not a terminal: delete any earlier run first, and this run after
@@ -490,6 +497,9 @@ pub struct Bench {
     /// Measure only the memory and the idle CPU of this exam, with all its hosts running
     #[arg(long, value_name = "NAME", conflicts_with_all = ["lab", "runs", "submissions", "life_cycle", "control_plane"])]
     pub exam: Option<String>,
+    /// Measure only a terminal in the desk: a keystroke's echo, and 50 MB of output
+    #[arg(long, conflicts_with_all = ["runs", "submissions", "life_cycle", "exam", "control_plane"])]
+    pub desk: bool,
     /// Measure only the API server and the scheduler, with simulated nodes
     #[arg(long, conflicts_with_all = ["lab", "submissions"])]
     pub control_plane: bool,

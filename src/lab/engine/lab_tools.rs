@@ -38,10 +38,6 @@ pub struct Release {
 impl Release {
     /// The release of `tool` for this machine.
     pub fn of(tool: Tool) -> Self {
-        let site = |official: &str| match env::var(MIRROR_VARIABLE) {
-            Ok(mirror) if !mirror.is_empty() => mirror.trim_end_matches('/').to_owned(),
-            _ => official.to_owned(),
-        };
         let platform = format!("linux-{}", mirror::architecture());
         match tool {
             Tool::Helm => {
@@ -65,18 +61,25 @@ impl Release {
     }
 }
 
-/// Where a download of `tool` is kept. That is not in kubedrill's home directory, which each run of
+/// The scheme and host to download from: `official`, or the user's mirror.
+pub fn site(official: &str) -> String {
+    match env::var(MIRROR_VARIABLE) {
+        Ok(mirror) if !mirror.is_empty() => mirror.trim_end_matches('/').to_owned(),
+        _ => official.to_owned(),
+    }
+}
+
+/// Where downloads are kept. That is not in kubedrill's home directory, which each run of
 /// `verify` and `grade` has for itself.
-fn cache_path(tool: Tool) -> Option<PathBuf> {
+pub fn cache_dir() -> Option<PathBuf> {
     let dir = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|dir| dir.is_absolute());
     let cache = dir("XDG_CACHE_HOME").or_else(|| Some(dir("HOME")?.join(".cache")))?;
+    Some(cache.join("kubedrill/tools"))
+}
+
+fn cache_path(tool: Tool) -> Option<PathBuf> {
     let release = format!("{}-{}", tool.name(), Release::of(tool).version);
-    Some(
-        cache
-            .join("kubedrill/tools")
-            .join(release)
-            .join(tool.name()),
-    )
+    Some(cache_dir()?.join(release).join(tool.name()))
 }
 
 /// The program's file: the first usable one in the `PATH`, or else the one in the cache.

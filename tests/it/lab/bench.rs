@@ -43,3 +43,19 @@ fn a_cluster_is_installed_on_bare_machines_and_upgraded() {
         assert!(table.contains(row), "{table}");
     }
 }
+
+#[test]
+fn a_terminal_of_the_desk_prints_50_mb_without_growing_the_server() {
+    let home = Home::new();
+    let mut command = home.kubedrill(["bench", "--desk"]);
+    let table = run(command.arg(home.bare_lab("workers = 0")), "")
+        .expect(0)
+        .stdout;
+    assert!(table.contains("a keystroke's echo"), "{table}");
+    let memory = table.lines().last().unwrap_or_default().split(' ');
+    let mib: Vec<f64> = memory.filter_map(|word| word.parse().ok()).collect();
+    assert!(
+        matches!(mib[..], [before, peak] if peak - before < 20.0),
+        "{table}"
+    );
+}

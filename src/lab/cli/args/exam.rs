@@ -44,6 +44,9 @@ pub struct Exam {
         conflicts_with_all = ["report", "seed", "assignment", "given", "resume"]
     )]
     pub retry: Option<String>,
+    /// Take the exam in your browser, as `kubedrill desk` does
+    #[arg(long, conflicts_with = "report")]
+    pub browser: bool,
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,

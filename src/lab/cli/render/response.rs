@@ -76,7 +76,7 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
         Response::Solution(walkthrough) => solution::solution(&walkthrough, page),
         Response::Mode { is_exam } => node_commands(is_exam, page),
         Response::Resetting => "The lab is starting over.\n".into(),
-        Response::Accepted | Response::Confirm(_) => String::new(),
+        Response::State(_) | Response::Accepted | Response::Confirm(_) => String::new(),
         Response::Error { status, message } => {
             (output.status, output.error) = (status, message);
             String::new()

@@ -2,6 +2,7 @@
 
 mod class;
 mod control_plane;
+mod desk;
 mod exam;
 
 use std::{
@@ -33,6 +34,9 @@ pub fn run(args: &Bench) -> Result<u8, Error> {
         return life_cycle(args.runs.max(1));
     }
     let dir = find::lab(&args.lab)?;
+    if args.desk {
+        return desk::run(&dir);
+    }
     if !args.submissions.is_empty() {
         return class::run(&dir, args);
     }
@@ -115,7 +119,10 @@ fn header() {
 
 fn row(work: &str, times: &mut [Duration]) {
     times.sort();
-    let ms = |at: usize| format!("{:.0} ms", times[at].as_secs_f64() * 1000.0);
+    let ms = |at: usize| {
+        let decimals = usize::from(times[at] < Duration::from_millis(10));
+        format!("{:.decimals$} ms", times[at].as_secs_f64() * 1000.0)
+    };
     let last = times.len() - 1;
     println!(
         "{work:<36}  {:>9}  {:>9}  {:>9}",

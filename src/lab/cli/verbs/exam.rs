@@ -10,6 +10,7 @@ use std::{
 };
 
 use clap::Parser;
+use desk::protocol::{Kind, RunId};
 use engine::{
     exam::{self, Ending, Event, ExamState, Options, Report, Request, minutes},
     host::{self, Home},
@@ -18,9 +19,12 @@ use engine::{
 };
 use lab_format::{Name, Pack, pack::Overrides};
 
-use super::start::{ago, ask_to_resume};
+use super::{
+    desk::Opened,
+    start::{ago, ask_to_resume},
+};
 use crate::{
-    args::{Args, Exam, Format, Verb},
+    args::{Args, Desk, Exam, Format, Verb},
     error::{Error, status},
     find, input, interrupt,
     page::Page,
@@ -40,6 +44,9 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     }
     if let Some(task) = &args.retry {
         return retry(args, task);
+    }
+    if args.browser {
+        return run_in_browser(args);
     }
     let exam = open(args)?;
     let session = exam.session().clone();
@@ -72,6 +79,21 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         (false, true) => status::COULD_NOT_CHECK,
         (false, false) => status::NOT_SOLVED,
     })
+}
+
+/// Serves a desk for the exam, and opens the exam unless it is running already.
+fn run_in_browser(args: &Exam) -> Result<u8, Error> {
+    let name = grade::load_pack(&find::pack(&args.pack)?)?.id;
+    // Whatever the desk lacks must show before the clock starts.
+    let opened = Opened::new(Desk::for_browser(args.format))?;
+    let wants_new = args.again || args.seed.is_some() || !args.given.is_empty();
+    if wants_new || !Session::for_exam(&host::home()?, &name).is_running() {
+        opened.desk.start_exam(open(args)?)?;
+    }
+    opened.serve(Some(RunId {
+        kind: Kind::Exam,
+        name,
+    }))
 }
 
 /// Prints a message, wrapped.
@@ -289,6 +311,7 @@ fn retry(args: &Exam, wanted: &str) -> Result<u8, Error> {
     words.extend(given.map(|(name, value)| format!("--set={name}={value}")));
     words.extend(retry.tasks.iter().map(|id| format!("--only-task={id}")));
     words.extend(args.again.then(|| "--again".into()));
+    words.extend(args.browser.then(|| "--browser".into()));
     words.extend((args.format == Format::Json).then(|| "--format=json".into()));
     let mut line: Vec<OsString> = vec!["kubedrill".into(), "start".into()];
     line.extend(words.into_iter().map(OsString::from));

@@ -4,6 +4,7 @@ mod bench;
 mod check;
 mod codes;
 mod completion;
+mod desk;
 mod doctor;
 mod drill;
 mod exam;
@@ -44,6 +45,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Start(args) => start::run(args),
         Verb::Drill(args) => drill::run(&args),
         Verb::Exam(args) => exam::run(&args),
+        Verb::Desk(args) => desk::run(args),
         Verb::Shell(args) => shell::run(&args),
         Verb::Task(args) => check::task(&args),
         Verb::Check(args) => check::run(&args),

@@ -8,6 +8,10 @@ use std::{
     time::Duration,
 };
 
+use desk::{
+    LabPlan,
+    protocol::{Kind, RunId},
+};
 use engine::{
     RunningLab,
     control::{DrillSeries, LabControl, NextLab, serving},
@@ -21,10 +25,11 @@ use engine::{
     view::{LabView, Progress},
 };
 use grade::Report;
-use lab_format::{Name, standard};
+use lab_format::{Lab, Name, standard};
 
+use super::desk::Opened;
 use crate::{
-    args::{Format, Start},
+    args::{Desk, Format, Start},
     error::{self, Error},
     events::{print_event, with_progress},
     find, input, interrupt,
@@ -38,6 +43,9 @@ pub fn run(args: Start) -> Result<u8, Error> {
     let dir = find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab).ok_or(error))?;
     let session = Session::at(&host::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
+    if args.browser {
+        return run_in_browser(&args, &dir, &session);
+    }
     let watched = session.clone();
     interrupt::install_handlers(&session, move || {
         watched.load().is_ok_and(|record| record.ready).then(|| {
@@ -56,17 +64,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         require_same_lab(&session, &dir)?;
         RunningLab::resume(session.clone(), &print_event)?
     } else {
-        let seed = seed_or_random(args.seed)?;
-        let given = args.given.iter().cloned().collect();
-        let is_assignment = args.seed.is_none() && !standard::is_builtin(&dir);
-        let mut lab = match args.assignment.or(is_assignment.then_some(None)) {
-            Some(code) => grade::load_assignment(&dir, Code::text_seed(code), seed, &given)?,
-            None => grade::load_with(&dir, seed, &given)?,
-        };
-        if !args.only_task.is_empty() {
-            lab.tasks.retain(|task| args.only_task.contains(&task.id));
-        }
-        super::tools::offer(&lab.tools);
+        let lab = load(&args, &dir)?;
         let overrides = args.binaries.overrides();
         if args.make_template {
             println!("{}", template::make(&lab, &session, overrides)?);
@@ -100,6 +98,51 @@ pub fn run(args: Start) -> Result<u8, Error> {
         return run(args_for(next, args));
     }
     grade_on_exit(&running_lab, &control)
+}
+
+/// The lab in `dir` with the values that were asked for. Offers to download its tools.
+fn load(args: &Start, dir: &Path) -> Result<Lab, Error> {
+    let seed = seed_or_random(args.seed)?;
+    let given = args.given.iter().cloned().collect();
+    let is_assignment = args.seed.is_none() && !standard::is_builtin(dir);
+    let mut lab = match args.assignment.or(is_assignment.then_some(None)) {
+        Some(code) => grade::load_assignment(dir, Code::text_seed(code), seed, &given)?,
+        None => grade::load_with(dir, seed, &given)?,
+    };
+    if !args.only_task.is_empty() {
+        lab.tasks.retain(|task| args.only_task.contains(&task.id));
+    }
+    super::tools::offer(&lab.tools);
+    Ok(lab)
+}
+
+/// Serves a desk for the lab, and starts the lab unless it is running already.
+fn run_in_browser(args: &Start, dir: &Path, session: &Session) -> Result<u8, Error> {
+    let wants_new = args.again || args.seed.is_some() || !args.given.is_empty();
+    let plan = if session.is_running() && !wants_new {
+        require_same_lab(session, dir)?;
+        None
+    } else if wants_resume(args, session, io::stdin().is_terminal())? {
+        require_same_lab(session, dir)?;
+        Some(LabPlan::Resume)
+    } else {
+        Some(LabPlan::Begin {
+            lab: load(args, dir)?.into(),
+            overrides: args.binaries.overrides(),
+            is_helped: args.helped,
+        })
+    };
+    let (opened, name) = (
+        Opened::new(Desk::for_browser(args.format))?,
+        session.name.clone(),
+    );
+    if let Some(plan) = plan {
+        opened.desk.start_lab(&name, plan)?;
+    }
+    opened.serve(Some(RunId {
+        kind: Kind::Lab,
+        name,
+    }))
 }
 
 /// Shows the tasks and runs the student's shell, again after each reset, until the lab is left or

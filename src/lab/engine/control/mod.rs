@@ -6,6 +6,7 @@
 
 mod onward;
 mod server;
+mod state;
 
 use std::{
     io::{self, BufRead, BufReader},
@@ -18,6 +19,7 @@ pub use onward::{DrillSeries, NextLab};
 use serde::{Deserialize, Serialize};
 pub use server::{LabControl, serving};
 pub(crate) use server::{listen, write_reply};
+pub use state::LabState;
 
 use crate::{
     Event, OnEvent,
@@ -44,6 +46,8 @@ pub enum Request {
     },
     /// Asks whether the lab is part of an exam.
     Mode,
+    /// Asks for all that the student has been shown so far.
+    State,
     Reset,
     Stop,
     Leave {
@@ -105,6 +109,7 @@ pub enum Response {
     Mode {
         is_exam: bool,
     },
+    State(Box<LabState>),
     Resetting,
     /// The lab will be stopped or left.
     Accepted,

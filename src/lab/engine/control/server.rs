@@ -40,6 +40,8 @@ pub struct LabControl {
     pub(super) is_script: bool,
     /// The report from the last `check` of the whole lab, if any.
     told: Mutex<Option<Report>>,
+    /// The report from the last `check` of any kind.
+    pub(super) last: Mutex<Option<Report>>,
 }
 
 impl LabControl {
@@ -145,6 +147,9 @@ fn respond(
             onward::solution(task.transpose()?, can_ask, running_lab)
         }
         Request::Mode => Ok(Response::Mode { is_exam: false }),
+        Request::State => {
+            super::LabState::new(running_lab, control).map(|state| Response::State(state.into()))
+        }
         Request::Leave {
             command: LeaveCommand::Next,
             can_ask,
@@ -198,6 +203,9 @@ fn check(
     let progress = running_lab.remember(&report);
     if let (None, Ok(mut told)) = (task, control.told.lock()) {
         *told = Some(report.clone());
+    }
+    if let Ok(mut last) = control.last.lock() {
+        *last = Some(report.clone());
     }
     Ok(Response::Grade {
         lab: LabView::with_grade(&running_lab.lab, &report),

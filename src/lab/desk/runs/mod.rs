@@ -1,0 +1,329 @@
+//! The labs and exams of a desk.
+//!
+//! The desk *owns* a run that it has started: a thread of its own keeps the nodes alive. Apart from
+//! that, it uses every run through the run's socket, so one that a terminal owns works the same.
+
+mod exam;
+mod lab;
+mod shells;
+mod state;
+
+use std::{
+    collections::BTreeMap,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    thread,
+    time::Duration,
+};
+
+use engine::{Error, catalog::SearchPath, control::DrillSeries, lab_tools, session::Session};
+use lab_format::{Name, model::Tool, standard};
+use parking_lot::Mutex;
+use sandbox::Sandbox;
+use tokio::sync::watch;
+
+pub use self::exam::report;
+pub use self::lab::LabPlan;
+use self::state::Seen;
+use crate::{
+    protocol::{Kind, Phase, RunId, Start},
+    terminal::Terminal,
+};
+
+/// How often a thread looks whether what it waits for has happened.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Every run that has been asked about.
+pub struct Runs {
+    pub home: PathBuf,
+    /// What `next` chooses from when it is typed in a drill.
+    pub drills: Mutex<DrillSeries>,
+    all: Mutex<BTreeMap<RunId, Arc<Run>>>,
+    terminals_so_far: AtomicU64,
+    is_closing: Arc<AtomicBool>,
+}
+
+/// A lab or an exam, in any phase.
+pub struct Run {
+    pub id: RunId,
+    pub session: Session,
+    /// Signals that what is known of it may have changed.
+    pub changed: watch::Sender<()>,
+    known: Mutex<Known>,
+    /// Held while [`Known::seen`] is renewed, so that no older answer replaces a newer one.
+    refreshing: Mutex<()>,
+    is_desk_closing: Arc<AtomicBool>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// `Some` while the desk owns the run.
+    phase: Option<Phase>,
+    wish: Option<Wish>,
+    /// How it ended, until the page turns to something else.
+    outcome: Option<Outcome>,
+    seen: Seen,
+    checking: Option<String>,
+    missing_tools: Vec<Tool>,
+    terminals: Vec<Arc<Terminal>>,
+}
+
+/// How the owner is asked to end a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Wish {
+    /// Grade it and keep it.
+    Leave,
+    /// Keep it.
+    Interrupt,
+    Delete,
+}
+
+#[derive(Debug, Clone)]
+enum Outcome {
+    Next(Name),
+    Finished,
+    Failed(String),
+}
+
+impl Runs {
+    pub fn new(home: PathBuf) -> Self {
+        Self {
+            home,
+            drills: Mutex::default(),
+            all: Mutex::default(),
+            terminals_so_far: AtomicU64::new(0),
+            is_closing: Arc::default(),
+        }
+    }
+
+    pub fn get(&self, kind: Kind, name: &Name) -> Arc<Run> {
+        let name = name.clone();
+        let mut all = self.all.lock();
+        let run = all.entry(RunId { kind, name }).or_insert_with_key(|id| {
+            Arc::new(Run {
+                id: id.clone(),
+                session: match kind {
+                    Kind::Lab => Session::at(&self.home, &id.name),
+                    Kind::Exam => Session::for_exam(&self.home, &id.name),
+                },
+                changed: watch::Sender::new(()),
+                known: Mutex::default(),
+                refreshing: Mutex::default(),
+                is_desk_closing: self.is_closing.clone(),
+            })
+        });
+        run.clone()
+    }
+
+    fn list(&self) -> Vec<Arc<Run>> {
+        self.all.lock().values().cloned().collect()
+    }
+
+    /// Starts the lab or exam of this name on the search path, or resumes it.
+    pub fn start(self: &Arc<Self>, id: &RunId, start: Start) -> Result<(), Error> {
+        match id.kind {
+            Kind::Lab => self.start_lab(&id.name, Box::new(move |run| lab::plan(run, None, start))),
+            Kind::Exam => self.start_exam(&id.name, move |run| exam::prepare(run, start)),
+        }
+    }
+
+    /// Ends all terminals and all runs that the desk owns. Returns those that can be resumed.
+    pub fn close(&self) -> Vec<RunId> {
+        self.is_closing.store(true, Ordering::SeqCst);
+        let mut owned = self.list();
+        owned.retain(|run| run.is_owned());
+        thread::scope(|scope| {
+            for run in self.list() {
+                scope.spawn(move || {
+                    run.end(Wish::Interrupt);
+                    run.close_terminals();
+                });
+            }
+        });
+        owned.retain(|run| run.saved_at().is_some());
+        owned.iter().map(|run| run.id.clone()).collect()
+    }
+}
+
+impl Run {
+    fn update<T>(&self, change: impl FnOnce(&mut Known) -> T) -> T {
+        let result = change(&mut self.known.lock());
+        self.changed.send_replace(());
+        result
+    }
+
+    fn set_phase(&self, phase: Phase) {
+        self.update(|known| known.phase = Some(phase));
+    }
+
+    fn is_owned(&self) -> bool {
+        self.known.lock().phase.is_some()
+    }
+
+    /// Runs `work` on a thread that owns the run meanwhile. Does nothing if it is running.
+    fn own(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> Result<Option<Outcome>, Error> + Send + 'static,
+    ) -> Result<(), Error> {
+        let run = self.clone();
+        let owner = move || {
+            let ended = catch_unwind(AssertUnwindSafe(|| work(&run)));
+            let ended = ended.unwrap_or_else(|_| Err(Error::Failed("kubedrill panicked".into())));
+            run.close_terminals();
+            run.update(|known| {
+                let was_starting = matches!(known.phase.take(), Some(Phase::Starting { .. }));
+                known.outcome = match ended {
+                    Ok(outcome) => outcome,
+                    // The start failed because it was cut short.
+                    Err(_) if was_starting && known.wish.is_some() => None,
+                    Err(error) => Some(Outcome::Failed(describe(&error))),
+                };
+                known.seen = run.seen_at_rest();
+            });
+        };
+        self.update(|known| {
+            if known.phase.is_none() && !self.is_desk_closing.load(Ordering::SeqCst) {
+                let spawned = thread::Builder::new().spawn(owner);
+                spawned.map_err(Error::io("start a thread for", self.id.name.as_str()))?;
+                let step = "Preparing".into();
+                known.phase = Some(Phase::Starting { step });
+                (known.wish, known.outcome, known.seen) = (None, None, Seen::Busy);
+            }
+            Ok(())
+        })
+    }
+
+    /// Whether another process runs it.
+    pub fn is_elsewhere(&self) -> bool {
+        // Looking takes the session's lock for a moment, which must not keep an owner from it.
+        let known = self.known.lock();
+        known.phase.is_none() && self.session.is_running()
+    }
+
+    /// Has the owner end the run, and waits for that.
+    fn end(&self, wish: Wish) {
+        self.update(|known| known.wish = Some(wish));
+        loop {
+            let phase = self.known.lock().phase.clone();
+            match (self.id.kind, phase) {
+                (_, None) => return,
+                (Kind::Lab, Some(Phase::Starting { .. })) => self.cut_setup_short(),
+                (Kind::Exam, Some(Phase::Running { .. })) => {
+                    // If it can't be reached, it is ending anyway.
+                    let _ = engine::exam::send(&self.session, engine::exam::Request::Leave);
+                }
+                _ => {}
+            }
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Stops the nodes of a lab that was never ready. Its start then fails, and removes its files.
+    fn cut_setup_short(&self) {
+        if self.session.load().is_ok_and(|record| !record.ready)
+            && let Ok(Some(sandbox)) = Sandbox::attach(&self.session.sandbox_dir())
+        {
+            let _ = sandbox.stop();
+        }
+    }
+
+    /// Switches the nodes off, and keeps their files.
+    pub fn leave(&self) -> Result<(), Error> {
+        if self.is_elsewhere() {
+            let name = &self.id.name;
+            let message = format!("`{name}` was started in a terminal; leave it there");
+            return Err(Error::Usage(message));
+        }
+        self.end(Wish::Leave);
+        Ok(())
+    }
+
+    /// Deletes the run.
+    pub fn stop(&self) -> Result<(), Error> {
+        if self.id.kind == Kind::Exam && (self.is_owned() || self.is_elsewhere()) {
+            let message = "the exam is running; finish it or leave it first";
+            return Err(Error::Usage(message.into()));
+        }
+        if self.is_elsewhere() {
+            // Its owner deletes it.
+            return self.ask(&engine::control::Request::Stop).map(drop);
+        }
+        self.end(Wish::Delete);
+        self.update(|known| {
+            if self.session.dir().exists() {
+                self.session.lock_and_remove()?;
+            }
+            (known.outcome, known.seen) = (None, Seen::Absent);
+            Ok(())
+        })
+    }
+
+    /// Forgets how the run has ended, once the page has shown it.
+    pub fn forget_outcome(&self) {
+        self.known.lock().outcome = None;
+    }
+
+    /// The lab's directory or the pack's file, on the search path.
+    fn source(&self) -> Result<PathBuf, Error> {
+        let (search_path, name) = (SearchPath::from_env(), &self.id.name);
+        let (found, what) = match self.id.kind {
+            Kind::Lab => (search_path.lab(name), "lab"),
+            Kind::Exam => (search_path.pack(name), "exam"),
+        };
+        absolute(&found.ok_or_else(|| Error::Usage(format!("there is no {what} `{name}`")))?)
+    }
+
+    /// Finds out which programs the run needs and this machine lacks.
+    pub fn note_missing_tools(&self) {
+        let needed = || -> Result<Vec<Tool>, Error> {
+            Ok(match self.id.kind {
+                Kind::Lab => grade::load(&self.source()?, 0)?.tools,
+                Kind::Exam => {
+                    let items = grade::load_pack(&self.source()?)?.items.into_iter();
+                    items.flat_map(|item| item.tools).collect()
+                }
+            })
+        };
+        let mut missing = lab_tools::missing(&Tool::ALL);
+        if !missing.is_empty() {
+            // Starting it reports the error.
+            let needed = needed().unwrap_or_default();
+            missing.retain(|tool| needed.contains(tool));
+        }
+        self.update(|known| known.missing_tools = missing);
+    }
+
+    fn download_missing_tools(&self) -> Result<(), Error> {
+        self.note_missing_tools();
+        let missing = self.known.lock().missing_tools.clone();
+        for tool in missing {
+            let step = format!("Downloading {}", tool.name());
+            self.set_phase(Phase::Starting { step });
+            lab_tools::fetch(tool)?;
+        }
+        self.update(|known| known.missing_tools.clear());
+        Ok(())
+    }
+}
+
+/// `path` as sessions and results name it.
+fn absolute(path: &Path) -> Result<PathBuf, Error> {
+    match standard::is_builtin(path) {
+        true => Ok(path.components().collect()),
+        false => path.canonicalize().map_err(Error::io("open", path)),
+    }
+}
+
+/// The message of `error`, with the way to the details of a lab's mistakes.
+fn describe(error: &Error) -> String {
+    match error {
+        Error::Load(lab_format::LoadError::Invalid(_)) => {
+            format!("{error}; `kubedrill lint` shows the details")
+        }
+        _ => error.to_string(),
+    }
+}
