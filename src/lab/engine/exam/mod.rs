@@ -174,10 +174,9 @@ impl Exam {
         let deadline = self.state().deadline();
         clock::publish(&self.session, deadline)?;
         let failed = Error::io("listen in", self.session.dir());
+        // Dropping `open` ends the threads that listen, also after an error.
         let (closed, open) = io::pipe().map_err(failed)?;
         thread::scope(|scope| {
-            // Dropping this ends the threads that listen.
-            let open = open;
             let server = server::Server {
                 exam: self,
                 scope,
