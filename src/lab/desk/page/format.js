@@ -14,7 +14,8 @@ export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "
 /** The engine's messages begin in lower case and have no full stop. */
 export const sentence = (text) => capital(text) + (/[.?!…]$/.test(text) ? "" : ".");
 
-export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+/** Leaves the names of programs alone. */
+export const capital = (text) => text.replace(/^(?!etcd|kube)./, (first) => first.toUpperCase());
 
 /** A day (`2026-12-27`) or a moment (RFC 3339), as in `27 Dec`. */
 export function day(date) {

@@ -6,23 +6,22 @@ import { nextDrill } from "./drills.js";
 import { capital, clock, count } from "./format.js";
 import { inspector } from "./inspector.js";
 import { announce, confirm } from "./messages.js";
-import { docs, prose, solutionSteps } from "./text.js";
+import { docs, prose, returnToTerminal, solutionSteps } from "./text.js";
 import { badge, icon, menu, meter, place } from "./widgets.js";
 import { workbench } from "./workbench.js";
 
 const hasPassed = (check) => check.verdict === "passed";
 const isSolved = (task) => task.checks.every(hasPassed);
 
-export function labDesk(page, run, entry) {
+export function labDesk(page, run) {
   const below = inspector(run.name);
   const bench = workbench(page.root, run, below.element);
-  const isDrill = entry?.kind === "drill";
   const solutions = new Map();
   let [state, receivedAt, grade] = [null, 0, undefined];
 
   const drawBar = () => {
     const seconds = state.lab.worked_seconds + (Date.now() - receivedAt) / 1000;
-    render(page.bar, place(state.lab.title), timer(seconds, state.lab, isDrill), labMenu(state));
+    render(page.bar, place(state.lab.title), timer(seconds, state.lab), labMenu(state));
   };
   const draw = () => {
     const { lab } = state;
@@ -35,7 +34,7 @@ export function labDesk(page, run, entry) {
       review,
     ];
     const scroll = h("div.scroll", { tabindex: 0, role: "group", "aria-label": "Text" }, body);
-    render(bench.tasks, scroll, footer(state, isDrill));
+    render(bench.tasks, scroll, footer(state));
   };
   const ticker = setInterval(drawBar, 1000);
   return {
@@ -59,7 +58,7 @@ export function labDesk(page, run, entry) {
   };
 }
 
-function timer(seconds, { minutes, tasks }, isDrill) {
+function timer(seconds, { minutes, tasks, is_drill: isDrill }) {
   const times = tasks.map((task) => task.solved_after_seconds);
   const shown = times.includes(null) ? seconds : Math.max(...times);
   const tone = isDrill && shown > minutes * 60 && "warn";
@@ -94,14 +93,15 @@ function labMenu({ run, phase }) {
   );
 }
 
-function footer({ run, lab, phase, checking }, isDrill) {
+function footer({ run, lab, phase, checking }) {
   const points = lab.tasks.reduce((sum, task) => sum + task.points, 0);
   const earned = (lab.report?.earned_hundredths ?? 0) / 100;
   const solved = lab.report?.tasks.filter(isSolved).length;
   const isDone = solved === lab.tasks.length;
   const isChecking = checking !== null;
-  const check = async () => {
+  const check = async (click) => {
     if (isChecking) return;
+    returnToTerminal(click);
     await call("check", { lab: run.name });
     announce("Checked");
   };
@@ -127,8 +127,8 @@ function footer({ run, lab, phase, checking }, isDrill) {
       { class: !isDone && "primary", "aria-disabled": isChecking, title: checking, onclick: check },
       isChecking ? [h("span.spinner"), "Checking"] : "Check",
     ),
-    isDrill && onward(isDone ? "Next drill" : "Skip", () => nextDrill(run.name)),
-    !isDrill && isDone && lab.next && onward("Next lab", nextLab),
+    lab.is_drill && onward(isDone ? "Next drill" : "Skip", () => nextDrill(run.name)),
+    !lab.is_drill && isDone && lab.next && onward("Next lab", nextLab),
   );
 }
 
@@ -181,11 +181,11 @@ function checks(all, open) {
       h("span.sign", { class: tone }, icon(picture, verdict)),
       h(
         "div",
-        h("p.what", capital(name)),
+        h("p.what", name),
         verdict === "failed" && [
-          detail(location ? "Found " : "", found),
-          detail("Expected ", expected),
-          detail("In ", location),
+          detail(location ? "Found: " : "", found),
+          detail("Expected: ", expected),
+          detail("Where: ", location),
         ],
         detail("Could not be checked: ", reason),
       ),

@@ -143,10 +143,12 @@ function podList(pods, showsSystem, openKey) {
     const attributes = { title, "aria-label": title, onclick: () => openKey(key) };
     return h("li", { key }, h("button.pod", attributes, dot(tone), h("span.label", name), state));
   };
-  const hidden = pods.length - shown.length;
+  const hidden = pods.filter((pod) => !shown.includes(pod));
+  const tile = ({ name }) => h("span.tile", { title: name });
   return h(
     "ul.pods",
     shown.map(item),
-    hidden > 0 && h("li.rest", `${count(hidden, "system Pod")} running`),
+    hidden.length > 0 &&
+      h("li.rest", hidden.map(tile), h("span", count(hidden.length, "system Pod"))),
   );
 }

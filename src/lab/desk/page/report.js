@@ -73,7 +73,7 @@ function taskRow(exam, task, item, texts) {
     location.hash = `#/lab/${await call("retry", { exam, task: task.number })}`;
   };
   const part = (title, ...body) => h("section", h("h3.eyebrow", title), body);
-  const finding = (text) => h("li", h("span.sign.bad", icon("close")), capital(text));
+  const finding = (text) => h("li", h("span.sign.bad", icon("close")), text);
   const practise = { href: `#/lab/${task.practise}/start` };
   return h(
     "details.result",

@@ -40,7 +40,7 @@ export function runView(page, run, startsAtOnce) {
     before = phase.type;
     if (phase.type === "running") {
       if (!state[run.kind]) return desk || show(busy(run, entry, "connecting"));
-      desk ??= (run.kind === "lab" ? labDesk : examDesk)(page, run, entry);
+      desk ??= (run.kind === "lab" ? labDesk : examDesk)(page, run);
       return desk.update(state);
     }
     forgetTimeline(run.name);

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { dialog } from "./messages.js";
 import { preferences } from "./storage.js";
 
-const DEFAULTS = { theme: "system", fontSize: 14, screenReader: "off" };
+const DEFAULTS = { theme: "system", fontSize: 13, screenReader: "off" };
 
 const KEYS = [
   ["F6", "Leave the terminal; go on to the next pane"],

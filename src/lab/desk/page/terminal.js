@@ -9,7 +9,8 @@ import { Terminal } from "./xterm/xterm.mjs";
 
 const THEME = {
   background: "#10141c",
-  foreground: "#d9dfea",
+  // Bright enough to be readable when it is dimmed to half.
+  foreground: "#eaeef6",
   cursor: "#9db4ff",
   selectionBackground: "#34436b",
   black: "#262d3b",

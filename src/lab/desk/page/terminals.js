@@ -17,12 +17,16 @@ export function terminalTabs(pane, run) {
   let shown = null;
   let opening = 0;
   let wantsFocus = true;
+  // The answer that names a new terminal may come before the state that lists it.
+  let unlisted = null;
+  const isOpening = () => opening > 0 || unlisted !== null;
 
   async function add(node) {
     const size = open.get(shown)?.size() ?? { columns: 80, rows: 24 };
     opening += 1;
     try {
-      select((await call("open_terminal", { run, node, ...size })).id, {});
+      unlisted = (await call("open_terminal", { run, node, ...size })).id;
+      select(unlisted, {});
     } finally {
       opening -= 1;
       draw();
@@ -36,6 +40,7 @@ export function terminalTabs(pane, run) {
   }
 
   function draw() {
+    if (open.has(unlisted)) unlisted = null;
     shown = open.has(wanted) ? wanted : [...open.keys()].at(-1);
     for (const [id, terminal] of open) terminal.setVisible(id === shown);
     const label = ({ node }, at) => [h("span.tally", at + 1), ` ${node}`];
@@ -52,7 +57,7 @@ export function terminalTabs(pane, run) {
       items.length > 0 && iconButton("close", "Close this terminal", hangUp),
     );
     render(note, obstacle());
-    if (wantsFocus && shown !== undefined && (shown === wanted || opening === 0)) {
+    if (wantsFocus && shown !== undefined && (shown === wanted || !isOpening())) {
       wantsFocus = false;
       if (!document.querySelector("dialog")) focus();
     }
@@ -64,7 +69,7 @@ export function terminalTabs(pane, run) {
     if (terminal?.isTakenOver()) {
       return offer("This terminal is open in another window.", "Use it here", terminal.takeBack);
     }
-    return !terminal && opening === 0 && offer("No shell is open.", "Open a terminal", () => add());
+    return !terminal && !isOpening() && offer("No shell is open.", "Open a terminal", () => add());
   }
 
   function focus() {

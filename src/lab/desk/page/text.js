@@ -17,14 +17,18 @@ export async function copy(value) {
   if (!document.execCommand("copy")) throw new Error("the browser refused to copy");
 }
 
-/** After a mouse click, the event `copied` has the terminal take the focus, ready for pasting. */
+/** After a click with the mouse, the user wants to go on typing. The keyboard's focus stays. */
+export function returnToTerminal(click) {
+  if (click.detail > 0) dispatchEvent(new Event("return-to-terminal"));
+}
+
 const copier = (value) => async (event) => {
   await copy(value);
   announce(value.length > 60 ? "Copied" : `Copied ${value}`);
-  if (event.detail > 0) dispatchEvent(new Event("copied"));
+  returnToTerminal(event);
 };
 
-/** Not a `button`, because that couldn't continue on the next line. */
+/** Not a `button`, so that it can be selected with the text around it. */
 export function copyable(value) {
   const onclick = copier(value);
   const onkeydown = (event) => {

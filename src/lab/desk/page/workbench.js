@@ -28,7 +28,7 @@ export function workbench(root, run, inspector) {
   };
   const listening = new AbortController();
   addEventListener("keydown", nextPane, { signal: listening.signal });
-  addEventListener("copied", terminals.focus, { signal: listening.signal });
+  addEventListener("return-to-terminal", terminals.focus, { signal: listening.signal });
   return {
     tasks,
     terminals,

@@ -1,0 +1,2 @@
+# Write the word.
+echo "$word" >/tmp/quick

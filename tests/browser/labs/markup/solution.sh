@@ -1,0 +1,2 @@
+# The shell needs quotes around <b>.
+echo '<b>bold</b>' >/tmp/note
