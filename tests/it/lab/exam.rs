@@ -504,5 +504,5 @@ fn built_in_packs_match_their_labs() {
     let rows: Value = serde_json::from_str(&listed.stdout).expect("JSON");
     let exams = rows.as_array().expect("a list").iter();
     let exams: Vec<_> = exams.filter(|row| row["kind"] == "exam").collect();
-    assert_eq!(exams.len(), 4, "{listed:?}");
+    assert_eq!(exams.len(), 6, "{listed:?}");
 }
