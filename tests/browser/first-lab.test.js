@@ -44,8 +44,15 @@ test("the first lab is solved by typing, with vim and a reload in the middle", a
     await run(page, "kubectl create deployment after --image=nginx --replicas=2");
     await hasPods("after", 2);
     await hasPods("before", 0);
-    await button(page, "Check").click();
-    await shows(page, "3 of 5 tasks");
+    await run(page, "kubectl rollout status deployment/after");
+    await until(
+      () => page.locator(".tasks").innerText(),
+      async () => {
+        await button(page, "Check").click();
+        return (await page.locator(".score").textContent()).startsWith("3 of 5 tasks");
+      },
+    );
+    await button(page, "Check").waitFor();
     await examine(page, "lab-checked");
 
     // The keyspace has the deleted Deployment at an earlier revision, and its history.

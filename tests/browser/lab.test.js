@@ -15,6 +15,7 @@ import {
   screenShows,
   shows,
   startDesk,
+  until,
   withPage,
 } from "./support.js";
 
@@ -66,6 +67,25 @@ test("in a lab", async (t) => {
     assert.equal(await page.locator("main :is(img, script, iframe, b, u, a)").count(), 0);
   });
 
+  await inLab("a node can't set the clipboard or the title, or show a link", async (page) => {
+    const state = async () => [await page.title(), await page.evaluate(() => navigator.clipboard.readText())];
+    await page.evaluate(() => navigator.clipboard.writeText("mine"));
+    const before = await state();
+    const link = String.raw`\e]8;;javascript:alert(5)\a%s\e]8;;\a`;
+    await run(page, String.raw`printf '\e]52;c;aGk=\a\e]0;forged\a${link}\n' link-$((1 + 1))`);
+    await page.getByText("link-2", { exact: true }).click({ force: true });
+    assert.deepEqual(await state(), before);
+  });
+
+  await inLab("a long paste arrives whole", async (page) => {
+    await enter(page, "stty -echo; echo reading-$((1 + 1)); wc -c; stty echo");
+    await screenShows(page, /reading-2/);
+    await page.evaluate(() => navigator.clipboard.writeText(`${"x".repeat(99)}\n`.repeat(2000)));
+    await page.keyboard.press("Control+Shift+V");
+    await page.keyboard.press("Control+D");
+    await screenShows(page, /^200000$/m);
+  });
+
   await inLab("a hint names its cost first, and a solution asks first", async (page) => {
     await button(page, "Hint 2 of 2 costs 25%").click();
     await shows(page, "0.5 of 2 points");
@@ -90,7 +110,8 @@ test("in a lab", async (t) => {
     await press("Shift+F6", "Tab");
     assert.equal(await focused(), "<b>bold</b>");
     await press("Enter");
-    await shows(page, "Copied <b>bold</b>");
+    const copied = () => page.evaluate(() => navigator.clipboard.readText());
+    await until(copied, async () => (await copied()) === "<b>bold</b>");
     await press("F6", "Control+Shift+V");
     await screenShows(page, /echo '<b>bold<\/b>$/);
     await run(page, "' >/tmp/note");

@@ -102,12 +102,20 @@ impl Access {
         };
         let is_own = |origin: String| {
             let is_direct = self.is_direct(&host) && origin == format!("http://{host}");
-            is_direct || Some(PublicUrl(origin)) == self.public_url
+            is_direct || self.is_proxied(&origin)
         };
         match header(ORIGIN).map_or(!needs_origin, is_own) {
             true => Ok(()),
             false => Err("Only the desk's own page may use it.\n"),
         }
+    }
+
+    /// Some proxies, such as that of Codespaces, replace their own origin with the desk's.
+    fn is_proxied(&self, origin: &str) -> bool {
+        let is_replaced =
+            |scheme| origin == format!("{scheme}://localhost:{}", self.address.port());
+        (self.public_url.as_ref())
+            .is_some_and(|url| url.0 == origin || is_replaced("http") || is_replaced("https"))
     }
 
     fn is_own_host(&self, host: &str) -> bool {
@@ -156,6 +164,10 @@ mod tests {
             (any, None, "evil.example", "http://evil.example", false),
             (local, proxy, "desk.example", "https://desk.example", true),
             (local, proxy, "localhost:7680", "https://desk.example", true),
+            (local, proxy, "desk.example", "http://localhost:7680", true),
+            (local, proxy, "localhost", "https://localhost:7680", true),
+            (local, None, "localhost", "https://localhost:7680", false),
+            (local, proxy, "desk.example", "http://localhost:9", false),
             (local, proxy, "desk.example", "http://desk.example", false),
             (local, proxy, "desk.example", "https://evil.example", false),
             (local, proxy, "evil.example", "https://desk.example", false),

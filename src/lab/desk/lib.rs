@@ -25,7 +25,7 @@ use self::{
     access::Access,
     protocol::{Kind, RunId},
     runs::Runs,
-    server::Server,
+    server::{Server, Strangers},
 };
 pub use self::{access::PublicUrl, files::Files, runs::LabPlan};
 
@@ -47,6 +47,7 @@ impl Desk {
             access: Access::new(listener.local_addr().map_err(failed)?, public_url)?,
             files,
             runs: Arc::new(Runs::new(host::home()?)),
+            strangers: Strangers::default(),
         });
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_all().build().map_err(failed)?;

@@ -3,6 +3,7 @@
 //! The desk's URL ends in `#token=TOKEN`, and in `&open=/lab/NAME` or `&open=/exam/NAME` if it was
 //! started for one. HTTP serves only the page's files. Everything else goes over WebSockets, whose
 //! first message has the token. If that is wrong, the server closes with [`close::REFUSED`].
+//! No message to the server may be longer than 64 KiB.
 //!
 //! **`/socket`** carries JSON. The page sends [`Hello`] and gets [`Message::Welcome`]. Then each
 //! [`Call`], such as `{"id": 1, "type": "check", "lab": "etcd-quorum"}`, is answered by one

@@ -3,12 +3,13 @@
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 use std::process::Command;
 use std::{fs, thread};
 
 use desk::client::{Page, SIZE, Tab, Target};
 use serde_json::{Value, json};
-use testkit::{eventually, free_port};
+use testkit::{eventually, free_port, wait_until};
 
 use crate::support::{Home, Running, process::Process, run};
 
@@ -201,13 +202,45 @@ fn only_the_desks_own_page_with_the_token_gets_in() {
 }
 
 #[test]
+fn connections_without_the_token_cannot_exhaust_the_desk() {
+    let home = home();
+    let (_desk, target) = serve(&mut command(&home, "desk --port=0"));
+    let mut owner = target.page().expect("a page");
+    call(&mut owner, json!({"type": "watch"}));
+    let silent = || TcpStream::connect(&target.address).expect("a connection");
+    let origin = format!("http://{}", target.address);
+    let upgraded = || target.connect_as("/socket", &target.address, &origin);
+    let (mut oldest, mut oldest_socket) = (silent(), upgraded().expect("a socket"));
+    let _others = Vec::from_iter((0..70).map(|_| (silent(), upgraded().expect("a socket"))));
+
+    oldest.set_nonblocking(true).expect("a mode");
+    wait_until("the oldest to be closed", || {
+        matches!(oldest.read(&mut [0]), Ok(0))
+    });
+    // One that is merely late would get a close frame.
+    let end = oldest_socket.receive().expect_err("no answer").to_string();
+    assert_ne!(end, "closed with 4401");
+    call(&mut owner, json!({"type": "watch"}));
+    call(
+        &mut target.page().expect("a page"),
+        json!({"type": "watch"}),
+    );
+
+    let long = json!({"token": target.token, "padding": "x".repeat(70_000)});
+    let answer = target.connect("/socket", &long);
+    assert!(answer.and_then(|mut socket| socket.receive()).is_err());
+}
+
+#[test]
 fn the_browser_gets_the_token_from_a_private_file() {
     let home = home();
+    // Where there are snaps, the browser may be one, which sees neither /tmp nor hidden files.
+    fs::create_dir(home.path().join("snap")).expect("a folder");
     let log = home.path().join("arguments");
     let script = format!("echo \"$0 $*\" >{}\n", log.display());
     fs::write(home.path().join("record"), script).expect("a script");
     let mut desk = command(&home, "desk --port=0");
-    let (mut desk, target) = serve(desk.env("BROWSER", "sh record"));
+    let (mut desk, target) = serve(desk.env("BROWSER", "sh record").env("HOME", home.path()));
     let arguments = eventually("the browser", || {
         let text = fs::read_to_string(&log).unwrap_or_default();
         Some(text.clone())
@@ -216,6 +249,7 @@ fn the_browser_gets_the_token_from_a_private_file() {
     });
     assert!(!arguments.contains(&target.token), "{arguments}");
     let file = arguments.trim().strip_prefix("record ").expect("a file");
+    assert_eq!(Path::new(file).parent(), Some(home.path()));
     let mode = fs::metadata(file).expect("a file").permissions().mode();
     assert_eq!(mode & 0o077, 0);
     let redirect = fs::read_to_string(file).expect("a page");

@@ -5,6 +5,7 @@ use std::{
     io::{self, Write as _},
     net::{SocketAddr, TcpListener},
     os::unix::process::CommandExt as _,
+    path::PathBuf,
     process::{self, Command, Stdio},
     thread,
 };
@@ -134,6 +135,14 @@ fn listen(args: &args::Desk) -> Result<TcpListener, Error> {
     bound.map_err(|error| Error::Failed(format!("could not listen on {address}: {error}")))
 }
 
+/// A directory that the browser can read. A snap, as Ubuntu's browsers are, has a `/tmp` of its own,
+/// and sees no hidden files in the home directory.
+fn dir_for_browser() -> PathBuf {
+    let home = env::var_os("HOME").map(PathBuf::from);
+    home.filter(|home| home.is_absolute() && home.join("snap").is_dir())
+        .unwrap_or_else(env::temp_dir)
+}
+
 /// Opens `url` in a browser, if there is one. Other users can read its command line, so that names
 /// a private file, which leads on to `url`.
 fn open_browser(url: &str) -> Option<NamedTempFile> {
@@ -144,7 +153,8 @@ fn open_browser(url: &str) -> Option<NamedTempFile> {
             (variable("DISPLAY").or(variable("WAYLAND_DISPLAY"))).map(|_| "xdg-open".into())
         })?;
     let mut file = tempfile::Builder::new();
-    let mut file = file.prefix("kubedrill-").suffix(".html").tempfile().ok()?;
+    let file = file.prefix("kubedrill-").suffix(".html");
+    let mut file = file.tempfile_in(dir_for_browser()).ok()?;
     let url = url.replace('&', "&amp;");
     let redirect = format!("<meta http-equiv=\"refresh\" content=\"0; url={url}\">");
     writeln!(file, "<!doctype html><title>kubedrill</title>{redirect}").ok()?;

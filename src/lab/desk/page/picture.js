@@ -94,7 +94,8 @@ function course(revisions) {
   );
 }
 
-function nodeCard({ name, address, is_up, programs, is_api_ready, status, roles }, pods) {
+/** Shows symptoms, as kubectl would. Which program has stopped is for the learner to find out. */
+function nodeCard({ name, address, is_up, is_api_ready, status, roles }, pods) {
   const state = is_up ? (status ?? "On") : "Off";
   const tone = { Ready: "good", On: null }[state];
   const isControlPlane = roles.includes("control-plane") || is_api_ready !== null;
@@ -103,7 +104,6 @@ function nodeCard({ name, address, is_up, programs, is_api_ready, status, roles 
     : is_api_ready === null
       ? ["bad", "down"]
       : ["warn", "not ready"];
-  const lacks = (program) => is_up && status !== null && !programs.includes(program);
   return h(
     "section.box.node",
     { key: name },
@@ -118,7 +118,6 @@ function nodeCard({ name, address, is_up, programs, is_api_ready, status, roles 
     h(
       "p.programs",
       isControlPlane ? h("span", dot(api[0]), `API server ${api[1]}`) : h("span", address),
-      ["kubelet", "containerd"].filter(lacks).map((one) => h("span", dot("bad"), `${one} down`)),
     ),
     pods,
   );

@@ -7,6 +7,9 @@ import { copy } from "./text.js";
 import { FitAddon } from "./xterm/addon-fit.mjs";
 import { Terminal } from "./xterm/xterm.mjs";
 
+// The server takes no message longer than 64 KiB.
+const PIECE_BYTES = 16384;
+
 const THEME = {
   background: "#10141c",
   // Bright enough to be readable when it is dimmed to half.
@@ -107,13 +110,21 @@ function handleKeys(terminal, signal) {
 function attach(terminal, id, onChange) {
   const size = () => ({ columns: terminal.cols, rows: terminal.rows });
   let [socket, retry, isTakenOver] = [null, null, false];
-  // What is typed before the first connection is kept. Later it is dropped, since the user
-  // couldn't see what it would do.
+  // What is typed while a terminal opens or is taken back is kept. After a lost connection it is
+  // dropped, since the user couldn't see what it would do.
   let early = [];
   const send = (data, to = socket) => to.readyState === WebSocket.OPEN && to.send(data);
-  const type = (bytes) => (early ? early.push(bytes) : send(bytes));
+
+  function type(bytes) {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = bytes.subarray(at, at + PIECE_BYTES);
+      if (early) early.push(piece);
+      else send(piece);
+    }
+  }
 
   function connect() {
+    if (isTakenOver) early = [];
     isTakenOver = false;
     const own = openSocket("terminal", () => ({ terminal: id, ...size() }));
     socket = own;

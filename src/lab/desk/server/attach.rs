@@ -1,5 +1,7 @@
 //! `/terminal`: connects a page to a terminal.
 
+use std::sync::Arc;
+
 use futures_util::{
     SinkExt as _, StreamExt as _,
     stream::{SplitSink, SplitStream},
@@ -7,23 +9,18 @@ use futures_util::{
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
 
-use super::{
-    Server,
-    socket::{Socket, Stream, hang_up},
-};
+use super::socket::{Stream, hang_up};
 use crate::{
     protocol::{Attach, Control, close},
+    runs::Runs,
     terminal::{Output, Terminal},
 };
 
 /// Output that is waiting is sent as one message, up to this size.
 const BATCH_BYTES: usize = 32 << 10;
 
-pub async fn serve(server: &Server, socket: Socket) {
-    let Some((stream, attach)) = socket.admit::<Attach>(&server.access).await else {
-        return;
-    };
-    let terminal = server.runs.terminal(attach.terminal);
+pub async fn serve(runs: Arc<Runs>, stream: Stream, attach: Attach) {
+    let terminal = runs.terminal(attach.terminal);
     let attached = terminal.and_then(|one| Some((one.attach(attach.size)?, one)));
     let Some(((viewer, output), terminal)) = attached else {
         return hang_up(stream, close::ENDED).await;

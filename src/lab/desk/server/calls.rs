@@ -17,9 +17,9 @@ use tokio::{
 };
 use tokio_tungstenite::tungstenite::Message as Frame;
 
-use super::{Server, socket::Socket};
+use super::socket::Stream;
 use crate::{
-    protocol::{Answer, Call, Hello, Home, Kind, Message, Phase, Request},
+    protocol::{Answer, Call, Home, Kind, Message, Phase, Request},
     runs::{self, Run, Runs},
 };
 
@@ -35,13 +35,10 @@ struct Connection {
     watched: Option<(Arc<Run>, JoinSet<()>)>,
 }
 
-pub async fn serve(server: &Server, socket: Socket) {
-    let Some((mut stream, _)) = socket.admit::<Hello>(&server.access).await else {
-        return;
-    };
+pub async fn serve(runs: Arc<Runs>, mut stream: Stream) {
     let (outgoing, mut to_send) = mpsc::channel(1);
     let mut connection = Connection {
-        runs: server.runs.clone(),
+        runs,
         outgoing,
         watched: None,
     };

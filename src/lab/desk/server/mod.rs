@@ -3,8 +3,9 @@
 mod attach;
 mod calls;
 mod socket;
+mod strangers;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use http::{
     HeaderValue, Method, Request, Response, StatusCode,
@@ -15,17 +16,23 @@ use tokio::net::TcpListener;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use self::socket::Socket;
+pub use self::strangers::Strangers;
 use crate::{
     access::{self, Access},
     files::Files,
+    protocol::Hello,
     runs::Runs,
 };
+
+/// How long to wait for a file descriptor to become free.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// What all connections share.
 pub struct Server {
     pub access: Access,
     pub files: Files,
     pub runs: Arc<Runs>,
+    pub strangers: Strangers,
 }
 
 /// The WebSockets of [`crate::protocol`].
@@ -38,16 +45,30 @@ enum Endpoint {
 impl Server {
     /// Never returns.
     pub async fn serve(self: Arc<Self>, listener: TcpListener) {
+        let server = self.clone();
         let handler: net::http::Handler = Arc::new(move |request| {
-            let mut response = self.respond(request);
+            let mut response = server.respond(request);
             for (name, value) in access::HEADERS {
                 let value = HeaderValue::from_static(value);
                 response.headers_mut().insert(name, value);
             }
             Box::pin(std::future::ready(response))
         });
-        let server = net::http::Server::default();
-        server.listen(listener, None, handler).await;
+        loop {
+            let Ok((stream, _)) = listener.accept().await else {
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            };
+            // A failure here only costs latency.
+            let _ = stream.set_nodelay(true);
+            let handler = handler.clone();
+            self.strangers.spawn(async move {
+                let http = net::http::Server::default();
+                http.serve(Box::new(stream), handler).await;
+            });
+            // Lets the connection that gave way close before the next is accepted.
+            tokio::task::yield_now().await;
+        }
     }
 
     fn respond(self: &Arc<Self>, request: Request<Incoming>) -> Response<Body> {
@@ -82,12 +103,20 @@ impl Server {
             return refusal(StatusCode::BAD_REQUEST, "This is a WebSocket.\n");
         };
         let (server, stream) = (self.clone(), net::http::upgrade(request.extensions_mut()));
-        tokio::spawn(async move {
+        self.strangers.spawn(async move {
             let Ok(stream) = stream.await else { return };
             let socket = Socket::accept(stream).await;
             match endpoint {
-                Endpoint::Calls => calls::serve(&server, socket).await,
-                Endpoint::Terminal => attach::serve(&server, socket).await,
+                Endpoint::Calls => {
+                    if let Some((stream, _)) = socket.admit::<Hello>(&server.access).await {
+                        tokio::spawn(calls::serve(server.runs.clone(), stream));
+                    }
+                }
+                Endpoint::Terminal => {
+                    if let Some((stream, attach)) = socket.admit(&server.access).await {
+                        tokio::spawn(attach::serve(server.runs.clone(), stream, attach));
+                    }
+                }
             }
         });
         let mut response = Response::new(Body::empty());

@@ -20,8 +20,8 @@ use crate::{
 
 /// How long a client may take to send its token, or to answer a close frame.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(30);
-/// Enough for whatever a person pastes.
-const MAX_MESSAGE_BYTES: usize = 4 << 20;
+/// A client without the token can fill this much memory. The page sends a long paste in pieces.
+const MAX_MESSAGE_BYTES: usize = 64 << 10;
 
 /// A connection that has been admitted.
 pub type Stream = WebSocketStream<net::Stream>;
