@@ -202,15 +202,23 @@ fn a_failed_copy_leaves_nothing(lab: &Lab) {
         let stderr = lab.kubedrill(line).expect(status).stderr;
         assert!(stderr.contains(message) && is_empty(), "{line}: {stderr}");
     }
-    // This node's tar stalls after the start of an archive.
-    lab.on_node(
-        "printf '#!/bin/sh\\n/bin/tar \"$@\" | head -c 20000; sleep 1d\\n' >/usr/local/bin/tar
-         chmod +x /usr/local/bin/tar",
-    );
-    let copy = Running::start(lab.home.kubedrill(["cp", "controlplane:tree"]).arg(&dir));
-    wait_until("the start of the copy", || !is_empty());
-    copy.signal("TERM");
-    assert!(copy.wait().expect(5).stderr.contains("interrupted") && is_empty());
+    // This node's tar stalls after the start of an archive, or after all that is read of it.
+    for stall in [
+        "| head -c 20000; sleep 1d",
+        "; head -c 70000 /dev/zero; touch /tmp/sent; sleep 1d",
+    ] {
+        lab.on_node(&format!(
+            "printf '#!/bin/sh\\n/bin/tar \"$@\" {stall}\\n' >/usr/local/bin/tar
+             chmod +x /usr/local/bin/tar"
+        ));
+        let copy = Running::start(lab.home.kubedrill(["cp", "controlplane:tree"]).arg(&dir));
+        wait_until("the start of the copy", || !is_empty());
+        if stall.contains("/tmp/sent") {
+            lab.on_node("until_ok 'test -e /tmp/sent'");
+        }
+        copy.signal("TERM");
+        assert!(copy.wait().expect(5).stderr.contains("interrupted") && is_empty());
+    }
 }
 
 fn keys_and_their_history_are_shown(lab: &Lab) {

@@ -7,11 +7,12 @@ use std::{
     ffi::OsStr,
     fs,
     io::{self, Read, Write},
-    os::{fd::AsFd as _, unix::fs::FileTypeExt as _},
+    os::{fd::AsFd, unix::fs::FileTypeExt as _},
     path::{Path, PathBuf},
-    process::{Child, ChildStdout, Stdio},
+    process::{Child, Stdio},
     sync::atomic::{AtomicBool, Ordering},
     thread,
+    time::Duration,
 };
 
 use nix::poll::{PollFd, PollFlags, poll};
@@ -50,6 +51,9 @@ fi
 /// How much of a node's error output is kept.
 const MAX_MESSAGE_BYTES: u64 = 4096;
 
+/// How often the node's command is asked whether it has ended.
+const EXIT_INTERVAL: Duration = Duration::from_millis(5);
+
 /// A path on a node. If it is relative, it starts in root's home.
 #[derive(Debug, Clone, Copy)]
 pub struct NodePath<'a> {
@@ -74,7 +78,7 @@ impl Access {
             Some(stdin) => pack(&source, stdin, &mut warnings),
             None => Ok(()),
         };
-        match finish(child, sent) {
+        match finish(child, &AtomicBool::new(false), sent) {
             (Err(Error::Io { source, .. }), _, message)
                 if source.kind() == io::ErrorKind::BrokenPipe =>
             {
@@ -106,11 +110,14 @@ impl Access {
         };
         let mut staged = unpack::Staged::beside(&target).map_err(Error::io("write", &target))?;
         let child = self.spawn(from, SEND, "")?;
-        let (received, status, message) = finish(child, |child| {
+        let (received, status, message) = finish(child, is_cancelled, |child| {
             let pipe = child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
             let received = staged.unpack(Cancellable { pipe, is_cancelled });
             received.inspect_err(|_| drop(child.kill()))
         });
+        if is_cancelled.load(Ordering::SeqCst) {
+            return Err(failure("copy", from, "interrupted"));
+        }
         let mut warnings = received.map_err(|error| failure("copy", from, &error.to_string()))?;
         if !matches!(status, Some(0 | 1)) {
             return Err(failure("copy", from, &message));
@@ -157,24 +164,36 @@ fn failure(what: &str, at: NodePath<'_>, reason: &str) -> Error {
     ))
 }
 
-/// Does `work` and waits for the child. Returns the result, its exit status and its error output.
-fn finish<T>(mut child: Child, work: impl FnOnce(&mut Child) -> T) -> (T, Option<i32>, String) {
+/// Does `work` and waits for the child, or kills it once `is_cancelled`. Returns the result, its exit
+/// status and its error output.
+fn finish<T>(
+    mut child: Child,
+    is_cancelled: &AtomicBool,
+    work: impl FnOnce(&mut Child) -> T,
+) -> (T, Option<i32>, String) {
     let stderr = child.stderr.take();
-    let message = thread::spawn(move || {
+    let read_message = || {
         let mut text = Vec::new();
-        if let Some(mut stderr) = stderr {
+        if let Some(pipe) = stderr {
+            let mut stderr = Cancellable { pipe, is_cancelled };
             // What can't be read ends the text.
-            let _ = stderr
-                .by_ref()
-                .take(MAX_MESSAGE_BYTES)
-                .read_to_end(&mut text);
+            let _ = (stderr.by_ref().take(MAX_MESSAGE_BYTES)).read_to_end(&mut text);
             let _ = io::copy(&mut stderr, &mut io::sink());
         }
         String::from_utf8_lossy(&text).into_owned()
-    });
-    let result = work(&mut child);
-    let status = child.wait().ok().and_then(|status| status.code());
-    (result, status, message.join().unwrap_or_default())
+    };
+    thread::scope(|scope| {
+        let message = scope.spawn(read_message);
+        let result = work(&mut child);
+        while matches!(child.try_wait(), Ok(None)) {
+            if is_cancelled.load(Ordering::SeqCst) {
+                let _ = child.kill();
+            }
+            thread::sleep(EXIT_INTERVAL);
+        }
+        let status = child.wait().ok().and_then(|status| status.code());
+        (result, status, message.join().unwrap_or_default())
+    })
 }
 
 /// Writes the archive that [`RECEIVE`] expects. Links inside a directory are copied as links.
@@ -210,12 +229,12 @@ fn pack(source: &Path, to: impl Write, warnings: &mut Vec<String>) -> Result<(),
 }
 
 /// A pipe whose reads fail once the copy is cancelled, even if the node sends nothing.
-struct Cancellable<'a> {
-    pipe: ChildStdout,
+struct Cancellable<'a, P> {
+    pipe: P,
     is_cancelled: &'a AtomicBool,
 }
 
-impl Read for Cancellable<'_> {
+impl<P: Read + AsFd> Read for Cancellable<'_, P> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         const INTERVAL_MS: u8 = 100;
         loop {
