@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
-use clap::{Arg, Command, CommandFactory as _, builder::PossibleValuesParser};
+use clap::{
+    Arg, Command, CommandFactory as _,
+    builder::{PossibleValue, PossibleValuesParser},
+};
 use clap_complete::Shell;
 use engine::catalog::SearchPath;
 use lab_format::Name;
@@ -18,8 +21,35 @@ pub fn run(shell: Shell) -> Result<u8, Error> {
     let mut command = with_names(Args::command(), &labs, &exams);
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "kubedrill", &mut script);
-    print!("{}", String::from_utf8_lossy(&script));
+    let script = String::from_utf8_lossy(&script).into_owned();
+    let script = match shell {
+        Shell::Fish => script + &fish_arguments(&command),
+        Shell::Zsh => with_zsh_paths(&with_zsh_paths(&script, &labs), &exams),
+        _ => script,
+    };
+    print!("{script}");
     Ok(status::DONE)
+}
+
+/// clap's script for fish offers values only after options.
+fn fish_arguments(command: &Command) -> String {
+    let line = |verb: &Command| {
+        let values = verb.get_positionals().next()?.get_possible_values();
+        let names = Vec::from_iter(values.iter().map(PossibleValue::get_name)).join(" ");
+        let condition = format!("__fish_kubedrill_using_subcommand {}", verb.get_name());
+        (!names.is_empty())
+            .then(|| format!("complete -c kubedrill -n '{condition}' -a '{names}'\n"))
+    };
+    command.get_subcommands().filter_map(line).collect()
+}
+
+/// Has zsh offer paths where none of `names` fits, as bash and fish do.
+fn with_zsh_paths(script: &str, names: &[String]) -> String {
+    let names = names.join(" ");
+    script.replace(
+        &format!(":({names})"),
+        &format!(":{{compadd {names} || _files}}"),
+    )
 }
 
 /// Only valid names, because they become part of the script.
