@@ -1,7 +1,7 @@
 # kubedrill in a container. This file has not been built with Docker or Podman yet.
 #
 #   docker build -t kubedrill -f Containerfile .
-#   docker run -it --rm --init -p 127.0.0.1:7680:7680 --security-opt seccomp=unconfined \
+#   docker run -it --rm -p 127.0.0.1:7680:7680 --security-opt seccomp=unconfined \
 #     --security-opt apparmor=unconfined --security-opt systempaths=unconfined kubedrill
 #
 # That starts the desk and prints its URL. Arguments run another command, such as `start LAB`.
@@ -10,12 +10,15 @@
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
 # /proc are masked. No privileges are needed: kubedrill runs as an ordinary user.
 #
+# Don't use `--init`. It mounts a file below /usr, which makes /usr read-only on the nodes.
+#
 # The Job of `kubedrill grade --print-job` relies on this image's user ID and KUBEDRILL_HOME.
 
 FROM docker.io/library/rust:1-slim-trixie AS build
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates curl \
- && useradd --create-home build
+ && useradd --create-home build \
+ && install --directory --owner=build /home/build/kubedrill
 USER build
 WORKDIR /home/build/kubedrill
 COPY --chown=build . .
@@ -32,7 +35,7 @@ FROM docker.io/library/debian:trixie-slim
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends \
       bash-completion ca-certificates curl iproute2 iputils-ping jq less libcap2-bin man-db \
-      nano openssl procps uidmap vim \
+      nano openssl procps tini uidmap vim \
  && rm -rf /var/lib/apt/lists/*
 # Subordinate IDs for the labs' users. As setuid programs, newuidmap and newgidmap would need more
 # capabilities than a container has. The range fits in a container that has only 65,536 IDs.
@@ -57,6 +60,6 @@ VOLUME /var/lib/kubedrill
 USER drill
 WORKDIR /home/drill
 EXPOSE 7680
-ENTRYPOINT ["kubedrill"]
+ENTRYPOINT ["tini", "--", "kubedrill"]
 # A published port leads to the container's own address, not to its loopback address.
 CMD ["desk", "--listen", "0.0.0.0", "--port", "7680", "--no-open"]

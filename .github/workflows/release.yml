@@ -69,10 +69,10 @@ jobs:
           docker save "$PROGRAM" | gzip >"$RUNNER_TEMP/$PROGRAM.tar.gz"
       - name: Test the image
         run: |
-          run=(docker run --rm --init --security-opt seccomp=unconfined
+          run=(docker run --rm --security-opt seccomp=unconfined
             --security-opt apparmor=unconfined --security-opt systempaths=unconfined)
           "${run[@]}" "$PROGRAM" doctor
-          "${run[@]}" "$PROGRAM" verify --quick etcd-backup-restore
+          "${run[@]}" "$PROGRAM" verify --quick etcd-backup-restore prepare-a-machine
           "${run[@]}" --detach --name desk -p 127.0.0.1:7680:7680 "$PROGRAM"
           curl --fail --silent --show-error --retry 20 --retry-delay 1 --retry-all-errors \
             --output /dev/null http://127.0.0.1:7680/xterm/xterm.mjs

@@ -1,5 +1,7 @@
 //! `doctor`: checks whether this machine can run labs.
 
+use std::fs;
+
 use engine::{
     catalog::{Catalog, Kind, SearchPath},
     host::{Home, Requirements},
@@ -57,6 +59,10 @@ pub fn run() -> Result<u8, Error> {
         );
         say(CheckResult::Limited, "users", &words);
     }
+    let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
+    if let Some(words) = mounts_below_usr(&mounts) {
+        say(CheckResult::Limited, "mounts", &words);
+    }
     let (mark, words) = limits();
     say(mark, "limits", words);
     let home = Home::for_sessions()?;
@@ -110,6 +116,18 @@ fn kernel_features() -> (CheckResult, String) {
     }
 }
 
+/// The kernel lets no user namespace lay an overlay over a directory with mounts below it.
+fn mounts_below_usr(mounts: &str) -> Option<String> {
+    let points = mounts.lines().filter_map(|line| line.split(' ').nth(1));
+    let below = Vec::from_iter(points.filter(|point| point.starts_with("/usr/")));
+    (!below.is_empty()).then(|| {
+        format!(
+            "a node's /usr is read-only, so tasks that install packages can't be done: unmount {}",
+            below.join(", ")
+        )
+    })
+}
+
 fn limits() -> (CheckResult, &'static str) {
     match sandbox::probe_cgroups() {
         (true, true) => (
@@ -144,4 +162,17 @@ fn extra_users_clause() -> String {
         .iter()
         .map(|one| format!(" and the exam `{}`", one.name));
     format!(", so {labs}{} can't run", String::from_iter(exams))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_mounts_below_usr_are_a_limit() {
+        let usual = "/dev/a / ext4 rw 0 0\n/dev/b /usr ext4 rw 0 0\n/usr/c /usrs ext4 rw 0 0\n";
+        assert_eq!(mounts_below_usr(usual), None);
+        let words = mounts_below_usr(&format!("{usual}drivers /usr/lib/wsl/drivers 9p ro 0 0\n"));
+        assert!(words.unwrap().ends_with("unmount /usr/lib/wsl/drivers"));
+    }
 }
