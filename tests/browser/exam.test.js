@@ -5,6 +5,7 @@ import {
   TEST_LABS,
   answer,
   button,
+  clipboardHas,
   enter,
   examine,
   prompt,
@@ -21,7 +22,9 @@ test("an exam with a flag, a return to an earlier task, and the clock running ou
     const word = () => page.locator(".question > .prose .copy").first().textContent();
     const goToHost = async () => {
       // A click copies the command, and the terminal takes the focus.
-      await page.getByRole("button", { name: /^ssh / }).click();
+      const command = page.getByRole("button", { name: /^ssh / });
+      await command.click();
+      await clipboardHas(page, await command.textContent());
       await page.locator(".xterm-helper-textarea:focus").waitFor({ state: "attached" });
       await page.keyboard.press("Control+Shift+V");
       await screenShows(page, /ssh host\d+$/);
@@ -38,6 +41,7 @@ test("an exam with a flag, a return to an earlier task, and the clock running ou
     await button(page, "Flag").click();
     await button(page, "Next").click();
     await shows(page, "/tmp/second");
+    await page.locator(".xterm-helper-textarea:focus").waitFor({ state: "attached" });
     const second = await word();
     await goToHost();
     await run(page, "echo a wrong answer >/tmp/second");

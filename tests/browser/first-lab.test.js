@@ -114,14 +114,18 @@ test("the first lab is solved by typing, with vim and a reload in the middle", a
     // The picture for the book.
     await enter(page, "clear");
     await screenShows(page, /^\S+#$/);
+    await enter(page, "kubectl get nodes");
+    await screenShows(page, /node01[^]*#$/);
     await enter(page, "etcdutl snapshot status /opt/etcd-backup.db -w table");
     await screenShows(page, /TOTAL KEYS[^]*#$/);
     await enter(page, "kubectl get deployments,pods");
     await screenShows(page, /pod\/before[^]*#$/);
-    await page
-      .locator(".task")
-      .nth(2)
-      .evaluate((task) => task.scrollIntoView());
+    await enter(page, `grep -B1 -A2 etcd-restore ${MANIFESTS}/etcd.yaml`);
+    await screenShows(page, /path: \/var\/lib\/etcd-restore[^]*#$/);
+    await page.locator(".task", { hasText: "Restore the snapshot" }).evaluate((task) => {
+      task.querySelector("details").open = true;
+      task.scrollIntoView();
+    });
     await examine(page, "lab-restored");
     assert.equal(await page.locator(".error").count(), 0);
   });

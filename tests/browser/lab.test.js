@@ -7,6 +7,7 @@ import {
   TEST_LABS,
   answer,
   button,
+  clipboardHas,
   enter,
   examine,
   prompt,
@@ -15,7 +16,6 @@ import {
   screenShows,
   shows,
   startDesk,
-  until,
   withPage,
 } from "./support.js";
 
@@ -68,7 +68,8 @@ test("in a lab", async (t) => {
   });
 
   await inLab("a node can't set the clipboard or the title, or show a link", async (page) => {
-    const state = async () => [await page.title(), await page.evaluate(() => navigator.clipboard.readText())];
+    const state = () =>
+      page.evaluate(async () => [document.title, await navigator.clipboard.readText()]);
     await page.evaluate(() => navigator.clipboard.writeText("mine"));
     const before = await state();
     const link = String.raw`\e]8;;javascript:alert(5)\a%s\e]8;;\a`;
@@ -110,8 +111,7 @@ test("in a lab", async (t) => {
     await press("Shift+F6", "Tab");
     assert.equal(await focused(), "<b>bold</b>");
     await press("Enter");
-    const copied = () => page.evaluate(() => navigator.clipboard.readText());
-    await until(copied, async () => (await copied()) === "<b>bold</b>");
+    await clipboardHas(page, "<b>bold</b>");
     await press("F6", "Control+Shift+V");
     await screenShows(page, /echo '<b>bold<\/b>$/);
     await run(page, "' >/tmp/note");
@@ -158,6 +158,7 @@ test("in a lab", async (t) => {
     });
     proxy.mend();
     await page.getByText("The connection to kubedrill is lost").waitFor({ state: "detached" });
+    assert.equal(await page.locator(".error").count(), 0);
     await screenShows(page, /before-and-meanwhile/);
     await page.locator(".screen:not(.behind)").click();
     await run(page, "test $kept = before");
@@ -167,11 +168,15 @@ test("in a lab", async (t) => {
 
   await inLab("the page responds during 50 MB of output", async (page) => {
     // The output goes on until the page has been used, however fast or slow the machine is.
-    await enter(page, "yes $(printf %099d 7) | head -c 50000000; yes more-$((1 + 1))");
-    await screenShows(page, /0{70}|more-2/);
+    const parts = "for n in {0..9}; do yes $(printf x%098d $n) | head -c 5000000; done";
+    await enter(page, `${parts}; yes more-$((1 + 1))`);
+    // Each part has its own time limit.
+    const partShows = (part) => screenShows(page, new RegExp(`x0{97}[${part}-9]$|more-2`, "m"));
+    await partShows(0);
     await button(page, "Settings and keys").click();
     await answer(page, "Done");
     await page.locator(".screen:not(.behind)").click();
+    for (let part = 1; part <= 9; part += 1) await partShows(part);
     await screenShows(page, /more-2/);
     await page.keyboard.press("Control+C");
     await prompt(page);

@@ -119,6 +119,12 @@ export const screenShows = (page, pattern) =>
     async () => pattern.test(await screen(page)),
   );
 
+export const clipboardHas = (page, text) =>
+  until(
+    () => `${text} in the clipboard`,
+    async () => (await page.evaluate(() => navigator.clipboard.readText())) === text,
+  );
+
 export const prompt = (page) => screenShows(page, /[#$]$/);
 
 /** Types a line, wherever the focus is. Its start comes in one piece, as from an input method. */

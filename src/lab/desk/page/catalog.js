@@ -94,7 +94,12 @@ function filters({ catalog, readiness }, filter, change) {
 /** Labs are grouped as in their track, and drills by domain. */
 function groups({ catalog, readiness }, filter, entries) {
   const tracks = catalog.tracks.filter(({ id }) => !filter.track || id === filter.track);
-  const sections = tracks.flatMap((track) => track.groups);
+  const sections = tracks.flatMap(({ id, title, groups }) =>
+    groups.map(({ labs, about }) => ({
+      labs,
+      about: [id && title, capital(about)].filter(Boolean).join(" · "),
+    })),
+  );
   const heading = ({ kind, lab, domain, state }) => {
     if (state === "running") return "Running now";
     if (kind === "exam") return "Against the clock, without hints or checks";

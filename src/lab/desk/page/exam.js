@@ -5,7 +5,7 @@ import { h, render } from "./dom.js";
 import { clock } from "./format.js";
 import { confirm } from "./messages.js";
 import { session } from "./storage.js";
-import { copyable, docs, prose } from "./text.js";
+import { copyable, docs, prose, returnToTerminal } from "./text.js";
 import { icon, iconButton, place } from "./widgets.js";
 import { workbench } from "./workbench.js";
 
@@ -48,7 +48,10 @@ export function examDesk(page, run) {
       `Less than ${warning} minutes are left.`,
       dismiss,
     );
-    const go = (number) => remember({ number });
+    const go = (number, click) => {
+      remember({ number });
+      returnToTerminal(click);
+    };
     render(
       bench.tasks,
       h("div.warning", { role: "alert" }, warning !== undefined && warning !== dismissed && alert),
@@ -88,13 +91,17 @@ function numberButton({ number, flagged, visited }, current, go) {
     title: label,
     "aria-label": label,
     "aria-current": number === current.number,
-    onclick: () => go(number),
+    onclick: (click) => go(number, click),
   };
   return h("button", attributes, number, flagged && icon("flag"));
 }
 
 function taskPage(task, { view, texts, intro }, run) {
-  const flag = () => call("flag", { exam: run.name, task: task.number, flagged: !task.flagged });
+  const flag = (click) => {
+    returnToTerminal(click);
+    return call("flag", { exam: run.name, task: task.number, flagged: !task.flagged });
+  };
+  const asRoot = view.has_users && [", then ", copyable("sudo -i")];
   return h(
     "div.scroll.question",
     { key: task.number, tabindex: 0, role: "group", "aria-label": "Text" },
@@ -104,7 +111,7 @@ function taskPage(task, { view, texts, intro }, run) {
       h("span.muted", `${task.weight}% of the exam`),
       h("button.slim.flag", { "aria-pressed": task.flagged, onclick: flag }, icon("flag"), "Flag"),
     ),
-    h("p.callout.accent", "Work on this task's host: ", copyable(`ssh ${task.host}`)),
+    h("p.callout.accent", "Work on its host: ", copyable(`ssh ${task.host}`), asRoot),
     prose(texts[task.number - 1]),
     docs(task.docs),
     h(
@@ -125,7 +132,8 @@ function taskPage(task, { view, texts, intro }, run) {
 function footer({ number }, total, go) {
   const step = (to, ...label) => {
     const isOutside = to < 1 || to > total;
-    return h("button", { "aria-disabled": isOutside, onclick: () => isOutside || go(to) }, label);
+    const onclick = (click) => isOutside || go(to, click);
+    return h("button", { "aria-disabled": isOutside, onclick }, label);
   };
   return h(
     "div.footer",

@@ -8,7 +8,7 @@ import { connect } from "./connection.js";
 import { create, h, render } from "./dom.js";
 import { drillView } from "./drills.js";
 import { homeView } from "./home.js";
-import { showError } from "./messages.js";
+import { dismissErrors, showError } from "./messages.js";
 import { reportView } from "./report.js";
 import { runView } from "./run.js";
 import { applySettings, showSettings } from "./settings.js";
@@ -65,6 +65,7 @@ function route() {
 }
 
 function setStatus(next) {
+  if (status === "lost" && next !== "lost") dismissErrors();
   status = next;
   const lost = "The connection to kubedrill is lost. Is it still running? Trying again…";
   render(banner, status === "lost" && h("p", h("span.spinner"), lost));

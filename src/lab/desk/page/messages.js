@@ -14,6 +14,11 @@ export function showError(error) {
   drawErrors();
 }
 
+export function dismissErrors() {
+  errors.clear();
+  drawErrors();
+}
+
 function drawErrors() {
   const item = (text) => {
     const dismiss = iconButton("close", "Dismiss", () => errors.delete(text) && drawErrors());

@@ -2,8 +2,8 @@
 
 import { call } from "./connection.js";
 import { h, render } from "./dom.js";
-import { capital, clock, day, sentence } from "./format.js";
-import { docs, prose, solutionSteps } from "./text.js";
+import { capital, clock, count, day, sentence } from "./format.js";
+import { codeLine, docs, prose, solutionSteps } from "./text.js";
 import { badge, homeLink, icon, meter, notice, place, ring } from "./widgets.js";
 
 export function reportView({ root, bar }, exam) {
@@ -32,7 +32,7 @@ export function reportView({ root, bar }, exam) {
 }
 
 function verdict(exam, report) {
-  const time = `${clock(report.used_seconds)} of ${clock(report.minutes * 60)}`;
+  const time = `${Math.ceil(report.used_seconds / 60)} of ${count(report.minutes, "minute")}`;
   const ending = report.ending === "time-up" ? "The time ran out." : `You used ${time}.`;
   const isIncomplete = report.tasks.some((task) => task.failure);
   return h(
@@ -113,6 +113,7 @@ function taskRow(exam, task, item, texts) {
 
 function typed(commands) {
   if (commands.length === 0) return h("p.muted", "Nothing on this task's host.");
-  const line = ({ user, node, text }) => [h("span.muted", `${user}@${node} `), `${text}\n`];
+  const line = ({ user, node, text }) =>
+    codeLine(0, h("span.muted", `${user}@${node} `), text);
   return h("div.block", h("pre", commands.map(line)));
 }

@@ -10,7 +10,7 @@ import { forgetTimeline } from "./timeline.js";
 import { homeLink, notice, place, waiting } from "./widgets.js";
 
 const EXAM_RULES = [
-  "You sit at the host base. Each task names the host to reach with ssh.",
+  "You sit at the host base. Each task names a host: go there with ssh, and come back with exit.",
   "Do the tasks in any order, flag them, and come back to them.",
   "There are no hints or checks. The report shows what was missing, and the solutions.",
   "The clock keeps running if you close this page.",
@@ -85,6 +85,7 @@ function briefing({ run, phase, downloads }, entry, start) {
   const isExam = run.kind === "exam";
   const isSaved = phase.type === "saved" || phase.is_saved;
   const download = downloads.length > 0;
+  const canDoWithout = download && isExam;
   const facts = [
     capital(entry?.kind ?? run.kind),
     entry?.minutes && `${isExam ? "" : "about "}${entry.minutes} minutes`,
@@ -111,9 +112,11 @@ function briefing({ run, phase, downloads }, entry, start) {
       ),
     download && h("p", "This machine lacks programs that it needs. Starting downloads them:"),
     downloads.map(({ name, url }) => h("p.callout.verbatim", h("strong", name), ` from ${url}`)),
+    canDoWithout && h("p", "Without them, the tasks that need them are replaced or left out."),
     h(
       "div.actions",
       h("button.primary", { onclick: () => start({ download }) }, label),
+      canDoWithout && h("button", { onclick: () => start({}) }, "Go on without them"),
       isSaved && h("button", { onclick: again }, "Begin again"),
       isSaved && h("button", { onclick: remove }, "Delete"),
       hasReport && h("a.button", { href: `#/report/${run.name}` }, "Last report"),

@@ -41,8 +41,13 @@ export function copyable(value) {
 
 export function codeBlock(source) {
   const code = source.trimEnd();
-  return h("div.block", h("pre", code), iconButton("copy", "Copy", copier(code)));
+  const lines = code.split("\n").map((text) => codeLine(text.search(/\S|$/), text));
+  return h("div.block", h("pre", lines), iconButton("copy", "Copy", copier(code)));
 }
+
+/** A line that wraps goes on to the right of its `indent`, so that YAML keeps its shape. */
+export const codeLine = (indent, ...text) =>
+  h("span.code-line", { style: `--hang: ${Math.min(indent, 24) + 4}ch` }, text, "\n");
 
 function link(href, ...children) {
   if (!/^https?:\/\//i.test(href)) return children;
@@ -65,7 +70,7 @@ export const prose = (text) => text.length > 0 && h("div.prose", text.map(part))
 export function docs(urls) {
   const item = (url) => {
     const [site, ...path] = url.split(/[?#]/)[0].split("/").slice(2).filter(Boolean);
-    const page = path.at(-1)?.replaceAll("-", " ");
+    const page = path.at(-1)?.replace(/[-_]/g, " ");
     return h("li", link(url, page ? `${site}: ${page}` : site, icon("link")));
   };
   return urls.length > 0 && h("ul.docs", { "aria-label": "Documentation" }, urls.map(item));
