@@ -6,7 +6,7 @@ use std::{
 };
 
 use engine::{
-    catalog::{Catalog, Filter, Kind, LABS, SearchPath},
+    catalog::{Catalog, Entry, Filter, Kind, LABS, SearchPath},
     host,
     submissions::Target,
 };
@@ -98,9 +98,11 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
         return absolute(&dir);
     }
     if pack_by_name(wanted).is_some() {
-        return Err(Error::Usage(format!(
-            "`{wanted}` is an exam, not a lab: `kubedrill exam {wanted}`"
-        )));
+        let mut message = format!("`{wanted}` is an exam, not a lab: `kubedrill exam {wanted}`");
+        if !labs_about(&Catalog::without_results(&SearchPath::from_env()), wanted).is_empty() {
+            message += &format!("; `kubedrill list {wanted}` shows the labs about it");
+        }
+        return Err(Error::Usage(message));
     }
     if wanted.contains('/') {
         return Err(Error::Usage(match standard::is_dir(&dir) {
@@ -115,14 +117,20 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
     )))
 }
 
+/// The labs and drills that `list WORD` shows.
+fn labs_about<'a>(catalog: &'a Catalog, word: &str) -> Vec<&'a Entry> {
+    let filter = Filter {
+        words: vec![word.into()],
+        ..Filter::default()
+    };
+    let labs = catalog.entries.iter().filter(|one| one.kind != Kind::Exam);
+    labs.filter(|lab| filter.matches(lab)).collect()
+}
+
 /// The labs that are about `wanted`, or else the one whose name is nearly that.
 fn suggestions(catalog: &Catalog, wanted: &str, page: Page) -> String {
     let labs = catalog.entries.iter().filter(|one| one.kind != Kind::Exam);
-    let filter = Filter {
-        words: vec![wanted.into()],
-        ..Filter::default()
-    };
-    let found = Vec::from_iter(labs.clone().filter(|lab| filter.matches(lab)));
+    let found = labs_about(catalog, wanted);
     if found.is_empty() {
         return match nearest(wanted, &Vec::from_iter(labs.map(|lab| lab.name.as_str()))) {
             Some(near) => format!("did you mean `{near}`?"),

@@ -7,12 +7,13 @@
 use std::{
     env,
     ffi::OsString,
-    fs, io,
+    fs,
+    io::{self, IsTerminal, Write},
     os::unix::process::CommandExt,
     path::Path,
     process,
     sync::{
-        Mutex, PoisonError,
+        Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -20,6 +21,8 @@ use std::{
 };
 
 use engine::{
+    breaks,
+    exam::RESTORE_TERMINAL,
     host::{self, PARENT},
     session::Session,
 };
@@ -51,8 +54,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for the lab's processes before deleting their files anyway.
 const CHILDREN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether a signal is ending the program.
-static IS_TERMINATING: AtomicBool = AtomicBool::new(false);
+/// Whether a node's shell has the terminal.
+static HAS_SHELL: AtomicBool = AtomicBool::new(false);
 
 /// A session, and what says how to resume it.
 type Watched = (Session, Box<dyn Fn() -> Option<String> + Send>);
@@ -77,8 +80,7 @@ pub fn install_handlers(
     {
         return Ok(());
     }
-    let mut signals = Signals::new([SIGHUP, SIGINT, SIGTERM])
-        .map_err(|error| Error::Failed(format!("could not install signal handlers: {error}")))?;
+    let mut signals = ending_signals()?;
     let parent = env::var(PARENT).ok();
     let has_parent = parent.is_some();
     // A node's shell puts the terminal in raw mode, and is killed before it can restore it.
@@ -88,31 +90,28 @@ pub fn install_handlers(
         if let Some(signal) = signals.forever().next()
             && let Some((session, kept)) = &*watched()
         {
-            IS_TERMINATING.store(true, Ordering::SeqCst);
+            breaks::INTERRUPTED.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
                 // In a background job, `tcsetattr` would otherwise suspend us.
                 let _ = SigSet::from(Signal::SIGTTOU).thread_block();
                 let _ = tcsetattr(io::stdin(), SetArg::TCSANOW, &terminal);
             }
-            if let Some(how) = kept().filter(|_| !has_parent) {
+            let kept = kept().filter(|_| !has_parent);
+            if kept.is_some() {
                 // An exam's labs have sessions of their own.
                 let labs = session.labs().unwrap_or_default();
                 for lab in labs.iter().chain([session]) {
-                    engine::breaks::before_interruption(lab);
+                    breaks::before_interruption(lab);
                 }
+            }
+            if HAS_SHELL.load(Ordering::SeqCst) {
+                restore_screen();
+            }
+            if let Some(how) = kept {
                 eprintln!();
                 error::print_message(&format!("interrupted; {how}"));
             } else {
-                // Other threads are still setting the lab up and would recreate what we delete, so
-                // re-exec to get rid of them. Block the signals first: a second Ctrl-C, or another
-                // parent-death signal as the parent's threads exit, must not abort the cleanup.
-                let mut deaf = SigSet::empty();
-                deaf.extend([Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM]);
-                let _ = deaf.thread_block();
-                let _ = process::Command::new("/proc/self/exe")
-                    .env(CLEAN_UP, (128 + signal).to_string())
-                    .arg(session.dir())
-                    .exec();
+                exec_clean_up(session, 128 + signal);
             }
             process::exit(128 + signal);
         }
@@ -129,9 +128,55 @@ pub fn install_handlers(
     Ok(())
 }
 
+/// Catches SIGHUP, SIGINT and SIGTERM, and lets the engine know of them at once.
+///
+/// # Errors
+/// The handlers can't be installed.
+pub fn ending_signals() -> Result<Signals, Error> {
+    let failed = |error| Error::Failed(format!("could not install signal handlers: {error}"));
+    let ending = [SIGHUP, SIGINT, SIGTERM];
+    let signals = Signals::new(ending).map_err(failed)?;
+    for signal in ending {
+        signal_hook::flag::register(signal, Arc::clone(&breaks::INTERRUPTED)).map_err(failed)?;
+    }
+    Ok(signals)
+}
+
+/// Replaces this process with one that deletes `session`, because other threads may still be setting
+/// the lab up and would recreate what we delete. Returns only if that fails.
+fn exec_clean_up(session: &Session, status: i32) {
+    // A second Ctrl-C, or another parent-death signal as the parent's threads exit, must not abort
+    // the cleanup.
+    let mut deaf = SigSet::empty();
+    deaf.extend([Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM]);
+    let _ = deaf.thread_block();
+    let _ = process::Command::new("/proc/self/exe")
+        .env(CLEAN_UP, status.to_string())
+        .arg(session.dir())
+        .exec();
+}
+
+/// Calls `run`, which gives the terminal to a node's shell. A signal meanwhile restores the screen.
+pub fn with_shell<T>(run: impl FnOnce() -> T) -> T {
+    HAS_SHELL.store(true, Ordering::SeqCst);
+    let result = run();
+    yield_to_signal();
+    HAS_SHELL.store(false, Ordering::SeqCst);
+    result
+}
+
+/// Cleans up after a shell that was cut off, perhaps in an editor.
+pub fn restore_screen() {
+    let mut out = io::stdout();
+    if out.is_terminal() {
+        // `print!` would escape it.
+        let _ = write!(out, "{RESTORE_TERMINAL}").and_then(|()| out.flush());
+    }
+}
+
 /// Blocks if a signal is ending the program, so that errors caused by the shutdown aren't reported.
 pub fn yield_to_signal() {
-    while IS_TERMINATING.load(Ordering::SeqCst) {
+    while breaks::is_interrupted() {
         thread::sleep(Duration::from_millis(100));
     }
 }

@@ -49,7 +49,7 @@ impl Best {
     }
 }
 
-/// One run of a lab or an exam, as of its latest grade.
+/// One run of a lab or an exam, as of its latest grade, or of the first that solved it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
     /// RFC 3339, UTC. It identifies the run, also after a break.
@@ -139,7 +139,9 @@ fn read(path: &Path) -> Option<History> {
     (u64::from(best.earned_hundredths) <= u64::from(best.points) * 100).then_some(history)
 }
 
-/// Adds an attempt, or updates it if it was graded before. Safe to call from several processes.
+/// Adds an attempt, or updates it if it was graded before. Once solved, it stays as it is: returning
+/// to it, reading its hints or breaking it again says nothing new. Safe to call from several
+/// processes.
 ///
 /// # Errors
 /// The file can't be written. The stored result is unchanged.
@@ -158,10 +160,11 @@ pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Res
         attempts: Vec::new(),
     });
     history.best = history.best.with(attempt.unaided());
-    history
-        .attempts
-        .retain(|other| other.started_at != attempt.started_at);
-    history.attempts.push(attempt);
+    let (attempts, run) = (&mut history.attempts, &attempt.started_at);
+    attempts.retain(|other| other.started_at != *run || other.result.solved);
+    if attempts.iter().all(|other| other.started_at != *run) {
+        attempts.push(attempt);
+    }
     state_file::replace_durably(&path, &serde_json::to_vec_pretty(&history)?)
 }
 
@@ -213,12 +216,19 @@ mod tests {
     }
 
     #[test]
-    fn every_run_is_kept_with_its_latest_grade() {
+    fn every_run_is_kept_with_its_latest_grade_until_it_is_solved() {
         let home = tempfile::tempdir().unwrap();
-        for (run, earned) in [("first", 900), ("first", 200), ("second", 100)] {
+        for (run, earned, solved) in [
+            ("first", 900, false),
+            ("first", 200, false),
+            ("second", 100, false),
+            ("second", 800, true),
+            ("second", 700, true),
+            ("second", 0, false),
+        ] {
             let attempt = Attempt {
                 started_at: run.into(),
-                ..result(earned, 10, false)
+                ..result(earned, 10, solved)
             };
             keep(home.path(), Kind::Lab, source(), attempt).unwrap();
         }
@@ -227,7 +237,7 @@ mod tests {
         let earned: Vec<_> = attempts.map(|one| one.result.earned_hundredths).collect();
         assert_eq!(
             (earned, history.best.earned_hundredths),
-            (vec![200, 100], 900)
+            (vec![200, 800], 900)
         );
     }
 

@@ -35,6 +35,7 @@ fn labs_are_found_by_track_domain_difficulty_state_and_word() {
     for (args, message) in [
         (["list", "--track=ckad"], "choose from cka, etcd"),
         (["start", "rbac"], "\n  rbac-for-a-team  "),
+        (["start", "etcd"], "`kubedrill list etcd`"),
         (["drill", "disks"], "`storage`"),
         (["drill", "storage"], "needs a terminal"),
     ] {

@@ -86,6 +86,18 @@ fn expect_texts(output: &str, texts: &[&str]) {
     }
 }
 
+/// Changes the terminal as an editor does.
+const EDITOR: &str = r"printf '\e[?1049h\e[?25l'; stty raw; echo editing $((6 * 7)); sleep inf";
+
+/// What was printed on the main screen, which must have been restored after [`EDITOR`].
+#[track_caller]
+fn after_the_editor(ended: &Ended) -> &str {
+    let (_, last) = ended.stdout.rsplit_once("\x1b[?1049h").expect("a screen");
+    let is_restored = last.starts_with("\x1b[?1049l") && last.contains("\x1b[?25h");
+    assert!(is_restored, "{last:?}");
+    last
+}
+
 /// Types `line` once the terminal shows a prompt that ends with `place`.
 #[track_caller]
 fn type_at(terminal: &mut Running, place: &str, line: &str) {
@@ -162,6 +174,12 @@ fn a_scripted_exam_is_graded_by_weight_and_teaches() {
     assert_eq!(retried["seed"], paper["seed"]);
     assert_eq!(retried["given"], json!({ "owner": "grace" }));
     assert_eq!(retried["helped"], json!(["config"]));
+    // Another run of the lab is neither resumed in its place nor deleted.
+    let record = home.sessions().join("one/session.json");
+    let text = fs::read_to_string(&record).expect("a run");
+    fs::write(&record, text.replace("grace", "alan")).expect("written");
+    let refused = exam(&home, &["--retry", "1"], "").expect(2);
+    expect_texts(&refused.stderr, &["a run with other values"]);
     let unknown = exam(&home, &["--retry", "3"], "").expect(2);
     expect_texts(&unknown.stderr, &["choose from 1 to 2"]);
 }
@@ -217,7 +235,8 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     let kept = home.path().join("exams/sessions/trial/exam.json");
     let mut first = Running::start(&mut home.kubedrill(["exam", "trial"]));
     first.send(
-        "flag 2; echo note >notes; ssh host01 'sudo touch /root/done; echo done; sleep inf'\n",
+        "flag 2; echo note >notes; finish --in 1200\n\
+         ssh host01 'sudo touch /root/done; echo done; sleep inf'\n",
     );
     first.await_text("done\n");
     let busy = exam(&home, &[], "").expect(2);
@@ -232,6 +251,10 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
         row.is_some_and(|row| row.contains("interrupted")),
         "{listed:?}"
     );
+    let overview = run(&mut home.kubedrill([""; 0]), "").expect(0).stdout;
+    let (_, left) = overview.split_once("Exam `trial`: ").expect("a line");
+    let minutes = left.split(' ').next().and_then(|word| word.parse().ok());
+    assert!(matches!(minutes, Some(..=20_u32)), "{overview}");
     // Without a terminal to confirm on, nothing is discarded.
     let refused = exam(&home, &[], "").expect(2);
     expect_texts(&refused.stderr, &["--resume to continue"]);
@@ -256,18 +279,82 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     assert!(!ended.stderr.contains("not read\n"), "{ended:?}");
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 7000);
-    assert_eq!(paper["used_seconds"], 1800);
+    let limit = &state["limit_seconds"];
+    assert_eq!(&paper["used_seconds"], limit);
     assert!(!kept.exists());
     let none = exam(&home, &["--resume"], "").expect(2);
     assert!(none.stderr.contains("has not been started"), "{none:?}");
+    fs::create_dir_all(kept.with_file_name("")).expect("a directory");
+    fs::write(kept.with_file_name(".kubedrill-session"), "").expect("marked");
+    fs::write(&kept, "{").expect("written");
+    let advice = ["is damaged", "`kubedrill stop trial` deletes"];
+    expect_texts(&exam(&home, &["--resume"], "").expect(5).stderr, &advice);
+    home.command(["stop", "trial"]).assert().success();
     let mut never = home.kubedrill(["exam", "mixed", "--report"]);
     let never = run(&mut never, "").expect(2);
     assert!(never.stderr.contains("there is no report"), "{never:?}");
 }
 
 #[test]
+fn control_c_during_the_grading_loses_nothing() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    // The first time, this check takes until it is interrupted.
+    let file = home.path().join("labs/one/lab.toml");
+    let check = "[[task.check]]\nname = 'waits'\nseconds = 60\n\
+                 command = 'test -e /root/checking || { touch /root/checking; sleep 60; }'\n";
+    fs::write(&file, fs::read_to_string(&file).expect("a lab") + check).expect("written");
+    let mut sitting = Running::on_a_terminal(&home, &["exam", "trial"]);
+    let line = "ssh host01 sudo touch /root/done; finish </dev/null";
+    type_at(&mut sitting, "@base", line);
+    let host = home.path().join("exams/sessions/trial/sessions/host01");
+    let mark = host.join("sandbox/nodes/etcd1/root/root/checking");
+    eventually("the check", || ensure(mark.exists(), sitting.output()));
+    sitting.send("\u{3}");
+    let ended = sitting.wait().expect(130);
+    expect_texts(&ended.stdout, &["the exam has ended"]);
+    home.await_no_processes();
+    let overview = run(&mut home.kubedrill([""; 0]), "").expect(0);
+    expect_texts(&overview.stdout, &["has ended, and is not graded yet"]);
+    let paper = grade(&exam(&home, &["--resume"], "").expect(0));
+    assert_eq!(paper["earned_hundredths"], 7000);
+}
+
+#[test]
+fn a_signal_restores_the_screen() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    for (place, arguments) in [("@etcd1", "start one"), ("@base", "exam trial")] {
+        let line = format!("echo $$ >pid; exec $KUBEDRILL {arguments}");
+        let mut terminal = Running::typed(&home, &line);
+        type_at(&mut terminal, place, EDITOR);
+        terminal.await_text("editing 42");
+        let pid = fs::read_to_string(home.path().join("pid")).expect("written");
+        testkit::signal(pid.trim().parse().expect("a number"), "TERM");
+        let ended = terminal.wait().expect(143);
+        expect_texts(after_the_editor(&ended), &["interrupted; "]);
+        home.await_no_processes();
+    }
+}
+
+#[test]
+fn a_shell_is_not_opened_in_a_lab_instead_of_the_exam() {
+    let home = Home::new();
+    pack_without_clusters(&home);
+    let _running = [["exam", "trial"], ["start", "one"]].map(|arguments| {
+        let mut running = Running::start(&mut home.kubedrill(arguments));
+        running.send("echo open\n");
+        running.await_text("open\n");
+        running
+    });
+    let refused = run(&mut home.kubedrill(["shell"]), "").expect(2);
+    expect_texts(&refused.stderr, &["name one of trial, one"]);
+    let mut shell = home.kubedrill(["shell", "--lab", "trial"]);
+    assert_eq!(run(&mut shell, "hostname").expect(0).stdout, "base\n");
+}
+
+#[test]
 fn the_clock_reaches_every_terminal_and_the_end_restores_them() {
-    const ALTERNATE_SCREEN: &str = "\x1b[?1049h";
     let home = Home::new();
     pack_without_clusters(&home);
     let mut main = Running::on_a_small_terminal(&home, &["exam", "trial"]);
@@ -276,9 +363,7 @@ fn the_clock_reaches_every_terminal_and_the_end_restores_them() {
     type_at(&mut main, "@etcd2", "stty size; exit");
     type_at(&mut main, "@etcd1", "sudo -i");
     type_at(&mut main, "root@etcd1", "touch done");
-    // As an editor does.
-    let editor = r"printf '\e[?1049h\e[?25l'; stty raw; echo editing $((6 * 7)); sleep inf";
-    type_at(&mut main, "root@etcd1", editor);
+    type_at(&mut main, "root@etcd1", EDITOR);
     main.await_text("editing 42");
     expect_texts(&main.output(), &["24 80"]);
 
@@ -298,15 +383,10 @@ fn the_clock_reaches_every_terminal_and_the_end_restores_them() {
     type_at(&mut other, "@base", "finish --in 0");
     expect_texts(&other.wait().expect(0).stdout, &["The exam has ended"]);
     let ended = main.wait().expect(0);
-    let (_, last) = ended
-        .stdout
-        .rsplit_once(ALTERNATE_SCREEN)
-        .expect("a screen");
-    assert!(last.starts_with("\x1b[?1049l"), "{last:?}");
     // A terminal that was still raw would lack the carriage return.
     expect_texts(
-        last,
-        &["\x1b[?25h", "Time is up.\r\n", "Passed: 70 of 100 %"],
+        after_the_editor(&ended),
+        &["Time is up.\r\n", "Passed: 70 of 100 %"],
     );
     home.await_no_processes();
 
@@ -319,7 +399,7 @@ fn the_clock_reaches_every_terminal_and_the_end_restores_them() {
         ["etcd2", "stty size; exit"],
         ["etcd1", "sudo -i"],
         ["etcd1", "touch done"],
-        ["etcd1", editor],
+        ["etcd1", EDITOR],
     ]);
     assert_eq!(typed.collect::<Value>(), expected);
 }
@@ -392,6 +472,12 @@ fn the_exam_continues_when_a_host_fails_to_start() {
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 3000);
     expect_texts(&paper["tasks"][0]["failure"].to_string(), &["the fault"]);
+    // Only the other task says something about the candidate.
+    let listed = run(&mut home.kubedrill(["list", "trial", "--format=json"]), "");
+    let counted = &grade(&listed)[0]["attempts"][0]["competencies"];
+    let expected =
+        json!([{ "competency": "storage/none", "weight": 30, "earned_hundredths": 3000 }]);
+    assert_eq!(*counted, expected);
     home.await_no_processes();
 }
 

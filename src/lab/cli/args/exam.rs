@@ -19,7 +19,7 @@ pub struct Exam {
     #[arg(long = "set", value_name = "LAB.NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
     /// Continue an unfinished exam; its clock has kept running
-    #[arg(long, conflicts_with = "again")]
+    #[arg(long, conflicts_with_all = ["again", "seed", "given"])]
     pub resume: bool,
     /// Delete an unfinished exam and start over
     #[arg(long)]
@@ -31,7 +31,7 @@ pub struct Exam {
         num_args = 0..=1,
         require_equals = true,
         default_missing_value = "",
-        conflicts_with_all = ["resume", "again"]
+        conflicts_with_all = ["resume", "again", "seed", "assignment", "given"]
     )]
     pub report: Option<String>,
     /// The task of `--report TASK`, typed without its `=`

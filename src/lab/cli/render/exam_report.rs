@@ -2,7 +2,10 @@
 
 use std::fmt::Write;
 
-use engine::exam::{Ending, Report, TaskReport};
+use engine::{
+    catalog::Domain,
+    exam::{Ending, Report, TaskReport},
+};
 use grade::{exam_report::ItemReport, verdict::points};
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
@@ -70,7 +73,8 @@ fn domains(report: &Report) -> String {
     let mut text = String::new();
     for domain in &report.domains {
         let score = score(domain.earned_hundredths, domain.weight);
-        let _ = writeln!(text, "{score:>18}  {}", domain.domain);
+        let title = Domain::of(&domain.domain).map_or(domain.domain.as_str(), |one| one.title());
+        let _ = writeln!(text, "{score:>18}  {title}");
     }
     text
 }

@@ -16,15 +16,13 @@ use desk::{
     xterm,
 };
 use engine::tools;
-use signal_hook::{
-    consts::{SIGHUP, SIGINT, SIGTERM},
-    iterator::Signals,
-};
+use signal_hook::consts::SIGINT;
 use tempfile::NamedTempFile;
 
 use crate::{
     args::{self, Format},
     error::{Error, status},
+    interrupt,
     page::Page,
     prompt,
 };
@@ -54,9 +52,7 @@ impl Opened {
 
     /// Shows the way to the home page or to `run`, and serves until a signal arrives.
     pub fn serve(self, run: Option<RunId>) -> Result<u8, Error> {
-        let mut signals = Signals::new([SIGHUP, SIGINT, SIGTERM]).map_err(|error| {
-            Error::Failed(format!("could not install signal handlers: {error}"))
-        })?;
+        let mut signals = interrupt::ending_signals()?;
         let url = self.desk.url(run.as_ref());
         match self.args.format {
             Format::Json => println!("{}", serde_json::json!({ "url": url })),

@@ -3,8 +3,8 @@
 use std::{
     collections::BTreeMap,
     ffi::OsString,
-    io::{self, IsTerminal, Write},
-    path::Path,
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
     sync::mpsc,
     thread,
 };
@@ -50,19 +50,13 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     }
     let exam = open(args)?;
     let session = exam.session().clone();
-    let goes_on = format!(
-        "the clock keeps running. `kubedrill exam {0}` resumes the exam, `kubedrill stop {0}` \
-         deletes it",
-        session.name
-    );
-    let message = goes_on.clone();
-    interrupt::install_handlers(&session, move || Some(message.clone()))?;
-    let Some(report) = take(exam, args.format)? else {
-        let left = ExamState::load(&session)?.map_or(0, |state| state.seconds_left());
-        let left = minutes(std::time::Duration::from_secs(left));
-        say(&format!(
-            "\nThe hosts are switched off. You have {left} left, and {goes_on}."
-        ));
+    let watched = session.clone();
+    interrupt::install_handlers(&session, move || Some(how_to_go_on(&watched)))?;
+    let taken = take(exam, args.format);
+    interrupt::yield_to_signal();
+    let Some(report) = taken? else {
+        let how = how_to_go_on(&session);
+        say(&format!("\nThe hosts are switched off; {how}."));
         return Ok(status::NOT_SOLVED);
     };
     match args.format {
@@ -81,9 +75,35 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     })
 }
 
+/// What to tell a candidate who leaves the exam in `session` without its report.
+fn how_to_go_on(session: &Session) -> String {
+    let name = &session.name;
+    let state = ExamState::load(session).ok().flatten();
+    match state.map(|state| state.time_left()) {
+        Some(Some(left)) => format!(
+            "you have {} left, and the clock keeps running. `kubedrill exam {name}` resumes the \
+             exam, `kubedrill stop {name}` deletes it",
+            minutes(left)
+        ),
+        Some(None) => format!("the exam has ended, and `kubedrill exam {name}` grades it"),
+        None => format!("`kubedrill exam {name} --report` shows your last report"),
+    }
+}
+
+/// The pack `wanted`. That of an unfinished exam need not be on the search path.
+fn load_pack(wanted: &str) -> Result<Pack, Error> {
+    let saved = || {
+        let session = Session::for_exam(&host::home().ok()?, &wanted.parse().ok()?);
+        let file = PathBuf::from(ExamState::load(&session).ok()??.provenance.source);
+        (file.file_stem()? == wanted).then_some(file)
+    };
+    let file = find::pack(wanted).or_else(|error| saved().ok_or(error))?;
+    Ok(grade::load_pack(&file)?)
+}
+
 /// Serves a desk for the exam, and opens the exam unless it is running already.
 fn run_in_browser(args: &Exam) -> Result<u8, Error> {
-    let name = grade::load_pack(&find::pack(&args.pack)?)?.id;
+    let name = load_pack(&args.pack)?.id;
     // Whatever the desk lacks must show before the clock starts.
     let opened = Opened::new(Desk::for_browser(args.format))?;
     let wants_new = args.again || args.seed.is_some() || !args.given.is_empty();
@@ -105,13 +125,13 @@ fn say(text: &str) {
 
 /// Begins the exam, or resumes it.
 fn open(args: &Exam) -> Result<exam::Exam, Error> {
-    let pack = grade::load_pack(&find::pack(&args.pack)?)?;
+    let pack = load_pack(&args.pack)?;
     let home = Home::for_sessions()?;
     home.check_usable()?;
     let session = Session::for_exam(&home.path, &pack.id);
     if session.is_running() {
         return Err(Error::Usage(format!(
-            "the exam `{}` is already running; `kubedrill shell` opens another shell in it",
+            "the exam `{0}` is already running; `kubedrill shell {0}` opens another shell in it",
             pack.id
         )));
     }
@@ -149,7 +169,12 @@ fn unfinished_exam(args: &Exam, session: &Session) -> Result<Option<ExamState>, 
             ago(&state.started_at)
         )));
     }
-    let resumes = args.resume || ask_to_resume(&what, &state.started_at)?;
+    let rest = match state.time_left() {
+        Some(left) => format!(", and have {} left", minutes(left)),
+        None => ". It has ended, so resuming only grades it".into(),
+    };
+    let situation = format!("You started {what} {}{rest}.", ago(&state.started_at));
+    let resumes = args.resume || ask_to_resume(&situation)?;
     Ok(resumes.then_some(state))
 }
 
@@ -187,10 +212,13 @@ fn take(exam: exam::Exam, format: Format) -> Result<Option<Report>, Error> {
                 attended = last.map(drop);
             }
             Event::Ended(Ending::TimeUp) => say("Time is up."),
+            Event::Ended(Ending::Left) => progress
+                .insert(ProgressLine::on_stderr("stopping"))
+                .set_step("the hosts"),
             Event::Grading { done, total } => progress
                 .get_or_insert_with(|| ProgressLine::on_stderr("grading"))
                 .set_step(&format!("{done} of {total} hosts")),
-            Event::Ended(_) | Event::Warning { .. } => {}
+            Event::Ended(Ending::Finished) | Event::Warning { .. } => {}
         }
     }
     drop(progress);
@@ -210,8 +238,7 @@ fn attend(session: &Session, missing_tools: usize, format: Format) -> Result<Req
         return run_script(session, format == Format::Json).map(|_| Request::Finish);
     }
     loop {
-        run_shell(session)?;
-        interrupt::yield_to_signal();
+        interrupt::with_shell(|| run_shell(session))?;
         if !is_open(session) {
             return Ok(Request::Leave);
         }
@@ -232,9 +259,9 @@ fn is_open(session: &Session) -> bool {
 fn run_shell(session: &Session) -> Result<u8, Error> {
     let ended = exam::shell(session)?.status();
     let ended = ended.map_err(Error::io("open a shell on", "base"))?;
-    if !is_open(session) && io::stdout().is_terminal() {
-        // `print!` would escape it.
-        let _ = writeln!(io::stdout(), "{}", exam::RESTORE_TERMINAL);
+    if !is_open(session) {
+        interrupt::restore_screen();
+        eprintln!();
     }
     Ok(exit_status(ended))
 }
@@ -305,7 +332,15 @@ fn show_report(args: &Exam, wanted: &str) -> Result<u8, Error> {
 /// Runs `start` with the lab and the values of a task in the report.
 fn retry(args: &Exam, wanted: &str) -> Result<u8, Error> {
     let retry = saved_report(args)?.find(wanted)?.0.retry.clone();
-    retry.load()?;
+    let session = Session::at(&host::home()?, &retry.load()?.id);
+    // `start` would offer to resume that run, and mark it as helped.
+    if !args.again && session.load().is_ok_and(|run| !retry.matches(&run)) {
+        return Err(Error::Usage(format!(
+            "this task is the lab `{}`, of which you have a run with other values; add --again to \
+             delete that run",
+            session.name
+        )));
+    }
     let mut words = vec![format!("--seed={}", retry.seed), "--helped".into()];
     let given = retry.given.iter();
     words.extend(given.map(|(name, value)| format!("--set={name}={value}")));

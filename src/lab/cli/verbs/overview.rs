@@ -102,7 +102,7 @@ fn render_text(catalog: &Catalog, now: Timestamp, page: Page) -> String {
         Part::fixed(head),
         Part::fixed(domain_table(&overview.readiness.domains, page)),
         Part::fixed(wrap(&counts)),
-        Part::flexible(unfinished_lines(catalog, now, page), "…"),
+        Part::flexible(unfinished_lines(catalog, page), "…"),
         Part::fixed(next),
         Part::fixed(paint.dim(&wrap(words))),
     ];
@@ -141,7 +141,7 @@ fn weakest(domain: &DomainLevel) -> Option<&'static str> {
 }
 
 /// One line for each running or unfinished lab and exam.
-fn unfinished_lines(catalog: &Catalog, now: Timestamp, page: Page) -> String {
+fn unfinished_lines(catalog: &Catalog, page: Page) -> String {
     let begun = catalog.entries.iter().filter(|one| one.is_unfinished());
     let mut begun: Vec<&Entry> = begun.collect();
     // Exams first, since their clocks are running; then running labs; then the newest.
@@ -149,21 +149,11 @@ fn unfinished_lines(catalog: &Catalog, now: Timestamp, page: Page) -> String {
     let mut text = String::new();
     for entry in begun.iter().take(MAX_LISTED) {
         let since = entry.started_at.as_deref().map_or(String::new(), ago);
-        let (name, left) = (&entry.name, entry.time_left(now));
-        let line = match (entry.kind, entry.state) {
-            (Kind::Exam, State::Running) => {
-                format!("The exam `{name}` is running, started {since}.")
-            }
-            (Kind::Exam, _) if left.is_zero() => {
-                format!("Exam `{name}`: time is up, and your work so far will be graded.")
-            }
-            (Kind::Exam, _) => {
-                format!(
-                    "Exam `{name}`: {} left, the clock is running.",
-                    minutes(left)
-                )
-            }
-            (_, State::Running) => format!("{name} is running, started {since}."),
+        let name = &entry.name;
+        let line = match (entry.kind, entry.state, entry.time_left.map(minutes)) {
+            (.., Some(left)) => format!("Exam `{name}`: {left} left, the clock is running."),
+            (Kind::Exam, ..) => format!("Exam `{name}` has ended, and is not graded yet."),
+            (_, State::Running, _) => format!("{name} is running, started {since}."),
             _ => format!("{name} is unfinished, started {since}."),
         };
         text += &excerpt(&line, page.columns.unwrap_or(usize::MAX));
@@ -178,7 +168,7 @@ fn unfinished_lines(catalog: &Catalog, now: Timestamp, page: Page) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use std::{path::Path, time::Duration};
 
     use engine::{
         catalog::SearchPath,
@@ -196,6 +186,7 @@ mod tests {
         for entry in &mut catalog.entries {
             entry.set_running(false);
             entry.started_at = Some(now.to_string());
+            entry.time_left = (entry.kind == Kind::Exam).then_some(Duration::from_secs(600));
             if entry.trains("troubleshooting/services") {
                 continue;
             }

@@ -11,6 +11,7 @@ use crate::{
     error::{Error, status},
     events::print_event,
     input::Script,
+    interrupt,
     page::Page,
     script_output::ScriptOutput,
 };
@@ -81,6 +82,9 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
     // If the shell was killed, its node or the whole lab was stopped.
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     if code.is_none_or(|code| code == KILLED) {
+        if interactive {
+            interrupt::restore_screen();
+        }
         let words =
             format!("The node was switched off: the lab `{lab}` was exited, stopped or reset.");
         eprintln!("\n{}", Page::for_stderr().wrap_hanging("", "", &words));

@@ -154,10 +154,13 @@ pub(super) fn attend(
     loop {
         greet(&running_lab)?;
         let control = LabControl::in_series(series.clone());
-        run_shell(&running_lab, &control)?;
-        interrupt::yield_to_signal();
-        let is_left = control.stop.load(Ordering::SeqCst) || control.next.get().is_some();
-        if is_left || !control.reset.load(Ordering::SeqCst) {
+        interrupt::with_shell(|| run_shell(&running_lab, &control))?;
+        let is_stopped = control.stop.load(Ordering::SeqCst);
+        let is_reset = control.reset.load(Ordering::SeqCst);
+        if is_stopped || is_reset {
+            interrupt::restore_screen();
+        }
+        if is_stopped || control.next.get().is_some() || !is_reset {
             return Ok((running_lab, control));
         }
         running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
@@ -242,7 +245,8 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
     }
     let record = session.load()?;
     if interactive {
-        return ask_to_resume(&format!("`{}`", session.name), &record.started_at);
+        let (name, when) = (&session.name, ago(&record.started_at));
+        return ask_to_resume(&format!("You started `{name}` {when}."));
     }
     if args.discard {
         return Ok(false);
@@ -256,12 +260,9 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
     )))
 }
 
-/// Asks the user whether to resume (true) or start over.
-pub(super) fn ask_to_resume(what: &str, started_at: &str) -> Result<bool, Error> {
-    let question = format!(
-        "You started {what} {}. [r]esume it, or [s]tart over? [R/s] ",
-        ago(started_at)
-    );
+/// Asks the user whether to resume (true) or start over, after the sentence `situation`.
+pub(super) fn ask_to_resume(situation: &str) -> Result<bool, Error> {
+    let question = format!("{situation} [r]esume it, or [s]tart over? [R/s] ");
     match prompt::ask(&question, &[('r', "resume"), ('s', "start over")]) {
         Some(chosen) => Ok(chosen == 0),
         None => Err(Error::Usage("no answer; use --resume or --again".into())),

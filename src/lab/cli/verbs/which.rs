@@ -25,17 +25,20 @@ pub(super) fn resolve<'a>(
     })
 }
 
-/// The running exam `wanted`; `None` matches any.
-fn exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
-    let is_wanted = |exam: &Session| wanted.is_none_or(|name| exam.name == name);
-    let mut exams = Session::all_exams(&host::home()?)?.into_iter();
-    Ok(exams.find(|exam| is_wanted(exam) && exam.is_running()))
-}
-
-/// Finds a running lab, or else a running exam.
+/// The running lab or exam `wanted`, or else the only one that is running.
 pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
-    match super::running(wanted) {
-        Ok(session) => Ok(session),
-        Err(error) => exam(wanted)?.ok_or(error),
+    let home = host::home()?;
+    let mut found = Session::all_exams(&home)?;
+    found.retain(|exam| wanted.is_none_or(|name| exam.name == name) && exam.is_running());
+    if found.is_empty() || wanted.is_some() {
+        return super::running(wanted).or_else(|error| found.pop().ok_or(error));
     }
+    found.extend(Session::all(&home)?.into_iter().filter(Session::is_running));
+    if found.len() == 1 {
+        return Ok(found.remove(0));
+    }
+    let names = Vec::from_iter(found.iter().map(|one| one.name.as_str())).join(", ");
+    Err(Error::Usage(format!(
+        "several labs or exams are running; name one of {names}"
+    )))
 }

@@ -5,7 +5,10 @@
 
 use std::{
     fs,
-    sync::{Mutex, PoisonError},
+    sync::{
+        Arc, LazyLock, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     thread,
     time::{Duration, SystemTime},
 };
@@ -27,6 +30,15 @@ const SCRIPT_SECONDS: u32 = 30;
 
 /// A resume that takes longer than this is explained.
 const QUIET_WAIT: Duration = Duration::from_secs(5);
+
+/// A front end has its signal handlers set this when a signal is about to end the process.
+pub static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+
+/// Whether a signal is ending the process. Ctrl-C also kills its children, so what they have
+/// reported since then can't be trusted.
+pub fn is_interrupted() -> bool {
+    INTERRUPTED.load(Ordering::SeqCst)
+}
 
 /// A lab's running nodes, and its files.
 pub(crate) struct Nodes<'a> {

@@ -62,6 +62,27 @@ fn each_competency_has_two_exercises() {
 }
 
 #[test]
+fn exercises_are_found_by_the_usual_words() {
+    for (id, _) in SEARCH_WORDS {
+        assert!(COMPETENCIES.iter().any(|one| one.id == id), "{id}");
+    }
+    let catalog = catalog();
+    for (word, lab) in [
+        ("NetworkPolicy", "closed-by-default"),
+        ("pvc", "pending-claim"),
+        ("hpa", "autoscale"),
+        ("rolebinding", "rbac-for-a-team"),
+    ] {
+        let filter = Filter {
+            words: vec![word.into()],
+            ..Filter::default()
+        };
+        let is_found = |name| filter.matches(catalog.lab(name).unwrap());
+        assert!(is_found(lab) && !is_found("roll-back"), "{word}");
+    }
+}
+
+#[test]
 fn the_cka_track_has_the_exams_proportions() {
     let catalog = catalog();
     let times = Domain::ALL.map(|domain| (domain, practice_time(&catalog, domain)));

@@ -77,6 +77,9 @@ pub struct Entry {
     pub has_users: bool,
     /// When the run that still exists began: RFC 3339, UTC.
     pub started_at: Option<String>,
+    /// For an exam that has a run: how long the candidate can still work.
+    #[serde(skip)]
+    pub time_left: Option<Duration>,
     /// The seed of that run.
     pub seed: Option<u64>,
     /// The latest grade of that run.
@@ -115,6 +118,7 @@ impl Entry {
             state: State::None,
             has_users: true,
             started_at: None,
+            time_left: None,
             seed: None,
             grade: None,
             best: None,
@@ -156,21 +160,19 @@ impl Entry {
     pub fn is_unfinished(&self) -> bool {
         match self.state {
             State::None => false,
-            State::Interrupted => self.kind == Kind::Exam || self.status != Status::Solved,
+            State::Interrupted if self.kind == Kind::Exam => true,
+            State::Interrupted => self.status != Status::Solved && !self.has_solved_run(),
             State::Running => true,
         }
+    }
+
+    /// Whether the run that still exists is solved, with or without aid.
+    pub fn has_solved_run(&self) -> bool {
+        self.grade.as_ref().is_some_and(|grade| grade.solved)
     }
 
     /// When it was last graded.
     pub fn graded_at(&self) -> Option<Timestamp> {
         self.attempts.iter().filter_map(Attempt::graded_at).max()
-    }
-
-    /// What is left of an unfinished exam's time.
-    pub fn time_left(&self, now: Timestamp) -> Duration {
-        let begun = self.started_at.as_deref().and_then(|at| at.parse().ok());
-        let passed = begun.and_then(|begun| Duration::try_from(now.duration_since(begun)).ok());
-        let all = Duration::from_secs(u64::from(self.minutes.unwrap_or(0)) * 60);
-        all.saturating_sub(passed.unwrap_or_default())
     }
 }

@@ -54,6 +54,26 @@ impl Track {
     }
 }
 
+/// What else people call the subject of a competency, such as kubectl's names for its kinds.
+#[rustfmt::skip]
+const SEARCH_WORDS: [(&str, &str); 15] = [
+    ("troubleshooting/nodes", "kubelet notready"),
+    ("troubleshooting/monitoring", "metrics top"),
+    ("cluster-architecture/rbac", "rolebindings clusterrolebindings serviceaccounts"),
+    ("cluster-architecture/high-availability", "ha"),
+    ("cluster-architecture/extension-interfaces", "cni csi cri"),
+    ("cluster-architecture/operators", "crds customresourcedefinitions"),
+    ("services-networking/network-policies", "netpol networkpolicy networkpolicies policy"),
+    ("services-networking/services", "svc clusterip nodeport loadbalancer"),
+    ("services-networking/gateway-api", "httproutes"),
+    ("services-networking/coredns", "dns"),
+    ("workloads/deployments", "rollouts rollbacks"),
+    ("workloads/autoscaling", "hpa horizontalpodautoscalers"),
+    ("workloads/scheduling", "taints tolerations affinity"),
+    ("storage/storage-classes", "storageclasses"),
+    ("storage/persistent-volumes", "pvcs persistentvolumeclaims"),
+];
+
 /// A choice of entries. Each field that is set must match.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
@@ -63,7 +83,7 @@ pub struct Filter {
     pub difficulty: Option<Difficulty>,
     /// Any of these, or all if it is empty.
     pub statuses: Vec<Status>,
-    /// Each must begin a word of the name, the title or a competency, in any case.
+    /// Each must begin a word of the name, the title, a competency or its synonyms, in any case.
     pub words: Vec<String>,
 }
 
@@ -71,7 +91,9 @@ impl Filter {
     /// Whether `entry` is chosen.
     pub fn matches(&self, entry: &Entry) -> bool {
         let text = [&entry.name, &entry.title].into_iter();
-        let text = Vec::from_iter(text.chain(&entry.competencies).map(String::as_str));
+        let mut text = Vec::from_iter(text.chain(&entry.competencies).map(String::as_str));
+        let synonyms = SEARCH_WORDS.iter().filter(|(id, _)| entry.trains(id));
+        text.extend(synonyms.map(|(_, words)| *words));
         let text = spaced(&text.join(" "));
         self.kind.is_none_or(|kind| entry.kind == kind)
             && (self.track.as_ref()).is_none_or(|track| entry.tracks.contains(track))
@@ -104,8 +126,10 @@ impl Catalog {
             if let Some(history) = progress::history(home, kind, &entry.path) {
                 entry.set_history(history);
             }
-            if entry.kind == Kind::Exam {
-                add_exam_run(home, entry);
+            if entry.kind == Kind::Exam
+                && let Err(error) = add_exam_run(home, entry)
+            {
+                catalog.warnings.push(error.to_string());
             }
         }
         for session in Session::all(home)? {
@@ -253,15 +277,17 @@ impl Catalog {
     }
 }
 
-fn add_exam_run(home: &Path, entry: &mut Entry) {
+fn add_exam_run(home: &Path, entry: &mut Entry) -> Result<(), Error> {
     let Ok(name) = Name::from_file_stem(&entry.path) else {
-        return;
+        return Ok(());
     };
-    let room = Session::for_exam(home, &name);
-    let (state, is_running) = (ExamState::load(&room).ok().flatten(), room.is_running());
+    let session = Session::for_exam(home, &name);
+    let (state, is_running) = (ExamState::load(&session)?, session.is_running());
     if is_running || state.is_some() {
         entry.set_running(is_running);
     }
     entry.seed = state.as_ref().map(|state| state.seed);
+    entry.time_left = state.as_ref().and_then(ExamState::time_left);
     entry.started_at = state.map(|state| state.started_at);
+    Ok(())
 }

@@ -9,12 +9,12 @@ use std::{
     thread,
 };
 
-use grade::ExamReport;
+use grade::{ExamReport, exam_report::CompetencyReport};
 use lab_format::Name;
 
 use super::{Ending, Event, Exam, Report, Retry, TaskReport, host::Host, report};
 use crate::{
-    Error,
+    Error, breaks,
     catalog::Catalog,
     exam_state::{TaskState, work},
     progress::{Attempt, Best, Kind},
@@ -24,13 +24,8 @@ use crate::{
 };
 
 impl Exam {
-    /// Grades the hosts that were used, and saves the report and the result.
-    pub(super) fn grade(
-        &self,
-        ending: Ending,
-        on_event: &(dyn Fn(Event) + Sync),
-    ) -> Result<Report, Error> {
-        self.grade_hosts(on_event)?;
+    /// Saves the report and the result, once the hosts are graded.
+    pub(super) fn conclude(&self, ending: Ending) -> Result<Report, Error> {
         let report = self.report(ending);
         report.save(self.session.home())?;
         let grade = &report.grade;
@@ -40,7 +35,7 @@ impl Exam {
             worked_seconds: grade.used_seconds,
             helped: Vec::new(),
             hinted_hundredths: 0,
-            competencies: grade.competencies.clone(),
+            competencies: measured_competencies(&report),
             result: Best {
                 points: 100,
                 earned_hundredths: grade.earned_hundredths,
@@ -55,8 +50,9 @@ impl Exam {
         Ok(report)
     }
 
-    /// Grades several hosts at once, because a check that fails spends most of its time waiting.
-    fn grade_hosts(&self, on_event: &(dyn Fn(Event) + Sync)) -> Result<(), Error> {
+    /// Grades the hosts that were used. It takes several at once, because a check that fails spends
+    /// most of its time waiting.
+    pub(super) fn grade_hosts(&self, on_event: &(dyn Fn(Event) + Sync)) -> Result<(), Error> {
         let is_due = |host: &&Host| {
             let task = &self.state().tasks[host.index];
             !task.visits.is_empty() && task.report.is_none()
@@ -69,7 +65,11 @@ impl Exam {
         let work = || {
             while let Some(host) = due.get(next.fetch_add(1, Ordering::SeqCst)) {
                 match self.grade_host(host) {
-                    Ok(()) => {}
+                    _ if breaks::is_interrupted() => break,
+                    Ok(report) => self.update(|state| {
+                        let task = &mut state.tasks[host.index];
+                        (task.report, task.failure) = (Some(report), None);
+                    }),
                     // The candidate can make room, and resume the exam.
                     Err(lack @ Error::Host(_)) => return Err(lack),
                     Err(error) => {
@@ -93,7 +93,7 @@ impl Exam {
         })
     }
 
-    fn grade_host(&self, host: &Host) -> Result<(), Error> {
+    fn grade_host(&self, host: &Host) -> Result<grade::Report, Error> {
         let mut running = host.lock();
         let lab = match running.take() {
             Some(lab) => lab,
@@ -104,12 +104,7 @@ impl Exam {
         let commands = work::recorded(&lab.sandbox, begun);
         self.state().tasks[host.index].commands = commands;
         reboot::settle(lab, &reboot::boots(&lab.sandbox)?, &|_| ())?;
-        let report = Some(lab.check(&|_| ())?);
-        self.update(|state| {
-            let task = &mut state.tasks[host.index];
-            (task.report, task.failure) = (report, None);
-        });
-        Ok(())
+        lab.check(&|_| ())
     }
 
     fn report(&self, ending: Ending) -> Report {
@@ -143,6 +138,22 @@ impl Exam {
     }
 }
 
+/// The scores that say something about the candidate: none if no host was used, and none for a
+/// competency with a task that could not be checked.
+fn measured_competencies(report: &Report) -> Vec<CompetencyReport> {
+    if report.items().all(|(_, item)| item.report.is_none()) {
+        return Vec::new();
+    }
+    let mut measured = report.grade.competencies.clone();
+    for (task, item) in report.items() {
+        let graded = item.report.as_ref();
+        if task.failure.is_some() || graded.is_some_and(grade::Report::is_inconclusive) {
+            measured.retain(|one| one.competency != item.competency);
+        }
+    }
+    measured
+}
+
 /// Switches a host off for good.
 fn stop(host: &Host) -> Result<(), Error> {
     let lab = host.lock().take();
@@ -160,6 +171,7 @@ fn task_report(
     let given = given.filter_map(|visit| visit.command(lab.home_node()));
     let mut commands: Vec<_> = given.chain(task.commands.iter().cloned()).collect();
     commands.sort_by_key(|command| command.after_ms);
+    commands.dedup_by(|a, b| (&a.node, &a.user, &a.text) == (&b.node, &b.user, &b.text));
     let graded = task.report.iter().flat_map(|report| &report.tasks);
     let only_task = match lab.tasks.as_slice() {
         [task] => Some(task.id.as_str()),

@@ -33,7 +33,7 @@ pub use crate::exam_state::{
     work::TypedCommand,
 };
 use crate::{
-    Error,
+    Error, breaks,
     exam_state::TaskState,
     host::{Home, Requirements},
     lab_tools,
@@ -148,7 +148,8 @@ impl Exam {
     }
 
     /// Runs the exam until it ends. Then grades it, saves the report and the result, and deletes the
-    /// session. Returns `None` if the candidate has only left for a break.
+    /// session. Returns `None` if the candidate has only left for a break, or if a signal has
+    /// interrupted the grading, which then continues when the exam is resumed.
     ///
     /// # Errors
     /// `base` can't be started, or a file can't be written. The exam can then be resumed.
@@ -163,7 +164,11 @@ impl Exam {
         if ending == Ending::Left {
             return Ok(None);
         }
-        let report = self.grade(ending, on_event)?;
+        self.grade_hosts(on_event)?;
+        if breaks::is_interrupted() {
+            return Ok(None);
+        }
+        let report = self.conclude(ending)?;
         self.session.remove()?;
         Ok(Some(report))
     }

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Ending, TypedCommand};
-use crate::{Error, walkthrough::Walkthrough};
+use crate::{Error, session::Record, walkthrough::Walkthrough};
 
 /// The grade of an exam, and what there is to learn from it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -54,7 +54,7 @@ pub struct TaskReport {
     pub missing: Vec<String>,
     /// Why its host could not be started or graded, if so.
     pub failure: Option<String>,
-    /// What the candidate typed on its host, oldest first.
+    /// What the candidate typed on its host, oldest first, without immediate repetitions.
     pub commands: Vec<TypedCommand>,
     /// The solution for the values of this exam, if the lab has one.
     pub solution: Option<Walkthrough>,
@@ -90,6 +90,12 @@ impl Retry {
             return Err(Error::Usage(message));
         }
         Ok(lab)
+    }
+
+    /// Whether the saved `run` of a lab has these tasks and values.
+    pub fn matches(&self, run: &Record) -> bool {
+        (&run.lab_dir, run.seed, &run.given, &run.tasks)
+            == (&self.dir, self.seed, &self.given, &self.tasks)
     }
 }
 

@@ -87,7 +87,8 @@ impl<'env> Server<'_, 'env> {
             task.visits.push(visit);
             task.visits.len() - 1
         });
-        let status = attend(stream, child, &|| {
+        let is_open = || exam.state().ending().is_none();
+        let status = attend(stream, child, &is_open, &|| {
             exam.update(|state| {
                 state.tasks[host.index].visits[visit].until_ms = state.elapsed_ms()
             });
@@ -147,6 +148,8 @@ impl<'env> Server<'_, 'env> {
 }
 
 fn receive(stream: &UnixStream) -> io::Result<(Login, [OwnedFd; 3])> {
+    // A client that hands over its own end of `stream` can't be seen to go.
+    stream.set_read_timeout(Some(SAVE_INTERVAL))?;
     let streams = guest::receive_fds(stream)?.try_into();
     let streams = streams.map_err(|_| io::ErrorKind::InvalidData)?;
     let mut line = String::new();
@@ -178,11 +181,15 @@ fn spawn(lab: &RunningLab, login: &Login, user: &str, fds: [OwnedFd; 3]) -> Resu
 }
 
 /// Waits for `child`, tells it when the client's terminal is resized, and ends it if the client goes
-/// first. Calls `is_logged_in` now and then, and at the end.
-fn attend(mut stream: &UnixStream, mut child: Child, is_logged_in: &dyn Fn()) -> u8 {
+/// or the exam ends first. Calls `is_logged_in` now and then, and at the end.
+fn attend(
+    mut stream: &UnixStream,
+    mut child: Child,
+    is_open: &dyn Fn() -> bool,
+    is_logged_in: &dyn Fn(),
+) -> u8 {
     let pid = Pid::from_raw(child.id().cast_signed());
     let (exits, exited) = mpsc::channel::<()>();
-    let _ = stream.set_read_timeout(Some(SAVE_INTERVAL));
     thread::scope(|scope| {
         scope.spawn(move || {
             // It isn't reaped yet, so its PID stays safe to signal.
@@ -191,7 +198,7 @@ fn attend(mut stream: &UnixStream, mut child: Child, is_logged_in: &dyn Fn()) ->
             let _ = stream.shutdown(Shutdown::Read);
             drop(exits);
         });
-        loop {
+        while is_open() {
             match stream.read(&mut [0; 64]).map_err(|error| error.kind()) {
                 Ok(1..) => _ = kill(pid, Signal::SIGWINCH),
                 Err(io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => is_logged_in(),

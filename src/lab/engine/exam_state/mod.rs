@@ -114,7 +114,11 @@ impl ExamState {
         }
         match startup::load(&file(session)) {
             Err(Error::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
-            other => other.map(Some),
+            Err(error) => Err(Error::Failed(format!(
+                "{error}; `kubedrill stop {}` deletes the unfinished exam",
+                session.name
+            ))),
+            Ok(state) => Ok(Some(state)),
         }
     }
 
@@ -134,6 +138,12 @@ impl ExamState {
 
     pub(crate) fn elapsed_ms(&self) -> u64 {
         u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// How long the candidate can still work; `None` once only the grading is left.
+    pub fn time_left(&self) -> Option<Duration> {
+        let is_over = matches!(self.ending(), Some(Ending::Finished | Ending::TimeUp));
+        (!is_over).then(|| Duration::from_secs(self.seconds_left()))
     }
 
     /// Rounded up.

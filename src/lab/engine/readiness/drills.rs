@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::levels::Results;
+use super::levels::{Results, age_days, is_mastered};
 use crate::catalog::{Catalog, Domain, Entry, Kind};
 
 /// From this age on, a competency is as due as one that was never practised.
@@ -14,9 +14,9 @@ const NEED_PER_DAY: i64 = 2;
 /// One that is running or was left unsolved is never chosen, since that would delete its run.
 ///
 /// `served` has the names of the drills of this sitting so far: none comes again before all have
-/// come. Among the rest, the drill whose first competency has the greatest need wins, which is what
-/// its level lacks of 100, plus 2 for each day without a result, up to 50. Then comes the drill
-/// that was done longest ago, then the easier one.
+/// come. Among the rest, the greatest need wins, which is the drill's gain, plus 2 for each day
+/// without a result in its first competency, up to 50. Then comes the drill that was done longest
+/// ago, then the easier one.
 pub fn next_drill<'a>(
     catalog: &'a Catalog,
     domain: Option<Domain>,
@@ -24,10 +24,13 @@ pub fn next_drill<'a>(
     now: Timestamp,
 ) -> Option<&'a Entry> {
     let results = Results::new(catalog);
-    let need = |competency: &String| {
-        let age = |at| now.duration_since(at).as_hours() / 24;
-        let days = results.latest(competency).map_or(DUE_DAYS, age);
-        100 - i64::from(results.level(competency, now)) + NEED_PER_DAY * days.clamp(0, DUE_DAYS)
+    let due = |competency: &String| {
+        let latest = results.latest(competency);
+        let days = latest.map_or(DUE_DAYS, |at| age_days(at, now));
+        NEED_PER_DAY * days.clamp(0, DUE_DAYS)
+    };
+    let need = |drill: &Entry| {
+        i64::from(gain(drill, &results, now)) + drill.competencies.first().map_or(0, due)
     };
     let drills = catalog.of_kind(Kind::Drill).filter(|drill| {
         drill.is_usable() && !drill.is_unfinished() && (domain.is_none() || drill.domain == domain)
@@ -36,9 +39,17 @@ pub fn next_drill<'a>(
         (
             served.iter().filter(|name| **name == drill.name).count(),
             served.last() == Some(&drill.name),
-            -drill.competencies.first().map_or(0, need),
+            -need(drill),
             drill.graded_at(),
             drill.difficulty,
         )
     })
+}
+
+/// What the level of the drill's first competency lacks of 100, unless this drill can't raise it.
+pub(super) fn gain(drill: &Entry, results: &Results<'_>, now: Timestamp) -> u32 {
+    match drill.competencies.first() {
+        Some(competency) if !is_mastered(drill, now) => 100 - results.level(competency, now),
+        _ => 0,
+    }
 }

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
 use super::Day;
 use crate::{
-    catalog::{Catalog, Domain, Kind},
+    catalog::{Catalog, Domain, Entry, Kind},
     progress::Attempt,
 };
 
@@ -38,7 +38,7 @@ impl<'a> Results<'a> {
     pub fn new(catalog: &'a Catalog) -> Self {
         let mut all: BTreeMap<&str, Vec<Score>> = BTreeMap::new();
         for (source, entry) in catalog.entries.iter().enumerate() {
-            for attempt in entry.attempts.iter().filter(|one| !is_only_a_look(one)) {
+            for attempt in counted_attempts(entry) {
                 let Some(at) = attempt.graded_at() else {
                     continue;
                 };
@@ -83,8 +83,7 @@ impl<'a> Results<'a> {
         let full_weight = FORGOTTEN_DAYS - FRESH_DAYS;
         let (mut sum, mut weights) = (0, 0);
         for score in counted {
-            let age_days = now.duration_since(score.at).as_hours() / 24;
-            let weight = (FORGOTTEN_DAYS - age_days).clamp(0, full_weight);
+            let weight = (FORGOTTEN_DAYS - age_days(score.at, now)).clamp(0, full_weight);
             sum += weight * i64::from(score.percent);
             weights += weight;
         }
@@ -123,6 +122,33 @@ impl<'a> Results<'a> {
         let ends = days.filter_map(end_of);
         ends.map(|end| self.day(end.min(now))).collect()
     }
+}
+
+/// The whole days from `at` to `now`.
+pub(super) fn age_days(at: Timestamp, now: Timestamp) -> i64 {
+    now.duration_since(at).as_hours() / 24
+}
+
+/// Whether the latest result of a lab or a drill is perfect and still counts in full, so that
+/// repeating it would add nothing to a level.
+pub(super) fn is_mastered(entry: &Entry, now: Timestamp) -> bool {
+    counted_attempts(entry).next_back().is_some_and(|attempt| {
+        let is_fresh = |at| age_days(at, now) <= FRESH_DAYS;
+        attempt.unaided_percent() == 100 && attempt.graded_at().is_some_and(is_fresh)
+    })
+}
+
+/// The attempts that give a result, oldest first. One with the seed of an earlier one doesn't if the
+/// solution for those values was shown, as it is in the report of every exam.
+pub(super) fn counted_attempts(entry: &Entry) -> impl DoubleEndedIterator<Item = &Attempt> {
+    let counts = |&(at, attempt): &(usize, &Attempt)| {
+        let gave_it_away = |earlier: &Attempt| {
+            earlier.seed == attempt.seed && (entry.kind == Kind::Exam || !earlier.helped.is_empty())
+        };
+        !is_only_a_look(attempt) && !entry.attempts[..at].iter().any(gave_it_away)
+    };
+    let attempts = entry.attempts.iter().enumerate();
+    attempts.filter(counts).map(|(_, attempt)| attempt)
 }
 
 fn is_only_a_look(attempt: &Attempt) -> bool {

@@ -6,8 +6,15 @@ use jiff::Timestamp;
 use lab_format::curriculum::COMPETENCIES;
 use serde::Serialize;
 
-use super::{GOAL_PERCENT, levels::Results};
+use super::{
+    GOAL_PERCENT,
+    drills::gain,
+    levels::{Results, age_days, counted_attempts},
+};
 use crate::catalog::{Catalog, Domain, Entry, Kind, State, Status, Track};
+
+/// A lab that was solved with its solution is suggested again after so many days.
+const REPEAT_AFTER_DAYS: i64 = 3;
 
 /// What to do next, and why.
 #[derive(Debug, Clone, Serialize)]
@@ -51,7 +58,6 @@ impl Action {
         let command = match &self {
             Self::Start { name } => format!("kubedrill start {name}"),
             Self::Exam { name } => format!("kubedrill exam {name}"),
-            Self::Shell { kind, .. } if *kind == Kind::Exam => "kubedrill shell".into(),
             Self::Shell { name, .. } => format!("kubedrill shell --lab {name}"),
             Self::Drill { domain } => format!("kubedrill drill {}", domain.short_name()),
             Self::Doctor => "kubedrill doctor".into(),
@@ -97,15 +103,28 @@ fn begin(entry: &Entry, reason: &str) -> NextStep {
         Kind::Exam => (Action::Exam { name }, ""),
         Kind::Lab | Kind::Drill => (Action::Start { name }, "about "),
     };
-    action.because(match entry.minutes {
+    let mut step = action.because(match entry.minutes {
         Some(minutes) => format!("{reason}{}, {about}{minutes} minutes", entry.title),
         None => format!("{reason}{}", entry.title),
-    })
+    });
+    if entry.has_solved_run() {
+        // Resuming it would leave nothing to do.
+        step.command += " --again";
+    }
+    step
 }
 
-/// An exam, since its clock is running; then a running lab; then the latest unsolved run.
+/// An exam, since its clock is running; then a running lab; then an unsolved run, unless the learner
+/// has moved on to something else.
 fn unfinished(catalog: &Catalog) -> Option<NextStep> {
+    let latest = catalog.entries.iter().filter_map(Entry::graded_at).max();
+    let is_current = |one: &&Entry| {
+        let started_at = one.started_at.as_deref().and_then(|at| at.parse().ok());
+        let used_at = one.graded_at().max(started_at);
+        one.kind == Kind::Exam || one.state == State::Running || used_at >= latest
+    };
     let begun = catalog.entries.iter().filter(|one| one.is_unfinished());
+    let begun = begun.filter(is_current);
     let entry = begun.max_by_key(|one| (one.kind == Kind::Exam, one.state, &one.started_at))?;
     let (kind, name) = (entry.kind, entry.name.clone());
     Some(match (entry.state, kind) {
@@ -123,7 +142,7 @@ fn unfinished(catalog: &Catalog) -> Option<NextStep> {
 /// If the latest result is an exam's, the practice for the competency that lost most there.
 fn after_exam(catalog: &Catalog) -> Option<NextStep> {
     let exam = catalog.entries.iter().max_by_key(|one| one.graded_at())?;
-    let mut parts = Vec::from_iter(&exam.attempts.last()?.competencies);
+    let mut parts = Vec::from_iter(&counted_attempts(exam).next_back()?.competencies);
     parts.retain(|part| part.percent() < GOAL_PERCENT);
     parts.sort_by_key(|part| Reverse(u64::from(part.weight) * u64::from(100 - part.percent())));
     parts.into_iter().find_map(|part| {
@@ -134,7 +153,8 @@ fn after_exam(catalog: &Catalog) -> Option<NextStep> {
 }
 
 /// The first unsolved lab of the learner's track: the one that has the lab done last, not counting
-/// labs in several tracks, or else the first. In a track with drills, labs are left out if all that they train has reached the goal.
+/// labs in several tracks, or else the first. In a track with drills, labs are left out if all that
+/// they train has reached the goal. So is a lab whose solution the learner still remembers.
 fn along_track<'a>(
     catalog: &'a Catalog,
     results: &Results<'_>,
@@ -156,16 +176,21 @@ fn along_track<'a>(
         let is_reached = |competency: &String| results.level(competency, now) >= GOAL_PERCENT;
         track.has_drills && !lab.competencies.is_empty() && lab.competencies.iter().all(is_reached)
     };
+    let is_remembered = |lab: &Entry| {
+        let solved = lab.attempts.last().filter(|last| last.result.solved);
+        let at = solved.and_then(|attempt| attempt.graded_at());
+        at.is_some_and(|at| age_days(at, now) < REPEAT_AFTER_DAYS)
+    };
     let mut labs = track.labs().filter_map(|name| catalog.lab(name));
-    labs.find(|lab| is_open(lab) && !is_known(lab))
+    labs.find(|lab| is_open(lab) && !is_known(lab) && !is_remembered(lab))
 }
 
-/// Drills in the domain in which most of the exam's points are missing.
+/// Drills in the domain in which most of the exam's points are missing, if they can raise its level.
 fn drills(catalog: &Catalog, results: &Results<'_>, now: Timestamp) -> Option<NextStep> {
     let usable = catalog.of_kind(Kind::Drill).filter(|one| one.is_usable());
     let missing = |domain: &Domain| domain.weight() * (100 - results.domain_level(*domain, now));
-    let domains = usable.filter_map(|drill| drill.domain);
-    let domain = domains.filter(|domain| missing(domain) > 0);
-    let domain = domain.min_by_key(|domain| Reverse(missing(domain)))?;
+    let useful = usable.filter(|drill| !drill.is_unfinished() && gain(drill, results, now) > 0);
+    let domains = useful.filter_map(|drill| drill.domain);
+    let domain = domains.min_by_key(|domain| Reverse(missing(domain)))?;
     Some(Action::Drill { domain }.because("Short drills in the domain where you have most to gain"))
 }

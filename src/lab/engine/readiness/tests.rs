@@ -13,6 +13,7 @@ use super::*;
 use crate::{
     catalog::{Entry, Kind},
     progress::{Attempt, Best, History},
+    session::Grade,
 };
 
 const VOLUMES: &str = "storage/volumes";
@@ -71,8 +72,8 @@ fn catalog() -> Catalog {
 }
 
 /// The catalogue after `events`, oldest first and separated by commas. Each is
-/// `NAME PERCENT DAYS_AGO [hint|solution|look]`, or `NAME running|interrupted|unusable`. An exam's
-/// percentage is that of `LOGS`, and it has full marks in `VOLUMES`.
+/// `NAME PERCENT DAYS_AGO [hint|solution|look|same-seed]`, or `NAME running|interrupted|unusable`. An
+/// exam's percentage is that of `LOGS`, and it has full marks in `VOLUMES`.
 fn after(events: &str) -> Catalog {
     let mut catalog = catalog();
     for (index, event) in (0..).zip(events.split_terminator(", ")) {
@@ -80,7 +81,14 @@ fn after(events: &str) -> Catalog {
         let mut entries = catalog.entries.iter_mut();
         let entry = entries.find(|one| one.name == words[0]).unwrap();
         match words[1] {
-            "running" | "interrupted" => entry.set_running(words[1] == "running"),
+            "running" | "interrupted" => {
+                entry.set_running(words[1] == "running");
+                entry.grade = entry.attempts.last().map(|last| Grade {
+                    points: last.result.points,
+                    earned_hundredths: last.result.earned_hundredths,
+                    solved: last.result.solved,
+                });
+            }
             "unusable" => entry.has_users = false,
             percent => {
                 let seconds = words[2].parse::<i64>().unwrap() * 86_400 + 100 - index;
@@ -107,7 +115,7 @@ fn add_attempt(entry: &mut Entry, percent: u32, at: Timestamp, remark: Option<&s
     let mut attempts = entry.attempts.clone();
     attempts.push(Attempt {
         started_at: at.to_string(),
-        seed: 0,
+        seed: attempts.len() as u64 - u64::from(remark == Some("same-seed")),
         worked_seconds: if remark == Some("look") { 59 } else { 60 },
         helped: Vec::from_iter((remark == Some("solution")).then(String::new)),
         hinted_hundredths: if remark == Some("hint") { 40 } else { 0 },
@@ -117,6 +125,8 @@ fn add_attempt(entry: &mut Entry, percent: u32, at: Timestamp, remark: Option<&s
         },
         result: best.clone(),
     });
+    let solved = best.solved && remark != Some("solution");
+    let best = Best { solved, ..best };
     entry.set_history(History { best, attempts });
 }
 
@@ -136,6 +146,11 @@ fn a_level_comes_from_recent_unaided_results() {
         ("a 100 0 hint, b 100 0", 80),
         ("a 100 0 solution, b 100 0", 50),
         ("a 100 1, b 100 1, a 0 0 look", 100),
+        // The solution for the same values is known.
+        ("a 0 1 solution, a 100 0 same-seed", 0),
+        ("a 0 1 solution, a 100 0", 50),
+        ("a 0 1, a 100 0 same-seed", 50),
+        ("x 0 60, x 0 0 same-seed", 0),
         ("a 100 14, b 100 14", 100),
         ("a 100 37, b 100 37", 50),
         ("a 100 60, b 100 60", 0),
@@ -171,7 +186,20 @@ fn the_weakest_and_longest_unpractised_drill_comes_first() {
         ("a 100 0", None, "", Some("classes")),
         ("a 100 0, classes 100 0", None, "", Some("logs")),
         ("a 100 0, classes 40 0", storage, "", Some("classes")),
-        ("classes 100 9, a 100 0", storage, "", Some("classes")),
+        ("classes 100 15, a 100 0", storage, "", Some("classes")),
+        // Repeating the only drill of a competency doesn't lift it above 50 %.
+        (
+            "classes 100 0, a 100 0, b 60 0",
+            storage,
+            "",
+            Some("volumes-1"),
+        ),
+        (
+            "classes 100 9, a 100 0, b 100 0",
+            storage,
+            "",
+            Some("classes"),
+        ),
         ("a 100 9, classes 100 0", storage, "", Some("volumes-1")),
         // Skipping changes no level, but another drill is tried first.
         ("volumes-1 0 0 look", storage, "", Some("volumes-2")),
@@ -214,6 +242,13 @@ fn there_is_one_next_step() {
         // `c` trains nothing that is still needed.
         ("a 100 0, b 100 0", "start l"),
         ("a 100 0, b 100 0, l 100 0", "drill troubleshooting"),
+        ("a 100 0, b 100 0, l 100 0, logs 100 0", "drill storage"),
+        ("x 0 0 look", "start a"),
+        ("a 100 0 solution, a interrupted", "start b"),
+        ("a 100 3 solution, a interrupted", "start a --again"),
+        ("c 20 1, c interrupted", "start c"),
+        ("c 20 1, c interrupted, a 100 0", "start b"),
+        ("x running", "shell --lab x"),
         ("s1 100 0, b 100 0", "start s2"),
         ("x 0 0", "start l"),
         ("x 0 1, l 100 0", "start a"),
