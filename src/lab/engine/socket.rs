@@ -14,8 +14,8 @@ use std::{
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Serialize, de::DeserializeOwned};
 
-/// A client that stalls must not keep others waiting for long.
-const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
+/// A client that stalls must not keep others waiting for long. On a busy host, an honest one takes seconds.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub fn listen(socket: &Path) -> io::Result<UnixListener> {
     // A killed kubedrill may have left a stale socket.

@@ -18,7 +18,7 @@ mod unit;
 use std::fs;
 use std::os::fd::{AsFd as _, AsRawFd as _};
 use std::os::unix::fs::symlink;
-use std::os::unix::net::{UnixDatagram, UnixListener};
+use std::os::unix::net::{UnixDatagram, UnixListener, UnixStream};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -52,6 +52,8 @@ const FINAL_KILL_TIMEOUT: Duration = Duration::from_millis(1500);
 
 struct Init {
     manager: Manager,
+    /// Those whose requests haven't been read yet, oldest first.
+    clients: Vec<UnixStream>,
     waiters: Vec<Waiter>,
     /// During shutdown: the deadline, and whether to reboot.
     shutdown: Option<(Instant, bool)>,
@@ -127,6 +129,7 @@ fn serve() -> Result<u8> {
     setsockopt(&notify, sockopt::PassCred, &true).context("listen for services")?;
     let mut init = Init {
         manager: Manager::new(),
+        clients: Vec::new(),
         waiters: Vec::new(),
         shutdown: None,
         sshd: start_sshd(),
@@ -203,6 +206,8 @@ impl Init {
                 .iter()
                 .map(|(_, fd)| PollFd::new(*fd, PollFlags::POLLIN)),
         );
+        let (first_client, clients) = (fds.len(), self.clients.iter());
+        fds.extend(clients.map(|client| PollFd::new(client.as_fd(), PollFlags::POLLIN)));
         match poll(&mut fds, self.poll_timeout()) {
             Ok(_) | Err(nix::errno::Errno::EINTR) => {}
             Err(error) => return Err(error).context("wait for events"),
@@ -228,6 +233,10 @@ impl Init {
                 }
             }
             self.reap();
+        }
+        if let Some(index) = ready[first_client..].iter().position(|is_ready| *is_ready) {
+            let client = self.clients.remove(index);
+            self.serve_client(client);
         }
         if ready[1] {
             self.accept(listener);

@@ -13,6 +13,10 @@ use super::protocol::{Request, Response, UnitInfo};
 use super::service::{self, Phase};
 
 const MAX_REQUEST_BYTES: u64 = 1 << 20;
+/// With more clients that have sent nothing yet, the oldest is disconnected.
+const MAX_SILENT_CLIENTS: usize = 128;
+/// For a client that stalls in the middle of a request or a response. Init waits meanwhile.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A `systemctl` that waits for its jobs.
 pub(super) struct Waiter {
@@ -21,12 +25,18 @@ pub(super) struct Waiter {
 }
 
 impl Init {
+    /// Accepts a client without waiting for its request, which can be seconds late on a busy host.
     pub(super) fn accept(&mut self, listener: &UnixListener) {
-        let Ok((stream, _)) = listener.accept() else {
-            return;
-        };
-        let _ = stream.set_read_timeout(Some(Duration::from_secs(1)));
-        let _ = stream.set_write_timeout(Some(Duration::from_secs(1)));
+        self.clients.extend(listener.accept().map(|one| one.0));
+        if self.clients.len() > MAX_SILENT_CLIENTS {
+            self.clients.remove(0);
+        }
+    }
+
+    /// Serves a client whose request has begun to arrive.
+    pub(super) fn serve_client(&mut self, stream: UnixStream) {
+        let _ = stream.set_read_timeout(Some(CLIENT_TIMEOUT));
+        let _ = stream.set_write_timeout(Some(CLIENT_TIMEOUT));
         let mut line = String::new();
         if BufReader::new((&stream).take(MAX_REQUEST_BYTES))
             .read_line(&mut line)

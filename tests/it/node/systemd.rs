@@ -1,6 +1,8 @@
 //! Units and the journal: reloads, lists and failures in `systemctl`; searching and following in
 //! `journalctl`.
 
+use std::io::{Read as _, Write as _};
+
 use sandbox::Sandbox;
 
 use crate::support::nodes::{assert_outputs, bash, sandbox};
@@ -584,4 +586,18 @@ fn exceeding_the_start_limit_fails_the_restart() {
              attempted too often.\n",
         )],
     );
+}
+
+#[test]
+fn a_slow_client_is_served_and_delays_no_other() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let sandbox = sandbox(&dir.path().join("session"));
+    let slow = sandbox.connect_in_node("etcd1", "/run/kubedrill/init.sock");
+    let mut slow = slow.expect("connected");
+    assert_eq!(bash(&sandbox, "systemctl daemon-reload; echo $?"), "0\n");
+    slow.write_all(b"{\"Show\":{\"units\":[]}}\n")
+        .expect("still connected");
+    let mut response = String::new();
+    slow.read_to_string(&mut response).expect("a response");
+    assert!(response.starts_with("{\"Units\""), "{response}");
 }

@@ -47,6 +47,8 @@ pub(super) type Response = std::result::Result<(), String>;
 
 /// How long to wait for the session's previous sandbox to release the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
+/// On a busy host, seconds can pass between a client's connection and its request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Supervisor {
     spec: SandboxSpec,
@@ -334,7 +336,7 @@ impl Supervisor {
         let Ok((stream, _)) = self.listener.accept() else {
             return Ok(true);
         };
-        let _ = stream.set_read_timeout(Some(Duration::from_secs(1)));
+        let _ = stream.set_read_timeout(Some(REQUEST_TIMEOUT));
         let mut line = String::new();
         let read = BufReader::new(&stream).read_line(&mut line);
         let request = read.ok().and_then(|_| serde_json::from_str(&line).ok());
