@@ -13,7 +13,7 @@ use std::{
     path::Path,
     process,
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -63,6 +63,10 @@ type Watched = (Session, Box<dyn Fn() -> Option<String> + Send>);
 /// The session that a signal ends; `None` until the handlers are installed.
 static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 
+fn watched() -> MutexGuard<'static, Option<Watched>> {
+    WATCHED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Installs handlers that exit cleanly on SIGHUP, SIGINT and SIGTERM. `kept` returns instructions
 /// for resuming the session, or `None` to have it deleted. A later call makes the handlers watch
 /// another session.
@@ -73,7 +77,6 @@ pub fn install_handlers(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
-    let watched = || WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if watched()
         .replace((session.clone(), Box::new(kept)))
         .is_some()
@@ -174,9 +177,10 @@ pub fn restore_screen() {
     }
 }
 
-/// Blocks if a signal is ending the program, so that errors caused by the shutdown aren't reported.
+/// Blocks if the handlers are ending the program, so that errors caused by the shutdown aren't
+/// reported. The desk doesn't install them: it waits for a signal, and then returns.
 pub fn yield_to_signal() {
-    while breaks::is_interrupted() {
+    while breaks::is_interrupted() && watched().is_some() {
         thread::sleep(Duration::from_millis(100));
     }
 }

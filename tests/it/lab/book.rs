@@ -200,6 +200,7 @@ fn every_command_in_the_book_exists() {
         // A command line that parses up to this flag shows its help. A program name must exist.
         let words = line.split(' ').map(|word| match word {
             "PATH" => "/bin/sh",
+            "SHELL" => "bash",
             other => other,
         });
         let words = words.chain(["--help"]);
