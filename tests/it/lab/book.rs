@@ -201,6 +201,7 @@ fn every_command_in_the_book_exists() {
         let words = line.split(' ').map(|word| match word {
             "PATH" => "/bin/sh",
             "SHELL" => "bash",
+            "NODE:PORT" => "node01:80",
             other => other,
         });
         let words = words.chain(["--help"]);
