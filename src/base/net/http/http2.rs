@@ -1,6 +1,7 @@
 //! The HTTP/2 client. [`Connection`] and [`Channel`] are also transports for tonic's clients.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -164,6 +165,8 @@ struct Shared {
     connecting: tokio::sync::Mutex<()>,
     /// The latest attempt to connect, and when it finished.
     latest: Mutex<Option<(Result<Connection>, Instant)>>,
+    /// An attempt during which this changes isn't kept: its settings may be out of date.
+    resets: AtomicU64,
 }
 
 impl Channel {
@@ -174,6 +177,7 @@ impl Channel {
             keepalive,
             connecting: tokio::sync::Mutex::default(),
             latest: Mutex::default(),
+            resets: AtomicU64::default(),
         });
         Self {
             shared,
@@ -201,6 +205,7 @@ impl Channel {
 
     /// Makes the next request use a new connection. Requests in flight continue.
     pub fn reset(&self) {
+        self.shared.resets.fetch_add(1, Ordering::SeqCst);
         *self.shared.latest.lock() = None;
     }
 
@@ -227,8 +232,12 @@ impl Channel {
             Some((Err(error), failed)) if *failed > requested => return Err(error.clone()),
             _ => {}
         }
+        let resets = self.shared.resets.load(Ordering::SeqCst);
         let attempt = Connection::open(&(self.shared.dialer)(), self.shared.keepalive).await;
-        *self.shared.latest.lock() = Some((attempt.clone(), Instant::now()));
+        let mut latest = self.shared.latest.lock();
+        if self.shared.resets.load(Ordering::SeqCst) == resets {
+            *latest = Some((attempt.clone(), Instant::now()));
+        }
         attempt
     }
 }

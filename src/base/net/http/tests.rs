@@ -79,6 +79,26 @@ async fn a_channel_reports_a_failure_and_reconnects() {
 }
 
 #[tokio::test]
+async fn a_reset_also_discards_a_connection_that_is_being_opened() {
+    let reply = |body: &'static str| -> Handler {
+        Arc::new(move |_| Box::pin(async move { Response::new(body.into()) }))
+    };
+    let (listener, dialer) = listener().await;
+    let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+    let first = tokio::spawn(channel.send(request("GET")));
+    let (socket, _) = listener.accept().await.unwrap();
+    channel.reset();
+    tokio::spawn(async move {
+        Server::default()
+            .serve(Box::new(socket), reply("old"))
+            .await;
+    });
+    tokio::spawn(Server::default().listen(listener, None, reply("new")));
+    assert_eq!(text(first.await.unwrap()).await, "old");
+    assert_eq!(text(channel.send(request("GET")).await).await, "new");
+}
+
+#[tokio::test]
 async fn a_request_without_a_response_times_out() {
     let (listener, dialer) = listener().await;
     let silent: Handler = Arc::new(|_| Box::pin(std::future::pending()));
