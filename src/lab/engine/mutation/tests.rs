@@ -88,6 +88,14 @@ fn a_workloads_pods_change_with_it() {
     assert_eq!(image.0.keys().collect::<Vec<_>>(), ["db", "db-0", "db-1"]);
     assert_eq!(replicas.0.keys().collect::<Vec<_>>(), ["db", "db-1"]);
     assert_eq!(replicas.0["db-1"], None);
+
+    // Hiding a Pod that is terminating would change nothing.
+    all[2]["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    let mutations = object_mutations(Some(&[]), &all, &LabText(String::new()));
+    let Edit::Show(replicas) = &mutations[0].edit else {
+        panic!("{mutations:?}");
+    };
+    assert_eq!(replicas.0.keys().collect::<Vec<_>>(), ["db", "db-0"]);
 }
 
 #[test]

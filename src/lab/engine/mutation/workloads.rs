@@ -2,7 +2,7 @@
 
 use grade::Substitutes;
 use kube_api::{
-    object::{controller_of, int, list, name, namespace, set, text, uid},
+    object::{controller_of, int, is_deleting, list, name, namespace, set, text, uid},
     quantity::Quantity,
 };
 use lab_format::free::Fact;
@@ -164,8 +164,9 @@ impl ChangedObject<'_> {
                 }
             }
         });
-        let is_its_pod = |one: &&Value| one["kind"] == "Pod" && self.includes(one);
-        let last_pod = self.all.iter().rfind(is_its_pod);
+        let is_replica =
+            |one: &&Value| one["kind"] == "Pod" && !is_deleting(one) && self.includes(one);
+        let last_pod = self.all.iter().rfind(is_replica);
         substitutes
             .0
             .extend(last_pod.map(|pod| (uid(pod).into(), None)));
