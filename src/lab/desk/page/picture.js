@@ -139,7 +139,8 @@ function podList(pods, showsSystem, openKey) {
     const tone = podTone(pod);
     const title = `${namespace}/${name}: ${status}, ${ready} ready, ${count(restarts, "restart")}`;
     const state = tone !== "good" && h("span.muted", status === "Running" ? ready : status);
-    const attributes = { title, "aria-label": title, onclick: () => openKey(key) };
+    // A label must contain the visible text, which already says what is wrong.
+    const attributes = { title, ...(!state && { "aria-label": title }), onclick: () => openKey(key) };
     return h("li", { key }, h("button.pod", attributes, dot(tone), h("span.label", name), state));
   };
   const hidden = pods.filter((pod) => !shown.includes(pod));
