@@ -9,7 +9,7 @@ use std::{
     io,
     ops::Range,
     sync::OnceLock,
-    time::{Duration, Instant},
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 
 use tokio::{
@@ -58,7 +58,12 @@ pub(crate) fn align(deadline: Instant, period: Duration) -> Instant {
     if !period.as_nanos().is_multiple_of(GRID_NS) {
         return deadline;
     }
-    let origin = *ORIGIN.get_or_init(now);
+    // A whole second of the wall clock, where other processes have their timers too.
+    let origin = *ORIGIN.get_or_init(|| {
+        let wall = UNIX_EPOCH.elapsed().unwrap_or_default();
+        let past = Duration::from_nanos(wall.subsec_nanos().into());
+        now().checked_sub(past).unwrap_or_else(now)
+    });
     let steps = ((deadline - origin).as_nanos() + GRID_NS / 2) / GRID_NS;
     origin + Duration::from_nanos((steps * GRID_NS) as u64)
 }

@@ -73,6 +73,7 @@ struct Inner {
     reads: mpsc::UnboundedSender<oneshot::Sender<Result<(), EtcdError>>>,
     /// Notified when a compaction is scheduled.
     compaction: Notify,
+    watch_created: Notify,
     snapshotter: wal::Snapshotter,
     v2_stats: Arc<crate::v2_stats::Stats>,
     /// True after the member has published its name and client URLs.

@@ -109,7 +109,7 @@ impl Driver {
                         self.finished(next)?;
                     }
                 }
-                () = &mut ticker => {
+                () = &mut ticker, if self.needs_ticks() => {
                     // Missed ticks are skipped.
                     due = (due + heartbeat).max(rt::now() + heartbeat / 2);
                     due = rt::align(due, heartbeat);
@@ -132,6 +132,14 @@ impl Driver {
             }
             self.advance()?;
         }
+    }
+
+    /// A leader without peers has no heartbeats to send and no quorum to lose.
+    fn needs_ticks(&self) -> bool {
+        !self.is_sole_leader()
+            || self.node.raft.prs().iter().len() > 1
+            || !self.waiting.is_empty()
+            || self.handover_ticks > 0
     }
 
     fn tick(&mut self) {

@@ -125,7 +125,11 @@ impl Session {
 
     async fn answer(&mut self, request: WatchRequest) -> Result<(), Status> {
         match request.request_union {
-            Some(RequestUnion::CreateRequest(create)) => self.create(create).await,
+            Some(RequestUnion::CreateRequest(create)) => {
+                self.create(create).await?;
+                self.context.server.note_new_watch();
+                Ok(())
+            }
             Some(RequestUnion::CancelRequest(cancel)) => self.cancel(cancel),
             Some(RequestUnion::ProgressRequest(_)) => {
                 // As in the reference, there is no answer while a watch still catches up.

@@ -21,6 +21,8 @@ const CHECKPOINTS_AT_ONCE: usize = 1000;
 const COMPACTION_PAUSE: Duration = Duration::from_millis(10);
 /// How often unsynced watches catch up.
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
+/// How often an idle member looks for work that nothing announces.
+const IDLE_INTERVAL: Duration = LEASE_INTERVAL;
 
 impl Server {
     /// Commits the pending batch every `--backend-batch-interval`.
@@ -29,7 +31,16 @@ impl Server {
             Duration::ZERO => Duration::from_millis(100),
             interval => interval,
         };
+        let mut applied = self.0.progress.applied.subscribe();
         loop {
+            applied.mark_unchanged();
+            if !self.0.store.needs_commit() {
+                tokio::select! {
+                    biased;
+                    Ok(()) = applied.changed() => {}
+                    () = rt::tick(IDLE_INTERVAL) => continue,
+                }
+            }
             rt::tick(interval).await;
             if self.0.store.needs_commit()
                 && let Err(error) = self.blocking(|store| commit(store)).await
@@ -95,11 +106,20 @@ impl Server {
         }
     }
 
+    pub(crate) fn note_new_watch(&self) {
+        self.0.watch_created.notify_one();
+    }
+
     /// Catches up watches that started in the past or fell behind.
     pub(crate) async fn feed_watches(self) {
         loop {
             while !self.0.store.has_unsynced_watches() {
-                rt::tick(WATCH_INTERVAL).await;
+                // A watch whose client is slow also catches up whenever that client reads.
+                tokio::select! {
+                    biased;
+                    () = self.0.watch_created.notified() => rt::tick(WATCH_INTERVAL).await,
+                    () = rt::tick(IDLE_INTERVAL) => {}
+                }
             }
             match self.blocking(|store| store.watch_sync_step()).await {
                 Ok(true) => rt::yield_now().await,

@@ -81,6 +81,7 @@ impl Server {
             inbox,
             reads,
             compaction: Notify::new(),
+            watch_created: Notify::new(),
             snapshotter: boot.snapshotter.clone(),
             v2_stats: Arc::new(crate::v2_stats::Stats::new(boot.identity.member_id)),
             ready: watch::Sender::new(false),
