@@ -125,24 +125,25 @@ async fn is_related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
         return found.is_some_and(|found| text(&found, "spec.nodeName") == node);
     }
     let all = caches.synced(&PODS).await.list_cached("").items;
-    let own = all.iter().filter(|pod| pod.node() == node);
-    let mut pods = Vec::from_iter(own.map(|pod| pod.value()));
-    // A node creates mirror Pods itself, so their references grant nothing.
-    pods.retain(|pod| !references::is_mirror(pod));
+    // Pods are parsed only until one matches.
+    let any_pod = |namespace: &str, refers: &dyn Fn(&Value) -> bool| {
+        all.iter()
+            .filter(|pod| pod.node() == node && pod.namespace() == namespace)
+            .map(|pod| pod.value())
+            // A node creates mirror Pods itself, so their references grant nothing.
+            .any(|pod| !references::is_mirror(&pod) && refers(&pod))
+    };
     let claimed = |namespace: &str, claim: &str| {
-        pods.iter().any(|pod| {
-            object::namespace(pod) == namespace
-                && kube_api::volumes::claim_names(pod).any(|own| own == claim)
+        any_pod(namespace, &|pod| {
+            kube_api::volumes::claim_names(pod).any(|own| own == claim)
         })
     };
-    let mut local = pods
-        .iter()
-        .filter(|pod| object::namespace(pod) == wanted.namespace);
+    let local = |refers: &dyn Fn(&Value) -> bool| any_pod(&wanted.namespace, refers);
     match resource {
-        "configmaps" => return local.any(|pod| references::config_maps(pod).contains(&name)),
-        "serviceaccounts" => return local.any(|pod| text(pod, "spec.serviceAccountName") == name),
+        "configmaps" => return local(&|pod| references::config_maps(pod).contains(&name)),
+        "serviceaccounts" => return local(&|pod| text(pod, "spec.serviceAccountName") == name),
         "persistentvolumeclaims" => return claimed(&wanted.namespace, name),
-        "secrets" if local.any(|pod| references::secrets(pod).contains(&name)) => return true,
+        "secrets" if local(&|pod| references::secrets(pod).contains(&name)) => return true,
         _ => {}
     }
     let volumes = caches

@@ -45,6 +45,17 @@ pub async fn read_modify_write(
     make: &mut Updater<'_>,
 ) -> HandlerResult {
     let (app, info) = (&context.app, &context.info);
+    // Renewals are most of what an idle cluster writes, so they start from the cache, as upstream's
+    // updates do. Only a write proves that the cache was current.
+    if resource.is(&kube_api::resources::LEASES)
+        && let Some(cached) =
+            (app.caches.synced(resource).await).get(&resource.key(&info.namespace, &info.name))
+        && let Ok(revision) = object::resource_version(&cached).parse()
+        && let Ok(Modified::Written(new)) =
+            Box::pin(modify(context, resource, &cached, revision, make)).await
+    {
+        return context.object(resource, 200, &new);
+    }
     loop {
         let Some((stored, revision)) = app.read(resource, &info.namespace, &info.name).await?
         else {
@@ -56,37 +67,66 @@ pub async fn read_modify_write(
                 created => return context.object(resource, 201, &created?),
             }
         };
-        let old = conversion::to_served(app, resource, &stored).await?;
-        let mut new = make(&old)?;
-        check_version(resource, &old, &new)?;
-        set(
-            &mut new,
-            "metadata.resourceVersion",
-            revision.to_string().into(),
-        );
-        let managed_fields = view::take_managed_fields(&mut new);
-        let _allocation = prepare(context, resource, &old, &mut new).await?;
-        view::put_managed_fields(&mut new, managed_fields);
-        conversion::encode(app, resource, &mut new).await?;
-        let key = resource.key(&info.namespace, &info.name);
-        // Even an unchanged object is rewritten if its encryption or its media type is stale.
-        if is_unchanged(&stored, &new)
-            && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await?
-        {
-            return context.object(resource, 200, &old);
-        }
-        let done = if context.query.dry_run() {
-            true
-        } else if completes_deletion(resource, &new) {
-            matches!(app.etcd.delete(&key, revision).await?, WriteResult::Done(_))
-        } else {
-            app.write(resource, &mut new, revision).await?
-        };
-        if done {
-            let new = conversion::to_served(app, resource, &new).await?;
-            return context.object(resource, 200, &new);
+        match modify(context, resource, &stored, revision, make).await? {
+            Modified::Written(found) | Modified::NotWritten(found) => {
+                return context.object(resource, 200, &found);
+            }
+            Modified::Overtaken => {}
         }
     }
+}
+
+/// The outcome of one attempt, with the object to answer with.
+enum Modified {
+    Written(Value),
+    /// Nothing changed, or it is a dry run.
+    NotWritten(Value),
+    /// The object is no longer at the given revision.
+    Overtaken,
+}
+
+async fn modify(
+    context: &Context,
+    resource: &Resource,
+    stored: &Value,
+    revision: i64,
+    make: &mut Updater<'_>,
+) -> Result<Modified, Failure> {
+    let (app, info) = (&context.app, &context.info);
+    let old = conversion::to_served(app, resource, stored).await?;
+    let mut new = make(&old)?;
+    check_version(resource, &old, &new)?;
+    set(
+        &mut new,
+        "metadata.resourceVersion",
+        revision.to_string().into(),
+    );
+    let managed_fields = view::take_managed_fields(&mut new);
+    let _allocation = prepare(context, resource, &old, &mut new).await?;
+    view::put_managed_fields(&mut new, managed_fields);
+    conversion::encode(app, resource, &mut new).await?;
+    let key = resource.key(&info.namespace, &info.name);
+    // Even an unchanged object is rewritten if its encryption or its media type is stale.
+    if is_unchanged(stored, &new) && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await? {
+        return Ok(Modified::NotWritten(old.into_owned()));
+    }
+    if context.query.dry_run() {
+        let new = conversion::to_served(app, resource, &new).await?;
+        return Ok(Modified::NotWritten(new.into_owned()));
+    }
+    let is_written = if completes_deletion(resource, &new) {
+        matches!(app.etcd.delete(&key, revision).await?, WriteResult::Done(_))
+    } else {
+        app.write(resource, &mut new, revision).await?
+    };
+    Ok(match is_written {
+        true => Modified::Written(
+            conversion::to_served(app, resource, &new)
+                .await?
+                .into_owned(),
+        ),
+        false => Modified::Overtaken,
+    })
 }
 
 async fn create_instead(
