@@ -18,6 +18,9 @@ use tokio::{
     time::{sleep, timeout},
 };
 
+/// How often the routes are written again while no Node changes.
+const RESYNC: Duration = Duration::from_secs(10);
+
 /// Runs a daemon until it fails or is terminated. Its routes and rules outlive it.
 pub fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -79,7 +82,7 @@ impl Agent {
         routes.update();
         tokio::spawn(async move {
             loop {
-                watcher.changed().await;
+                let _ = timeout(RESYNC, watcher.changed()).await;
                 routes.update();
             }
         });
@@ -134,7 +137,7 @@ struct Routes {
 }
 
 impl Routes {
-    /// Writes every route again, so one that was deleted by hand is back after the next heartbeat.
+    /// Writes every route again, so one that was deleted by hand comes back.
     fn update(&mut self) {
         let nodes = self.nodes.all();
         let others = nodes.iter().filter(|node| name(node) != self.node);

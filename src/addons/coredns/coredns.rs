@@ -111,7 +111,7 @@ async fn serve(options: &Options) -> Result<()> {
         let period = instance.reload_period;
         let tick = async move {
             match period {
-                Some(period) => sleep(period).await,
+                Some(period) => component::Clock::System.tick(period).await,
                 None => future::pending().await,
             }
         };

@@ -74,13 +74,15 @@ async fn serve(flags: Flags) -> Result<(), String> {
     let work = async {
         watcher.synced().await;
         loop {
-            match balancer.sync().await {
-                Ok(()) => watcher.changed().await,
+            let pause = match balancer.sync().await {
+                // This brings back an address that was deleted by hand.
+                Ok(()) => Duration::from_secs(10),
                 Err(error) => {
                     log::error_s("service_controller.go", "Sync failed", &[("err", &error)]);
-                    let _ = tokio::time::timeout(Duration::from_secs(1), watcher.changed()).await;
+                    Duration::from_secs(1)
                 }
-            }
+            };
+            let _ = tokio::time::timeout(pause, watcher.changed()).await;
         }
     };
     tokio::select! {

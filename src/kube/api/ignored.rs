@@ -125,8 +125,8 @@ const TABLE: &[Row] = &[
             enableDebuggingHandlers enableServer evictionHard evictionMaxPodGracePeriod evictionMinimumReclaim \
             evictionPressureTransitionPeriod evictionSoft evictionSoftGracePeriod failSwapOn featureGates \
             fileCheckFrequency healthzBindAddress healthzPort kubeReserved maxPods mergeDefaultEvictionSettings \
-            nodeLeaseDurationSeconds nodeStatusUpdateFrequency podLogsDir podsPerCore port providerID readOnlyPort \
-            registerNode registerWithTaints reservedSystemCPUs resolvConf rotateCertificates seccompDefault \
+            nodeLeaseDurationSeconds nodeStatusReportFrequency nodeStatusUpdateFrequency podLogsDir podsPerCore port \
+            providerID readOnlyPort registerNode registerWithTaints reservedSystemCPUs resolvConf rotateCertificates seccompDefault \
             serverTLSBootstrap staticPodPath systemReserved tlsCertFile tlsPrivateKeyFile"),
 
     row(Settings("kube-scheduler"), "parallelism delayCacheUntilActive leaderElection.leaseDuration \

@@ -94,7 +94,9 @@ pub async fn lead(client: &Client, clock: Clock, name: &'static str, lost: fn() 
     tokio::spawn(async move {
         let (mut last, mut held) = (tokio::time::Instant::now(), None);
         loop {
-            tokio::time::sleep(RETRY).await;
+            // Components that renew at the same moment share etcd's writes to the disk.
+            let past = Duration::from_secs(clock.now().unsigned_abs() % RETRY.as_secs());
+            clock.tick(RETRY - past).await;
             let renewal = try_acquire(&client, clock, name, &identity, held.take());
             let is_taken = match tokio::time::timeout(Duration::from_secs(5), renewal).await {
                 Ok(Ok(Some(lease))) => {

@@ -37,6 +37,17 @@ pub enum Failure {
 }
 use Failure::{Errored, Failed};
 
+/// What becomes of the connection after an HTTP request.
+pub enum Connection {
+    /// It is closed, as the real kubelet always does.
+    Close,
+    /// It serves the next request too, as long as all of them succeed.
+    KeepAlive(Option<Box<Pool>>),
+}
+
+/// How much of an answer the real kubelet reads.
+const MAX_OUTPUT_BYTES: usize = 10 << 10;
+
 impl Target {
     pub fn record(&self, kind: &str, reason: &str, message: &str) {
         self.context
@@ -45,9 +56,14 @@ impl Target {
     }
 
     /// Runs a probe once.
-    pub async fn probe(&self, probe: &Value, limit: Duration) -> Result<(), Failure> {
+    pub async fn probe(
+        &self,
+        probe: &Value,
+        limit: Duration,
+        connection: &mut Connection,
+    ) -> Result<(), Failure> {
         if let Some(get) = probe.get("httpGet") {
-            match self.http(get, "kube-probe", limit).await? {
+            match self.http(get, "kube-probe", limit, connection).await? {
                 200..=399 => Ok(()),
                 code => Err(Failed(format!("HTTP probe failed with statuscode: {code}"))),
             }
@@ -80,7 +96,7 @@ impl Target {
             tokio::time::sleep(Duration::from_secs(seconds)).await;
             Ok(())
         } else if let Some(get) = hook.get("httpGet") {
-            self.http(get, "kube-lifecycle", Duration::MAX)
+            self.http(get, "kube-lifecycle", Duration::MAX, &mut Connection::Close)
                 .await
                 .map(drop)
         } else {
@@ -117,7 +133,7 @@ impl Target {
             Ok(done) if done.exit_code == 0 => Ok(()),
             Ok(done) => {
                 let mut output = [done.stdout, done.stderr].concat();
-                output.truncate(10 << 10);
+                output.truncate(MAX_OUTPUT_BYTES);
                 Err(Failed(String::from_utf8_lossy(&output).into_owned()))
             }
             Err(error) if error.code() == cri::Code::DeadlineExceeded => Err(Failed(format!(
@@ -148,7 +164,13 @@ impl Target {
     }
 
     /// Returns the status code.
-    async fn http(&self, get: &Value, agent: &str, limit: Duration) -> Result<u16, Failure> {
+    async fn http(
+        &self,
+        get: &Value,
+        agent: &str,
+        limit: Duration,
+        connection: &mut Connection,
+    ) -> Result<u16, Failure> {
         let (socket, path) = (self.socket(get)?, text(get, "path"));
         let scheme = get["scheme"].as_str().unwrap_or("http").to_lowercase();
         let url = format!(
@@ -161,10 +183,14 @@ impl Target {
             request = request.header(text(header, "name"), text(header, "value"));
         }
         let agent = format!("{agent}/{}", component::version().release);
+        let (persistence, kept) = match connection {
+            Connection::Close => ("close", None),
+            Connection::KeepAlive(kept) => ("keep-alive", kept.take()),
+        };
         for (name, value) in [
             ("user-agent", agent.as_str()),
             ("accept", "*/*"),
-            ("connection", "close"),
+            ("connection", persistence),
         ] {
             if !own
                 .iter()
@@ -176,10 +202,23 @@ impl Target {
         let request = request
             .body(Body::empty())
             .map_err(|error| failed(&error.to_string()))?;
-        let tls = (scheme == "https").then(|| PROBE_TLS.clone());
-        let pool = Pool::new(Dialer::tcp(&socket, tls));
-        match timeout(limit, pool.send(request)).await {
-            Ok(Ok(response)) => Ok(response.status().as_u16()),
+        let pool = kept.unwrap_or_else(|| {
+            let tls = (scheme == "https").then(|| PROBE_TLS.clone());
+            Box::new(Pool::new(Dialer::tcp(&socket, tls)))
+        });
+        let answer = timeout(limit, pool.send(request)).await;
+        match answer {
+            Ok(Ok(response)) => {
+                let status = response.status();
+                if let Connection::KeepAlive(kept) = connection
+                    && status.is_success()
+                    && let body = net::http::read(response.into_body(), MAX_OUTPUT_BYTES)
+                    && let Ok(Ok(_)) = timeout(limit, body).await
+                {
+                    *kept = Some(pool);
+                }
+                Ok(status.as_u16())
+            }
             Ok(Err(error)) => Err(failed(&error.to_string().replace(
                 "tls: first record does not look like a TLS handshake",
                 "http: server gave HTTP response to HTTPS client",

@@ -156,8 +156,10 @@ pub struct Registration {
     pub provider_id: String,
     pub leaves_attaching_to_controller: bool,
     pub lease_seconds: i64,
-    /// How often the Lease is renewed, and the status with it.
+    /// How often the Lease is renewed, and the status compared with the Node's.
     pub heartbeat: Duration,
+    /// How often a status that hasn't changed is posted.
+    pub report_period: Duration,
 }
 
 impl Registration {
@@ -173,6 +175,7 @@ impl Registration {
             leaves_attaching_to_controller: flag(settings, "enableControllerAttachDetach"),
             lease_seconds,
             heartbeat: heartbeat.max(Duration::from_millis(100)),
+            report_period: duration(settings, "nodeStatusReportFrequency"),
         }
     }
 }

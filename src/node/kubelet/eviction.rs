@@ -82,7 +82,7 @@ pub async fn run(
             None => None,
         };
         let Some((name, eviction)) = victim else {
-            sleep(PERIOD).await;
+            context.clock.tick(PERIOD).await;
             continue;
         };
         let uid = eviction.uid.clone();

@@ -1,6 +1,7 @@
 //! Watches the static Pod manifest directory.
 
 use std::{
+    collections::HashMap,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::Duration,
@@ -18,6 +19,9 @@ const DEBOUNCE: Duration = Duration::from_millis(20);
 
 /// How often to check whether the directory has been replaced.
 const POLL_PERIOD: Duration = Duration::from_secs(1);
+
+/// The text and the Pod of each valid manifest, as last read.
+type Parsed = HashMap<PathBuf, (String, Value)>;
 
 /// Sends the full list of static Pods whenever it may have changed, until the receiver is dropped.
 pub async fn watch(
@@ -43,7 +47,7 @@ pub async fn watch(
             &[("err", &format!("unable to create inotify: {error}"))],
         );
     });
-    let mut watched = None;
+    let (mut watched, mut parsed) = (None, Parsed::new());
     loop {
         if let Ok(watcher) = watcher.as_mut()
             && watched.is_none()
@@ -52,21 +56,25 @@ pub async fn watch(
         {
             watched = Some(identity);
         }
-        if pods.send(read(&dir, &node, &clock.rfc3339())).is_err() {
+        if pods
+            .send(read(&dir, &node, &clock.rfc3339(), &mut parsed))
+            .is_err()
+        {
             return;
         }
         let due = tokio::time::Instant::now() + check_every;
         loop {
-            match tokio::time::timeout(POLL_PERIOD, changes.recv()).await {
-                Ok(_) => {
+            tokio::select! {
+                _ = changes.recv() => {
                     tokio::time::sleep(DEBOUNCE).await;
                     while changes.try_recv().is_ok() {}
                     break;
                 }
-                Err(_) if watched.is_none() => break,
-                Err(_) if watched != identity(&dir) => break,
-                Err(_) if tokio::time::Instant::now() >= due => break,
-                Err(_) => {}
+                () = clock.tick(POLL_PERIOD) => {}
+            }
+            if watched.is_none() || watched != identity(&dir) || tokio::time::Instant::now() >= due
+            {
+                break;
             }
         }
         // The directory may have been moved or replaced.
@@ -86,7 +94,8 @@ fn identity(dir: &Path) -> Option<(u64, u64)> {
 }
 
 /// Reads all manifests. Like the real kubelet, logs invalid files every time and skips them.
-fn read(dir: &Path, node: &str, now: &str) -> Vec<Value> {
+fn read(dir: &Path, node: &str, now: &str, parsed: &mut Parsed) -> Vec<Value> {
+    let mut known = std::mem::take(parsed);
     let mut files: Vec<PathBuf> = match std::fs::read_dir(dir) {
         Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
         Err(error) => {
@@ -116,11 +125,17 @@ fn read(dir: &Path, node: &str, now: &str) -> Vec<Value> {
         if name.starts_with('.') || !file.is_file() {
             continue;
         }
-        let parsed = std::fs::read_to_string(&file)
+        let found = std::fs::read_to_string(&file)
             .map_err(|error| Error::Parse(go::errno(&error)))
-            .and_then(|text| manifest::parse(&name, &text, node, now));
-        match parsed {
-            Ok(pod) => pods.push(pod),
+            .and_then(|text| match known.remove(&file) {
+                Some(same) if same.0 == text => Ok(same),
+                _ => manifest::parse(&name, &text, node, now).map(|pod| (text, pod)),
+            });
+        match found {
+            Ok((text, pod)) => {
+                pods.push(pod.clone());
+                parsed.insert(file, (text, pod));
+            }
             Err(error) => log_error(&file, error),
         }
     }
@@ -161,8 +176,11 @@ mod tests {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
         // As with the real kubelet, a backup copy is a second Pod of the same name.
-        assert_eq!(read(dir.path(), "node01", "").len(), 2);
-        assert!(read(&dir.path().join("absent"), "node01", "").is_empty());
+        let parsed = &mut Parsed::new();
+        assert_eq!(read(dir.path(), "node01", "", parsed).len(), 2);
+        std::fs::write(dir.path().join("a.yaml"), "kind: [").unwrap();
+        assert_eq!(read(dir.path(), "node01", "", parsed).len(), 1);
+        assert!(read(&dir.path().join("absent"), "node01", "", parsed).is_empty());
     }
 
     #[tokio::test]

@@ -109,7 +109,7 @@ async fn run(mut config: Config, clock: Clock) -> Result<(), String> {
     let (health_sender, health) = watch::channel(health);
     let (services_sender, services) = watch::channel(None);
     let pods = Pods::default();
-    tokio::spawn(runtime::monitor(runtime.clone(), health_sender));
+    tokio::spawn(runtime::monitor(runtime.clone(), clock, health_sender));
     tokio::spawn(pods::watch_services(client.clone(), services_sender));
 
     let recorder = events::Recorder::new(client.clone(), clock, &config.node);

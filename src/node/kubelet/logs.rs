@@ -50,14 +50,19 @@ impl Log {
         files
     }
 
+    pub fn is_full_or_missing(&self, context: &Context) -> bool {
+        let limit_bytes = context.config.rotation.max_size_bytes;
+        !fs::metadata(&self.file).is_ok_and(|metadata| metadata.len() < limit_bytes)
+    }
+
     /// Renames the file if it is too large. Returns whether the runtime must reopen it.
     pub fn rotate(&self, context: &Context) -> bool {
         let rotation = context.config.rotation;
-        let Ok(metadata) = fs::metadata(&self.file) else {
-            return true;
-        };
-        if metadata.len() < rotation.max_size_bytes {
+        if !self.is_full_or_missing(context) {
             return false;
+        }
+        if !self.file.exists() {
+            return true;
         }
         for file in self.rotated().iter().rev().skip(rotation.max_files - 2) {
             let _ = fs::remove_file(file);

@@ -36,7 +36,7 @@ pub async fn run(
 ) {
     let config = &context.config;
     let mut health = context.health.clone();
-    let mut previous = None;
+    let (mut previous, mut reported) = (None, None);
     let (mut pause, mut failures) = (Duration::from_millis(20), 0);
     let mut next_log = Instant::now() + QUIET_FOR;
     // Otherwise a restart would hide the pressure for a moment.
@@ -54,13 +54,13 @@ pub async fn run(
             health: health.borrow_and_update().clone(),
             pressure: pressure.borrow_and_update().clone().unwrap_or_default(),
         };
-        match heartbeat(&context, &report, &uid, must_register).await {
+        match heartbeat(&context, &report, &uid, must_register, &mut reported).await {
             Ok(node) => {
                 record_events(&context.recorder, previous.as_ref(), &node, &report);
                 previous = Some(node);
                 (pause, failures) = (Duration::from_millis(20), 0);
                 tokio::select! {
-                    () = tokio::time::sleep(config.registration.heartbeat) => {}
+                    () = context.clock.tick(config.registration.heartbeat) => {}
                     Ok(()) = health.changed() => {}
                     Ok(()) = pressure.changed() => {}
                 }
@@ -142,6 +142,7 @@ async fn heartbeat(
     report: &Report,
     uid: &watch::Sender<String>,
     must_register: bool,
+    reported: &mut Option<Instant>,
 ) -> Result<Value> {
     let (client, name) = (&context.client, &context.config.node);
     let node = match must_register && uid.borrow().is_empty() {
@@ -151,10 +152,27 @@ async fn heartbeat(
     if *uid.borrow() != object::uid(&node) {
         uid.send_replace(object::uid(&node).to_owned());
     }
-    let status = json!({ "status": status(context, report, &node["status"]) });
-    client.patch(&NODES, "", name, "status", &status).await?;
+    let status = status(context, report, &node["status"]);
+    let period = context.config.registration.report_period;
+    if reported.is_none_or(|time| time.elapsed() >= period) || differs(&status, &node["status"]) {
+        let (now, patch) = (Instant::now(), json!({ "status": status }));
+        client.patch(&NODES, "", name, "status", &patch).await?;
+        *reported = Some(now);
+    }
     renew_lease(context, object::uid(&node)).await?;
     Ok(node)
+}
+
+/// Whether posting `status` would change more than the time of the last heartbeat.
+fn differs(status: &Value, old: &Value) -> bool {
+    let mut merged = kube_api::patch::merge_patch(old, status);
+    let mut old = old.clone();
+    for status in [&mut merged, &mut old] {
+        for condition in status["conditions"].as_array_mut().into_iter().flatten() {
+            object::remove(condition, "lastHeartbeatTime");
+        }
+    }
+    merged != old
 }
 
 async fn register(context: &Context, report: &Report) -> Result<Value> {

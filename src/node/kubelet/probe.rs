@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::action::{Failure, Target};
+use crate::action::{Connection, Failure, Target};
 
 /// Containers start much faster than a probe's period. So a new one is probed every `EAGER_PERIOD`
 /// until it passes or reaches this age, and those failures don't count.
@@ -137,9 +137,13 @@ impl Prober {
         }
         // The latest result, and how many times in a row it came.
         let mut streak = (true, 0);
+        let mut connection = self.connection(kind);
         loop {
             let began = Instant::now();
-            let outcome = self.target.probe(probe, seconds("timeoutSeconds", 1)).await;
+            let outcome = self
+                .target
+                .probe(probe, seconds("timeoutSeconds", 1), &mut connection)
+                .await;
             if outcome.is_err() && streak.1 == 0 && self.started_at.elapsed() < eager {
                 // A command costs far more than a connection.
                 sleep(EAGER_PERIOD * if probe["exec"].is_null() { 1 } else { 8 }).await;
@@ -156,7 +160,23 @@ impl Prober {
                     return passed;
                 }
             }
-            sleep(seconds("periodSeconds", 10).saturating_sub(began.elapsed())).await;
+            let pause = seconds("periodSeconds", 10).saturating_sub(began.elapsed());
+            match streak {
+                (true, _) => self.target.context.clock.tick(pause).await,
+                (false, _) => sleep(pause).await,
+            }
+        }
+    }
+
+    /// kubeadm has the control plane's readiness probed every second. With a new connection each
+    /// time, the handshakes would be a quarter of all that an idle cluster does.
+    fn connection(&self, kind: Kind) -> Connection {
+        let pod = &self.target.pod;
+        let is_control_plane =
+            crate::manifest::is_static(pod) && pod["metadata"]["labels"]["tier"] == "control-plane";
+        match kind {
+            Kind::Readiness if is_control_plane => Connection::KeepAlive(None),
+            _ => Connection::Close,
         }
     }
 

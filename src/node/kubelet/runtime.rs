@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use component::log;
+use component::{Clock, log};
 use cri::{Client, method, method::Method, v1};
 use serde_json::{Value, json};
 use tokio::{
@@ -19,7 +19,11 @@ pub const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
 
 /// How long the runtime may be unreachable, at startup and later. It restarts much faster.
 const DOWN_AFTER: Duration = Duration::from_secs(3);
-const STATUS_PERIOD: Duration = Duration::from_secs(1);
+/// As with the real kubelet.
+const STATUS_PERIOD: Duration = Duration::from_secs(5);
+/// The period while something is wrong, and while a lab's setup may still break something.
+const SHORT_PERIOD: Duration = Duration::from_secs(1);
+const SHORT_FOR: Duration = Duration::from_secs(20);
 /// A kubelet that starts without a Pod network checks more often at first, because a lab's start
 /// may be waiting for it.
 const EAGER_PERIOD: Duration = Duration::from_millis(50);
@@ -134,25 +138,27 @@ async fn network_error(client: &Client) -> cri::Result<Option<String>> {
 }
 
 /// Keeps `health` up to date, forever.
-pub async fn monitor(client: Client, health: watch::Sender<Health>) {
+pub async fn monitor(client: Client, clock: Clock, health: watch::Sender<Health>) {
     let started = Instant::now();
-    let (mut last_seen, mut next_log) = (started, started);
+    let (mut last_seen, mut next_log, mut is_healthy) = (started, started, false);
     loop {
-        let is_eager = started.elapsed() < EAGER_FOR && health.borrow().network_error.is_some();
-        sleep(if is_eager {
-            EAGER_PERIOD
-        } else {
-            STATUS_PERIOD
-        })
-        .await;
+        let period = match started.elapsed() {
+            age if age < EAGER_FOR && health.borrow().network_error.is_some() => EAGER_PERIOD,
+            age if age < SHORT_FOR || !is_healthy => SHORT_PERIOD,
+            _ => STATUS_PERIOD,
+        };
+        clock.tick(period).await;
+        // A long pause between two checks doesn't count as an outage.
+        last_seen += period.saturating_sub(SHORT_PERIOD);
         let mut now = health.borrow().clone();
         let answer = network_error(&client).await.map_err(cri::describe);
+        is_healthy = answer == Ok(None);
         if let Ok(error) = &answer {
             last_seen = Instant::now();
             (now.network_error, now.long_outage) = (error.clone(), None);
         }
         now.is_down = last_seen.elapsed() > DOWN_AFTER;
-        if answer == Ok(None) {
+        if is_healthy {
             next_log = started;
         } else if next_log <= Instant::now() {
             now.long_outage = Some(last_seen.elapsed()).filter(|age| *age > PLEG_THRESHOLD);

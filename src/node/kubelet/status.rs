@@ -19,9 +19,14 @@ pub struct StatusUpdate {
     pub is_final: bool,
 }
 
+/// While the API server is down, the pause between attempts grows slowly from one to the other.
+const FIRST_RETRY: Duration = Duration::from_millis(200);
+const LAST_RETRY: Duration = Duration::from_secs(1);
+
 /// Writes updates until the sender is dropped.
 pub async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpdate>) {
     let mut queue: VecDeque<StatusUpdate> = VecDeque::new();
+    let mut pause = FIRST_RETRY;
     loop {
         if queue.is_empty() {
             queue.extend(updates.recv().await);
@@ -36,6 +41,7 @@ pub async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpda
             return;
         };
         let Err(error) = write(&client, &update).await else {
+            pause = FIRST_RETRY;
             continue;
         };
         match error.code().map(|code| code.as_u16()) {
@@ -49,7 +55,8 @@ pub async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpda
             ),
             _ => {
                 queue.push_back(update);
-                tokio::time::sleep(Duration::from_millis(200)).await;
+                tokio::time::sleep(pause).await;
+                pause = (pause * 21 / 20).min(LAST_RETRY);
             }
         }
     }

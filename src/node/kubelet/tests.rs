@@ -3,6 +3,7 @@
 
 mod eviction;
 mod fake_runtime;
+mod idle;
 
 use std::sync::Arc;
 
@@ -21,6 +22,7 @@ const WAITING: &str = "state.waiting.reason";
 /// A node with one Pod, whose container runs for each of `lifetimes_s` in turn, and then forever.
 struct Node {
     api: FakeApi,
+    context: Arc<Context>,
     runtime: FakeRuntime,
     root: TempDir,
 }
@@ -52,11 +54,17 @@ impl Node {
             health,
             services: watch::channel(Some(Vec::new())).1,
         });
+        let own = context.clone();
         tokio::spawn(async move {
             let _open = health_sender;
-            crate::kubelet::run(context, Pods::default(), Vec::new()).await;
+            crate::kubelet::run(own, Pods::default(), Vec::new()).await;
         });
-        Self { api, runtime, root }
+        Self {
+            api,
+            context,
+            runtime,
+            root,
+        }
     }
 
     /// A field of the container's status in the API, `seconds` after the start.
@@ -129,7 +137,8 @@ async fn a_crashing_container_restarts_with_back_off() {
 #[tokio::test(start_paused = true)]
 async fn a_lost_runtime_is_down_and_later_fails_the_pleg_check() {
     let (sender, health) = watch::channel(crate::runtime::Health::default());
-    tokio::spawn(crate::runtime::monitor(cri::Client::new("/absent"), sender));
+    let (client, clock) = (cri::Client::new("/absent"), FakeApi::default().clock());
+    tokio::spawn(crate::runtime::monitor(client, clock, sender));
     for (seconds, expected) in [
         (170, "container runtime is down"),
         (

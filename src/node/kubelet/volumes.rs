@@ -23,7 +23,7 @@ use crate::{context::Context, downward::quantity, paths::Paths, state};
 pub use files::usage_bytes;
 use projection::Projection;
 
-/// How often mounted ConfigMaps and Secrets are updated, and the longest delay between retries.
+/// The shortest time between updates of mounted ConfigMaps and Secrets, and the longest between retries.
 const REFRESH: Duration = Duration::from_secs(2);
 
 /// A volume that is ready to be mounted.
@@ -110,11 +110,17 @@ pub async fn manage(
         }
         let pause = match failures {
             1..=6 => Duration::from_millis(20 << failures),
-            0 if projections.is_empty() => Duration::MAX,
             _ => REFRESH,
         };
-        if let Ok(Err(_)) = tokio::time::timeout(pause, pods.changed()).await {
-            return;
+        let is_due = async {
+            tokio::time::sleep(pause).await;
+            if failures == 0 {
+                projection::any_outdated(projections.values_mut()).await;
+            }
+        };
+        tokio::select! {
+            changed = pods.changed() => if changed.is_err() { return },
+            () = is_due => {}
         }
     }
 }

@@ -30,10 +30,14 @@ use crate::{
     volumes::{self, Volumes},
 };
 
-/// How often a Pod is synced when nothing happens.
-const RESYNC: Duration = Duration::from_secs(10);
+/// How often a Pod is synced when nothing happens: the real kubelet's `syncFrequency`.
+const RESYNC: Duration = Duration::from_secs(60);
+/// How often the size of its logs and its limits on disk space are checked.
+const DISK_CHECK_PERIOD: Duration = Duration::from_secs(10);
 /// The delay before retrying what has failed.
 const RETRY: Duration = Duration::from_secs(1);
+/// The same for resizing or stopping a container.
+const SLOW_RETRY: Duration = Duration::from_secs(10);
 
 /// A message to the sync loop.
 pub enum Report {
@@ -240,12 +244,22 @@ impl Worker {
             if self.state.is_finished(&self.pod) {
                 return;
             }
+            self.wait_for_work().await;
+        }
+    }
+
+    async fn wait_for_work(&mut self) {
+        loop {
             tokio::select! {
-                () = self.wake.notified() => {}
-                Ok(()) = self.pods.changed() => {}
-                Ok(()) = self.volumes.changed() => {}
-                Ok(()) = self.grace_seconds.changed() => {}
-                () = tokio::time::sleep_until(self.next_sync) => {}
+                () = self.wake.notified() => return,
+                Ok(()) = self.pods.changed() => return,
+                Ok(()) = self.volumes.changed() => return,
+                Ok(()) = self.grace_seconds.changed() => return,
+                () = tokio::time::sleep_until(self.next_sync) => return,
+                () = self.context.clock.tick(DISK_CHECK_PERIOD) => {}
+            }
+            if self.has_log_to_rotate() || self.exceeded_disk_limit().await.is_some() {
+                return;
             }
         }
     }

@@ -178,11 +178,8 @@ pub fn changed(config: &Value) -> Value {
     let mut defaults = json!({});
     set_defaults(&mut defaults);
     let mut changed = config.clone();
-    // The verbosity always has its effect, and this one follows another field.
+    // The verbosity always has its effect.
     object::copy(&defaults, &mut changed, "logging.verbosity");
-    if config["nodeStatusReportFrequency"] == config["nodeStatusUpdateFrequency"] {
-        object::copy(&defaults, &mut changed, "nodeStatusReportFrequency");
-    }
     if let Value::Object(fields) = &mut changed {
         fields.retain(|name, value| match &defaults[name] {
             Value::Null => !is_zero(value) && *value != false,

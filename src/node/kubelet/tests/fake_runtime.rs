@@ -22,6 +22,7 @@ struct State {
     containers: Vec<(Option<v1::Container>, v1::ContainerStatus)>,
     lifetimes_s: VecDeque<u64>,
     pull_times_s: Vec<u64>,
+    memory_bytes: u64,
 }
 
 impl State {
@@ -46,6 +47,7 @@ impl FakeRuntime {
     pub fn new(api: FakeApi, lifetimes_s: &[u64]) -> Self {
         let state = State {
             lifetimes_s: lifetimes_s.iter().copied().collect(),
+            memory_bytes: 8 << 20,
             ..State::default()
         };
         Self {
@@ -82,6 +84,11 @@ impl FakeRuntime {
 
     pub fn pull_times_s(&self) -> Vec<u64> {
         self.state.lock().pull_times_s.clone()
+    }
+
+    /// What each container uses from now on.
+    pub fn set_memory_bytes(&self, bytes: u64) {
+        self.state.lock().memory_bytes = bytes;
     }
 
     fn now_ns(&self) -> i64 {
@@ -184,7 +191,9 @@ impl FakeRuntime {
             "PodSandboxStatus" | "UpdateContainerResources" => {}
             "ContainerStats" => {
                 let memory = v1::MemoryUsage {
-                    working_set_bytes: Some(v1::UInt64Value { value: 8 << 20 }),
+                    working_set_bytes: Some(v1::UInt64Value {
+                        value: state.memory_bytes,
+                    }),
                     ..Default::default()
                 };
                 let stats = Some(v1::ContainerStats {

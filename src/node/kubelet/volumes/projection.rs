@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, future::pending, io, path::Path, time::Duration};
 
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use kube_api::object::{self, list, text};
 use kube_api::resources::{CONFIG_MAPS, Resource, SECRETS, SERVICE_ACCOUNTS};
 use kube_client::Change;
@@ -106,6 +107,15 @@ impl Projection {
             self.written = Some(files);
         }
         Ok(())
+    }
+}
+
+/// Completes when a source of one of the volumes has to be fetched again.
+pub async fn any_outdated(volumes: impl Iterator<Item = &mut Projection>) {
+    let sources = volumes.flat_map(|volume| volume.cache.values_mut());
+    let expiries = FuturesUnordered::from_iter(sources.map(|(_, task)| task.join_next()));
+    if expiries.into_future().await.0.is_none() {
+        pending().await
     }
 }
 

@@ -155,6 +155,13 @@ impl Worker {
         Log::new(&self.context.paths, &self.pod, name, attempt, &container.id)
     }
 
+    pub(super) fn has_log_to_rotate(&self) -> bool {
+        self.containers.iter().any(|container| {
+            container.state() == ContainerState::ContainerRunning
+                && self.log(container).is_full_or_missing(&self.context)
+        })
+    }
+
     /// Rotates logs, and removes the containers that the status doesn't mention and the old
     /// sandboxes that are empty.
     pub(super) async fn collect_garbage(&self) -> cri::Result<()> {

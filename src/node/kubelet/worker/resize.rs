@@ -28,6 +28,9 @@ impl Worker {
             let message = state::resize_message("error", &self.pod, error);
             self.record(None, "Warning", "ResizeError", &message);
         }
+        if failure.is_some() {
+            self.sync_in(super::SLOW_RETRY);
+        }
         self.state.resize_error = failure;
         if self.has_resize_begun && !self.state.is_resizing(&self.pod) {
             self.has_resize_begun = false;

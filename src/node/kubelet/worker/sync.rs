@@ -238,5 +238,6 @@ impl Worker {
                 drop(super::stop::kill(&target, &message, grace_seconds).await)
             });
         }
+        self.sync_in(super::SLOW_RETRY);
     }
 }

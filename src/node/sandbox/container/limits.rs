@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use nix::poll::PollTimeout;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use crate::error::{Context as _, Result};
 
 /// The polling interval while memory use is growing, and after it has settled.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(25);
-const SLOW_POLL_INTERVAL: Duration = Duration::from_millis(800);
+const SLOW_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A container's resource limits. Zero means no limit.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -95,7 +95,13 @@ impl MemoryWatch {
         } else {
             SLOW_POLL_INTERVAL.min(self.interval * 2)
         };
-        (self.used_bytes, self.due) = (used_bytes, Instant::now() + self.interval);
+        let mut pause = self.interval;
+        if pause == SLOW_POLL_INTERVAL {
+            // Until the next whole second, when the node's other periodic tasks wake up too.
+            let wall = UNIX_EPOCH.elapsed().unwrap_or_default();
+            pause -= Duration::from_nanos(wall.subsec_nanos().into());
+        }
+        (self.used_bytes, self.due) = (used_bytes, Instant::now() + pause);
         used_bytes > self.limit_bytes && members.proportional_bytes() > self.limit_bytes
     }
 }
