@@ -2,7 +2,10 @@
 //! them; all other paths refer to the file system.
 
 use std::{
+    collections::BTreeMap,
+    ffi::OsStr,
     fs, io,
+    ops::Bound,
     path::{Path, PathBuf},
     sync::OnceLock,
 };
@@ -34,16 +37,23 @@ pub fn archive() -> &'static str {
     ARCHIVE.get().copied().unwrap_or_default()
 }
 
-/// The paths and their contents.
-fn all() -> &'static [(&'static str, &'static str)] {
-    static FILES: OnceLock<Vec<(&str, &str)>> = OnceLock::new();
+/// The contents of each path.
+fn all() -> &'static BTreeMap<&'static Path, &'static str> {
+    static FILES: OnceLock<BTreeMap<&Path, &str>> = OnceLock::new();
+    static NONE: BTreeMap<&Path, &str> = BTreeMap::new();
     let Some(archive) = ARCHIVE.get() else {
-        return &[];
+        return &NONE;
     };
     FILES.get_or_init(|| {
         let mut parts = archive.split('\0');
-        std::iter::from_fn(|| Some((parts.next()?, parts.next()?))).collect()
+        std::iter::from_fn(|| Some((Path::new(parts.next()?), parts.next()?))).collect()
     })
+}
+
+/// The first part of each embedded path below `dir`.
+fn names_in(dir: &Path) -> impl Iterator<Item = &'static OsStr> {
+    let later = all().range::<Path, _>((Bound::Excluded(dir), Bound::Unbounded));
+    later.map_while(move |(path, _)| path.strip_prefix(dir).ok()?.iter().next())
 }
 
 /// Whether `path` refers to the standard labs.
@@ -97,8 +107,7 @@ pub fn read(dir: &Path, path: &Path) -> io::Result<String> {
 /// As for [`read`], with `max_bytes` as the limit.
 pub fn read_bytes(dir: &Path, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     if let Ok(below) = path.strip_prefix(BUILTIN) {
-        let found = all().iter().find(|(name, _)| Path::new(name) == below);
-        let (_, text) = found.ok_or(io::ErrorKind::NotFound)?;
+        let text = all().get(below).ok_or(io::ErrorKind::NotFound)?;
         return Ok(text.as_bytes().to_vec());
     }
     let resolved = fs::canonicalize(path)?;
@@ -120,7 +129,7 @@ pub fn sha256(bytes: &[u8]) -> String {
 /// Whether `path` is a file.
 pub fn is_file(path: &Path) -> bool {
     match path.strip_prefix(BUILTIN) {
-        Ok(below) => all().iter().any(|(name, _)| Path::new(name) == below),
+        Ok(below) => all().contains_key(below),
         Err(_) => path.is_file(),
     }
 }
@@ -128,9 +137,7 @@ pub fn is_file(path: &Path) -> bool {
 /// Whether `path` is a directory.
 pub fn is_dir(path: &Path) -> bool {
     match path.strip_prefix(BUILTIN) {
-        Ok(below) => all()
-            .iter()
-            .any(|(name, _)| Path::new(name) != below && Path::new(name).starts_with(below)),
+        Ok(below) => names_in(below).next().is_some(),
         Err(_) => path.is_dir(),
     }
 }
@@ -138,11 +145,7 @@ pub fn is_dir(path: &Path) -> bool {
 /// The entries of `dir`, sorted by name. Empty if it can't be read.
 pub fn entries(dir: &Path) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = match dir.strip_prefix(BUILTIN) {
-        Ok(below) => all()
-            .iter()
-            .filter_map(|(name, _)| Path::new(name).strip_prefix(below).ok()?.iter().next())
-            .map(|name| dir.join(name))
-            .collect(),
+        Ok(below) => names_in(below).map(|name| dir.join(name)).collect(),
         Err(_) => {
             let entries = fs::read_dir(dir).into_iter().flatten().flatten();
             entries.map(|entry| entry.path()).collect()
