@@ -368,7 +368,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    ("lab/report", &["lab/engine", "lab/format", "lab/grade"]),
+    ("lab/report", &["lab/engine", "lab/grade"]),
     (
         "lab/import",
         &["lab/format", "lab/grade", "node/image", "node/mirror"],

@@ -6,6 +6,7 @@ pub mod import;
 mod codes;
 mod course;
 mod desk;
+mod disk;
 mod exam;
 mod grade;
 mod job;
@@ -28,6 +29,7 @@ pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub use self::report::{Report, ReportFormat};
 pub use self::tools::Tools;
+pub use disk::Disk;
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -72,6 +74,8 @@ pub enum Verb {
     Reset(LabSelector),
     /// Stop a lab and delete its files
     Stop(LabSelector),
+    /// List or delete the largest files of a lab or an exam, also if the disk is full
+    Disk(Disk),
     #[command(flatten)]
     HostAccess(host_access::HostAccess),
     /// List the labs, drills and exams with your results

@@ -30,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// lab wants confirmation, asks the user and, on yes, sends the request again.
 fn send_request(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
     let reply = match as_json {
-        true => control::send(socket, request, &|_| ())?,
+        true => control::send(socket, request, &events::print_event)?,
         false => events::with_progress("checking", |on_event| {
             control::send(socket, request, on_event)
         })?,

@@ -1,24 +1,32 @@
 //! Shows the engine's events on standard error.
 
+use std::sync::mpsc;
+
 use engine::{Event, NodeChange, OnEvent};
 
 use crate::{page::Page, progress_line::ProgressLine};
 
-/// Does `work`, and shows its steps on a progress line that begins with `doing`.
+/// Does `work`, and shows its steps on a progress line that begins with `doing`. Other events are
+/// printed once that line is gone.
 pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
     let line = ProgressLine::on_stderr(doing);
-    work(&|event| match event {
+    let (sender, others) = mpsc::channel();
+    let result = work(&|event| match event {
         Event::Starting(step) => line.set_step(&step.to_string()),
         Event::Checking(name) => line.set_step(&name),
         Event::Measuring => line.set_step("the benchmark"),
-        other => print_event(other),
-    })
+        other => _ = sender.send(other),
+    });
+    drop(line);
+    others.try_iter().for_each(print_event);
+    result
 }
 
 /// Prints an event, unless it only reports progress.
 pub fn print_event(event: Event) {
     let text = match event {
         Event::Starting(_) | Event::Checking(_) | Event::Measuring => return,
+        Event::Warning(text) => return crate::error::print_message(&text),
         Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
         Event::Settling => "Waiting until everything runs as it did when you left.".into(),
         Event::ApiUnavailable => "The API server is still not responding. If it worked before, \

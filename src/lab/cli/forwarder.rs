@@ -3,30 +3,26 @@
 use std::{
     ffi::OsString,
     io,
-    net::{SocketAddr, TcpListener},
-    os::fd::AsFd as _,
+    net::SocketAddr,
+    os::{fd::AsFd as _, unix::net::UnixStream},
     process::ExitCode,
 };
 
 use engine::host_access::forward;
-use nix::{
-    sys::{prctl, signal::Signal},
-    unistd::getppid,
-};
 
-/// The entry point; see [`forward::SUBCOMMAND`]. It returns only if it can't start.
+/// The entry point; see [`forward::SUBCOMMAND`].
 pub fn run(args: Vec<OsString>) -> ExitCode {
-    let mut words = args.iter().skip(1).map(|word| word.to_string_lossy());
-    let parent = words.next().unwrap_or_default();
+    let words = args.iter().skip(1).map(|word| word.to_string_lossy());
     let targets: Vec<SocketAddr> = words.filter_map(|word| word.parse().ok()).collect();
-    // The parent may have exited before the signal was set.
-    if prctl::set_pdeathsig(Signal::SIGKILL).is_ok()
-        && getppid().to_string() == parent
-        && let Ok(listener) = io::stdin().as_fd().try_clone_to_owned()
-    {
-        forward::relay(&TcpListener::from(listener), &targets, |target, error| {
-            eprintln!("kubedrill: could not connect to {target}: {error}");
-        });
-    }
-    ExitCode::FAILURE
+    let clients = io::stdin()
+        .as_fd()
+        .try_clone_to_owned()
+        .map(UnixStream::from);
+    let Some(clients) = clients.ok().filter(|socket| socket.peer_addr().is_ok()) else {
+        return ExitCode::FAILURE;
+    };
+    forward::relay(&clients, targets.leak(), |target, error| {
+        eprintln!("kubedrill: could not connect to {target}: {error}");
+    });
+    ExitCode::SUCCESS
 }

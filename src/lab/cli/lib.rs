@@ -28,9 +28,10 @@ mod secret;
 mod template_worker;
 mod verbs;
 
-use std::{ffi::OsString, process::ExitCode};
+use std::{env, ffi::OsString, process::ExitCode};
 
 use clap::Parser;
+use engine::{host, state::private};
 
 use crate::page::Page;
 
@@ -46,6 +47,9 @@ pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
     if let Some(status) = interrupt::clean_up(&args) {
         return ExitCode::from(status);
     }
+    let private = env::var(host::PRIVATE_ARGS).unwrap_or_default();
+    let private: Vec<String> = serde_json::from_str(&private).unwrap_or_default();
+    let args = args.into_iter().chain(private.into_iter().map(Into::into));
     let args = match args::Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
@@ -65,6 +69,9 @@ pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
             });
         }
     };
+    if let Ok(home) = host::home() {
+        private::restrict_home(&home);
+    }
     let result = log::init()
         .and_then(|()| find::check_environment())
         .and_then(|()| match args.verb {

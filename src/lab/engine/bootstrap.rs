@@ -172,8 +172,9 @@ pub fn run_setup(
         (Some(_), _) => Exec::bash(include_str!("bootstrap/apply.sh")),
         (_, Some(_)) => Exec::new(["bash", "-c", COPY, "bash", &setup.to]),
         _ => Exec {
-            env,
-            ..Exec::bash(&setup.run)
+            // The script has the lab's secret values, and every account can read a command line.
+            env: [env, vec![("KUBEDRILL_SETUP".into(), setup.run.clone())]].concat(),
+            ..Exec::bash(r#"eval "unset KUBEDRILL_SETUP; $KUBEDRILL_SETUP""#)
         },
     };
     run_step(

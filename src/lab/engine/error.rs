@@ -8,7 +8,13 @@ use std::{
 use grade::Report;
 use lab_format::{InvalidName, LoadError};
 
-use crate::{host::HostError, provision, session, tools::Missing};
+use crate::{
+    host::HostError,
+    provision,
+    session::{self, Session},
+    state,
+    tools::Missing,
+};
 
 /// The exit statuses.
 pub mod status {
@@ -42,6 +48,18 @@ pub enum Error {
     Load(#[from] LoadError),
     #[error(transparent)]
     Session(#[from] session::Error),
+    #[error(transparent)]
+    State(#[from] state::Error),
+    /// A session's state could not be read, so the session was moved out of the way.
+    #[error(
+        "{cause}, so that run can't be resumed. All its files were moved to {}, and `kubedrill stop \
+         {}` deletes them. The next start begins a new run",
+        to.dir().display(), to.name
+    )]
+    MovedAside {
+        cause: state::Error,
+        to: Box<Session>,
+    },
     #[error(transparent)]
     Provision(#[from] provision::Error),
     #[error(transparent)]

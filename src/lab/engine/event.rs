@@ -26,6 +26,8 @@ pub enum Event {
     ApiUnavailable,
     /// After a resume, what worked on leaving is taking a while to come back.
     Settling,
+    /// Something has gone wrong that the user should know of, but the work goes on.
+    Warning(String),
     /// The node of this name is shutting down or coming back.
     Node(String, NodeChange),
 }

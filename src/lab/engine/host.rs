@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use lab_format::model::Cluster;
+use lab_format::{Name, model::Cluster};
 use nix::{
     sys::statvfs::{FsFlags, Statvfs, statvfs},
     unistd::{AccessFlags, Uid, access},
@@ -21,10 +21,15 @@ pub const PARENT: &str = "KUBEDRILL_PARENT";
 /// Holds the secret from which `grade` derives each student's values. Runs don't inherit it.
 pub const SECRET: &str = "KUBEDRILL_SECRET";
 
+/// Holds further arguments for such a run, as a JSON list. They have the seed and the values, which
+/// every account could read on its command line.
+pub const PRIVATE_ARGS: &str = "KUBEDRILL_PRIVATE_ARGS";
+
 const MIB: u64 = 1 << 20;
 
 /// With less free space than this, writes on the nodes fail and a grade can't be trusted.
 const FULL_BYTES: u64 = MIB;
+const FULL_INODES: u64 = 16;
 
 /// The directory for running labs, and the environment variable that overrides it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,6 +109,16 @@ pub enum HostError {
     Memory { free: u64, needed: u64 },
     #[error("the file system of {home} is full, so the nodes can't write: free up space first")]
     Full { home: Home },
+    #[error(
+        "{full}. In `{session}`, {largest} takes the most ({size_mib} MiB); `kubedrill disk \
+         {session}` lists and deletes large files, also while the nodes are switched off"
+    )]
+    Filled {
+        full: Box<Self>,
+        session: Name,
+        largest: String,
+        size_mib: u64,
+    },
 }
 
 /// The resources that a lab needs in order to start.
@@ -227,8 +242,10 @@ impl Home {
     /// # Errors
     /// The file system is full.
     pub fn check_not_full(&self) -> Result<(), HostError> {
+        let lacks_inodes =
+            |found: &Statvfs| found.files() > 0 && found.files_available() < FULL_INODES;
         match file_system(&self.path) {
-            Some(found) if free_bytes(&found) < FULL_BYTES => {
+            Some(found) if free_bytes(&found) < FULL_BYTES || lacks_inodes(&found) => {
                 Err(HostError::Full { home: self.clone() })
             }
             _ => Ok(()),

@@ -5,7 +5,6 @@ use std::{
     ffi::OsString,
     fs::File,
     io::{self, Seek, Write},
-    os::unix::fs::PermissionsExt,
     path::Path,
     process::{Command, Stdio},
     time::{Duration, Instant},
@@ -20,6 +19,7 @@ use crate::{
     host,
     limits::{self, Limits},
     session::{BinaryOverrides, Session},
+    state::private,
 };
 
 /// How much of the end of a run's output is kept.
@@ -41,11 +41,7 @@ impl TemporaryHome {
     /// # Errors
     /// It can't be created.
     pub fn new() -> Result<Self, Error> {
-        tempfile::Builder::new()
-            .prefix("kubedrill-")
-            // The lab's users are different users on the host and must be able to traverse it.
-            .permissions(std::fs::Permissions::from_mode(0o755))
-            .tempdir()
+        private::temporary_dir()
             .map(Self)
             .map_err(Error::io("create", "a temporary directory for the lab"))
     }
@@ -121,10 +117,23 @@ pub(crate) fn command(
     // This is the running binary even if a new build has replaced the file.
     let mut command = Command::new("/proc/self/exe");
     let resumes = args.iter().any(|arg| arg == "--resume");
+    let (mut args, mut private) = (args.iter(), vec![format!("--seed={seed}")]);
+    while let Some(arg) = args.next() {
+        match arg == "--set" {
+            true => private.extend(
+                args.next()
+                    .map(|value| format!("--set={}", value.display())),
+            ),
+            false => _ = command.arg(arg),
+        }
+    }
     command
-        .args(args)
         .args((!resumes).then_some("--again"))
-        .args(["--format", "json", "--seed", &seed.to_string()])
+        .args(["--format", "json"])
+        .env(
+            host::PRIVATE_ARGS,
+            serde_json::Value::from(private).to_string(),
+        )
         .env_remove(host::SECRET)
         .env("KUBEDRILL_HOME", home.path())
         .env(host::PARENT, std::process::id().to_string());

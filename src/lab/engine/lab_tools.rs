@@ -194,7 +194,7 @@ fn unpack(archive: &[u8], member: &str, path: &Path) -> io::Result<()> {
             continue;
         }
         let dir = path.parent().unwrap_or(path);
-        fs::create_dir_all(dir)?;
+        crate::state::private::create_dirs(dir)?;
         let mut file = tempfile::NamedTempFile::new_in(dir)?;
         if io::copy(&mut entry, &mut file)? != entry.size() {
             return Err(io::ErrorKind::UnexpectedEof.into());

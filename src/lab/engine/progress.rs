@@ -3,7 +3,7 @@
 //! ```text
 //! <home>/progress/
 //!   lock               held while writing
-//!   labs/<name>.json   a `History`
+//!   labs/<name>.json   a `History`, with a second copy in `<name>.json.backup`
 //!   exams/<name>.json
 //! ```
 //!
@@ -16,9 +16,14 @@ use std::{
 };
 
 use grade::exam_report::CompetencyReport;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 use lab_format::{Name, standard, state_file};
+
+use crate::{
+    Error,
+    state::{self, MovedAside, private},
+};
 
 /// The best result of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,10 +101,9 @@ impl Attempt {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
     /// The best of all unaided grades, including those in the middle of a run.
-    #[serde(flatten)]
+    #[serde(flatten, deserialize_with = "possible_result")]
     pub best: Best,
     /// Oldest first.
-    #[serde(default)]
     pub attempts: Vec<Attempt>,
 }
 
@@ -132,11 +136,23 @@ fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
     Some(directory(home, kind).join(name))
 }
 
-fn read(path: &Path) -> Option<History> {
-    let bytes = state_file::read(path, state_file::MAX_STATE_BYTES).ok()?;
-    let history: History = serde_json::from_slice(&bytes).ok()?;
-    let best = &history.best;
-    (u64::from(best.earned_hundredths) <= u64::from(best.points) * 100).then_some(history)
+fn possible_result<'de, D: Deserializer<'de>>(from: D) -> Result<Best, D::Error> {
+    let best = Best::deserialize(from)?;
+    match u64::from(best.earned_hundredths) <= u64::from(best.points) * 100 {
+        true => Ok(best),
+        false => Err(de::Error::custom("it has more points than are possible")),
+    }
+}
+
+/// Locks all results until the file is closed, which a crash does too.
+fn lock(home: &Path, kind: Kind) -> io::Result<fs::File> {
+    private::create_in_home(home, &directory(home, kind))?;
+    let lock = state_file::open_options()
+        .create(true)
+        .truncate(false)
+        .write(true)
+        .open(home.join("progress/lock"))?;
+    lock.lock().map(|()| lock)
 }
 
 /// Adds an attempt, or updates it if it was graded before. Once solved, it stays as it is: returning
@@ -144,33 +160,38 @@ fn read(path: &Path) -> Option<History> {
 /// processes.
 ///
 /// # Errors
-/// The file can't be written. The stored result is unchanged.
-pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Result<()> {
-    let path = file(home, kind, source).ok_or(io::ErrorKind::InvalidFilename)?;
-    fs::create_dir_all(directory(home, kind))?;
-    let lock = state_file::open_options()
-        .create(true)
-        .truncate(false)
-        .write(true)
-        .open(home.join("progress/lock"))?;
-    // The lock is released when the file is closed, even after a crash.
-    lock.lock()?;
-    let mut history = read(&path).unwrap_or_else(|| History {
-        best: attempt.unaided(),
-        attempts: Vec::new(),
-    });
+/// The file can't be written, or is from a newer version. The stored result is unchanged.
+pub fn keep(
+    home: &Path,
+    kind: Kind,
+    source: &Path,
+    attempt: Attempt,
+    on_moved: &mut dyn FnMut(MovedAside),
+) -> Result<(), Error> {
+    let failed = Error::io("save the result of", source);
+    let path =
+        file(home, kind, source).ok_or_else(|| failed(io::ErrorKind::InvalidFilename.into()))?;
+    let _lock = lock(home, kind).map_err(failed)?;
+    let mut history = match state::load_with_backup(&path) {
+        Err(error) if error.is_lost() => History {
+            best: attempt.unaided(),
+            attempts: Vec::new(),
+        },
+        loaded => loaded?,
+    };
     history.best = history.best.with(attempt.unaided());
     let (attempts, run) = (&mut history.attempts, &attempt.started_at);
     attempts.retain(|other| other.started_at != *run || other.result.solved);
     if attempts.iter().all(|other| other.started_at != *run) {
         attempts.push(attempt);
     }
-    state_file::replace_durably(&path, &serde_json::to_vec_pretty(&history)?)
+    Ok(state::replace_with_backup(&path, &history, on_moved)?)
 }
 
-/// The results of the lab directory or pack file `source`; `None` if it was never graded.
+/// The results of the lab directory or pack file `source`; `None` if it was never graded, or
+/// if [`warnings`] has the reason.
 pub fn history(home: &Path, kind: Kind, source: &Path) -> Option<History> {
-    read(&file(home, kind, source)?)
+    state::load_with_backup(&file(home, kind, source)?).ok()
 }
 
 /// The best result in [`history`].
@@ -178,20 +199,29 @@ pub fn best(home: &Path, kind: Kind, source: &Path) -> Option<Best> {
     Some(history(home, kind, source)?.best)
 }
 
-/// The files of results that can't be read, which the next result will replace.
-pub fn damaged(home: &Path) -> Vec<PathBuf> {
+/// A sentence for each file of results that can't be read.
+pub fn warnings(home: &Path) -> Vec<String> {
     let dirs = [Kind::Lab, Kind::Exam].map(|kind| fs::read_dir(directory(home, kind)));
     let paths = dirs.into_iter().flatten().flatten().flatten();
     let is_result = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "json");
-    paths
-        .map(|entry| entry.path())
-        .filter(|path| is_result(path) && read(path).is_none())
-        .collect()
+    let warning = |path: PathBuf| {
+        let error = state::load::<History>(&path).err()?;
+        Some(match state::load_with_backup::<History>(&path) {
+            Ok(_) => format!("{error}, so its backup is used"),
+            Err(_) => format!("{error}, so its results are not shown"),
+        })
+    };
+    let paths = paths.map(|entry| entry.path()).filter(is_result);
+    paths.filter_map(warning).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> Result<(), Error> {
+        super::keep(home, kind, source, attempt, &mut drop)
+    }
 
     fn source() -> &'static Path {
         Path::new("/labs/a")
@@ -289,13 +319,17 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_file_is_no_result_and_is_replaced() {
+    fn a_damaged_file_is_restored_from_its_backup() {
         let home = tempfile::tempdir().unwrap();
-        keep(home.path(), Kind::Exam, source(), result(7000, 100, true)).unwrap();
-        fs::write(file(home.path(), Kind::Exam, source()).unwrap(), "{").unwrap();
-        assert_eq!(best(home.path(), Kind::Exam, source()), None);
-        assert_eq!(damaged(home.path()).len(), 1);
-        keep(home.path(), Kind::Exam, source(), result(100, 100, false)).unwrap();
-        assert!(damaged(home.path()).is_empty());
+        let home = home.path();
+        keep(home, Kind::Exam, source(), result(7000, 100, true)).unwrap();
+        fs::write(file(home, Kind::Exam, source()).unwrap(), "{").unwrap();
+        assert_eq!(warnings(home).len(), 1);
+        keep(home, Kind::Exam, source(), result(100, 100, false)).unwrap();
+        assert!(warnings(home).is_empty());
+        assert_eq!(
+            history(home, Kind::Exam, source()).unwrap().attempts.len(),
+            2
+        );
     }
 }

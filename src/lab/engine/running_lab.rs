@@ -13,15 +13,15 @@ use time::OffsetDateTime;
 use crate::{
     Error, Event, OnEvent, StartStep,
     breaks::Nodes,
-    eventually, faults,
+    disk, eventually, faults,
     host::{self, Home, PARENT},
     progress::{self, Attempt, Best, Kind},
     provision,
     session::{BinaryOverrides, Grade, Lock, Record, Session},
     startup::{
-        boot, can_run, environment, in_empty_session, load, run_setup_steps, save, start_cluster,
-        topology,
+        boot, can_run, environment, in_empty_session, run_setup_steps, start_cluster, topology,
     },
+    state::{MovedAside, load, save},
     template::{self, Template},
     view::Progress,
 };
@@ -123,9 +123,8 @@ impl RunningLab {
     /// There is no such run, it never finished starting, or it can't be booted.
     pub fn resume(session: Session, on_event: OnEvent<'_>) -> Result<Self, Error> {
         sandbox::preflight()?;
-        let home = Home::for_sessions()?;
-        home.check_usable()?;
-        home.check_not_full()?;
+        Home::for_sessions()?.check_usable()?;
+        disk::check_not_full(&session)?;
         let begun = Instant::now();
         let record = session.load()?;
         let lock = session.lock()?;
@@ -144,10 +143,8 @@ impl RunningLab {
         }
         let mut baseline: Baseline = load(&session.baseline_path())?;
         let topology = topology(&spec, &lab);
-        // If the supervisor was killed, its sandbox may still be shutting down.
-        if let Some(leftover) = Sandbox::attach(&session.sandbox_dir())? {
-            leftover.stop()?;
-        }
+        session.stop_leftover_nodes()?;
+        session.create_lab_dir()?;
         let booted_at = SystemTime::now();
         let sandbox = boot(&lab, &spec, &session)?;
         let nodes = Nodes {
@@ -203,7 +200,7 @@ impl RunningLab {
         substitutes: &Substitutes,
         on_event: OnEvent<'_>,
     ) -> Result<Report, Error> {
-        Home::for_sessions()?.check_not_full()?;
+        disk::check_not_full(&self.session)?;
         let record = self.session.load()?;
         let costs = self
             .lab
@@ -244,7 +241,7 @@ impl RunningLab {
     ///
     /// # Errors
     /// The session's record can't be read, or a file can't be written.
-    pub fn remember(&self, report: &Report) -> Result<Progress, Error> {
+    pub fn remember(&self, report: &Report, on_event: OnEvent<'_>) -> Result<Progress, Error> {
         let mut record = self.session.load()?;
         let solved = report.solved();
         record.grade = Some(Grade {
@@ -279,7 +276,8 @@ impl RunningLab {
             helped: record.helped.clone(),
             result: best,
         };
-        record_attempt(Kind::Lab, &self.lab.dir, attempt)?;
+        let on_moved = &mut |moved: MovedAside| on_event(Event::Warning(moved.to_string()));
+        record_attempt(Kind::Lab, &self.lab.dir, attempt, on_moved)?;
         Ok(progress(&record))
     }
 
@@ -390,12 +388,16 @@ impl Drop for RunningLab {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn record_attempt(kind: Kind, source: &Path, attempt: Attempt) -> Result<(), Error> {
+pub fn record_attempt(
+    kind: Kind,
+    source: &Path,
+    attempt: Attempt,
+    on_moved: &mut dyn FnMut(MovedAside),
+) -> Result<(), Error> {
     if std::env::var_os(PARENT).is_some() {
         return Ok(());
     }
-    progress::keep(&host::home()?, kind, source, attempt)
-        .map_err(Error::io("save the result of", source))
+    progress::keep(&host::home()?, kind, source, attempt, on_moved)
 }
 
 fn progress(record: &Record) -> Progress {

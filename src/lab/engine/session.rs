@@ -12,6 +12,7 @@
 //! ```
 //!
 //! An exam is a session in `<home>/exams/sessions`, and has those of its labs in `sessions`.
+//! A session whose state can't be read is moved to `<home>/damaged/sessions`.
 
 mod ownership;
 
@@ -24,10 +25,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use lab_format::{Lab, Name, state_file};
 
+use crate::state::{self, private};
+
+/// The name of the record while the session's other files are being deleted.
+const DELETING: &str = "deleting";
 const LOCK: &str = "lock";
 const SESSIONS: &str = "sessions";
 
@@ -139,7 +144,7 @@ pub enum Error {
         source: io::Error,
     },
     #[error(
-        "could not create {}: {source}; labs need a writable directory, so \
+        "could not create {}: {source}; labs need a writable directory of your own, so \
          set KUBEDRILL_HOME to one", path.display()
     )]
     Create { path: PathBuf, source: io::Error },
@@ -148,11 +153,8 @@ pub enum Error {
         home.display()
     )]
     Closed { home: PathBuf },
-    #[error("{} is damaged: {source}; `kubedrill stop` removes the session", path.display())]
-    Damaged {
-        path: PathBuf,
-        source: serde_json::Error,
-    },
+    #[error(transparent)]
+    State(#[from] state::Error),
     #[error("the lab `{0}` has not been started")]
     Missing(Name),
     #[error(
@@ -198,9 +200,8 @@ pub struct Session {
 #[derive(Debug)]
 pub struct Lock(#[allow(dead_code)] fs::File);
 
-/// Where sessions live: `$KUBEDRILL_HOME`; for root `/var/lib/kubedrill`, because the
-/// lab's users can't enter root's home; `$XDG_STATE_HOME/kubedrill`, or
-/// `~/.local/state/kubedrill`.
+/// Where sessions live: `$KUBEDRILL_HOME`; for root `/var/lib/kubedrill`; else
+/// `$XDG_STATE_HOME/kubedrill` or `~/.local/state/kubedrill`.
 ///
 /// # Errors
 /// None of the variables is set.
@@ -232,6 +233,22 @@ impl Session {
     /// Like [`Self::at`], for the exam `name`.
     pub fn for_exam(home: &Path, name: &Name) -> Self {
         Self::below(home, &home.join("exams"), name)
+    }
+
+    /// Like [`Self::at`], for a session that was moved aside.
+    pub fn damaged(home: &Path, name: &Name) -> Self {
+        Self::below(home, &home.join("damaged"), name)
+    }
+
+    /// Whether this session was moved aside.
+    pub fn is_damaged(&self) -> bool {
+        self.dir == Self::damaged(&self.home, &self.name).dir
+    }
+
+    /// The session of the exam, if this is one of its hosts.
+    pub(crate) fn exam(&self) -> Option<Self> {
+        let name = Name::from_dir(self.dir.ancestors().nth(2)?).ok()?;
+        Some(Self::for_exam(&self.home, &name)).filter(|exam| exam.lab(&self.name).dir == self.dir)
     }
 
     /// Whether this is the session of an exam itself.
@@ -266,6 +283,11 @@ impl Session {
     /// As for [`Self::all`].
     pub fn all_exams(home: &Path) -> Result<Vec<Self>, Error> {
         Self::all_below(home, &home.join("exams"))
+    }
+
+    /// Like [`Self::all`], for the sessions that were moved aside.
+    pub(crate) fn all_damaged(home: &Path) -> Result<Vec<Self>, Error> {
+        Self::all_below(home, &home.join("damaged"))
     }
 
     /// The sessions of this exam's labs.
@@ -303,13 +325,18 @@ impl Session {
     /// They can't be written.
     pub fn create(&self, record: &Record) -> Result<(), Error> {
         self.claim()?;
-        for dir in [&self.lab_dir(), &self.grader_dir()] {
-            fs::create_dir_all(dir).map_err(create_error(dir))?;
-        }
+        self.create_lab_dir()?;
         let grader = self.grader_dir();
-        fs::set_permissions(&grader, fs::Permissions::from_mode(0o700))
-            .map_err(io_error("restrict access to", &grader))?;
+        private::create_dirs(&grader).map_err(create_error(&grader))?;
         self.save(record)
+    }
+
+    /// Creates [`Self::lab_dir`], which all users of the nodes can enter, whatever the umask.
+    pub(crate) fn create_lab_dir(&self) -> Result<(), Error> {
+        let dir = self.lab_dir();
+        fs::create_dir_all(&dir)
+            .and_then(|()| fs::set_permissions(&dir, fs::Permissions::from_mode(0o755)))
+            .map_err(create_error(&dir))
     }
 
     pub fn dir(&self) -> &Path {
@@ -323,12 +350,17 @@ impl Session {
 
     /// The user's image store, which all sessions share.
     pub fn images_dir(&self) -> PathBuf {
-        self.home.join("images")
+        self.home.join(private::IMAGES)
     }
 
     /// The store with the images that the lab ships, if it has any.
     pub fn lab_images_dir(&self) -> PathBuf {
         self.dir.join("images")
+    }
+
+    /// An exam's copies of its labs.
+    pub(crate) fn lab_copies_dir(&self) -> PathBuf {
+        self.dir.join("labs")
     }
 
     /// The nodes' file systems.
@@ -371,8 +403,13 @@ impl Session {
         self.grader_dir().join("checkpoint.json")
     }
 
-    fn record_path(&self) -> PathBuf {
-        self.dir.join("session.json")
+    /// The file with a lab's [`Record`] or an exam's state. It is written before any node exists.
+    pub(crate) fn record_path(&self) -> PathBuf {
+        self.dir.join(if self.is_exam() {
+            "exam.json"
+        } else {
+            "session.json"
+        })
     }
 
     pub fn exists(&self) -> bool {
@@ -384,18 +421,20 @@ impl Session {
     /// # Errors
     /// There is none, or its record is damaged.
     pub fn load(&self) -> Result<Record, Error> {
+        let record = self.load_state()?;
+        record.ok_or_else(|| Error::Missing(self.name.clone()))
+    }
+
+    /// Loads [`Self::record_path`]; `None` only if the session has no work to lose.
+    pub(crate) fn load_state<T: DeserializeOwned>(&self) -> Result<Option<T>, state::Error> {
         if !self.is_ours() {
-            return Err(Error::Missing(self.name.clone()));
+            return Ok(None);
         }
-        let path = self.record_path();
-        let text = match state_file::read(&path, state_file::MAX_STATE_BYTES) {
-            Ok(text) => text,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Err(Error::Missing(self.name.clone()));
-            }
-            Err(error) => return Err(io_error("read", &path)(error)),
-        };
-        serde_json::from_slice(&text).map_err(|source| Error::Damaged { path, source })
+        let has_work = || !self.dir.join(DELETING).exists() && self.sandbox_dir().exists();
+        match state::load(&self.record_path()) {
+            Err(error) if error.is_missing() && !has_work() => Ok(None),
+            loaded => loaded.map(Some),
+        }
     }
 
     /// Replaces the session's record atomically.
@@ -403,12 +442,7 @@ impl Session {
     /// # Errors
     /// The file can't be written.
     pub fn save(&self, record: &Record) -> Result<(), Error> {
-        let path = self.record_path();
-        let text = serde_json::to_vec_pretty(record).map_err(|source| Error::Damaged {
-            path: path.clone(),
-            source,
-        })?;
-        state_file::replace(&path, &text).map_err(io_error("write", &path))
+        Ok(state::save(&self.record_path(), record)?)
     }
 
     /// Locks the session for this process, creating its directory if necessary.

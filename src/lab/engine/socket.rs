@@ -12,6 +12,7 @@ use std::{
 };
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use sandbox::Peers;
 use serde::{Serialize, de::DeserializeOwned};
 
 /// A client that stalls must not keep others waiting for long. On a busy host, an honest one takes seconds.
@@ -25,19 +26,17 @@ pub fn listen(socket: &Path) -> io::Result<UnixListener> {
     Ok(listener)
 }
 
-/// Serves connections until the other end of `done` is closed. An error ends only its own connection.
+/// Serves the connections of `peers` until the other end of `done` is closed. An error ends only its
+/// own connection.
 pub fn serve(
     listener: &UnixListener,
+    peers: Peers,
     done: &io::PipeReader,
     mut answer: impl FnMut(&UnixStream) -> io::Result<()>,
 ) {
-    loop {
-        let mut ends =
-            [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
-        if poll(&mut ends, PollTimeout::NONE).is_ok() && ends[0].any() == Some(true) {
-            return;
-        }
+    while await_client(listener, done) {
         match listener.accept() {
+            Ok((stream, _)) if !peers.admit(&stream) => tracing::debug!("refused another user"),
             Ok((stream, _)) => {
                 if let Err(error) = answer(&stream) {
                     tracing::debug!(%error, "a client's connection failed");
@@ -47,6 +46,12 @@ pub fn serve(
             Err(_) => std::thread::sleep(Duration::from_millis(5)),
         }
     }
+}
+
+/// Waits for a connection. Returns false once the other end of `done` is closed.
+pub fn await_client(listener: &impl AsFd, done: &io::PipeReader) -> bool {
+    let mut ends = [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+    poll(&mut ends, PollTimeout::NONE).is_err() || ends[0].any() != Some(true)
 }
 
 /// Reads the request of a new connection, and limits the time of all later writes.

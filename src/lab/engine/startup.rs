@@ -1,9 +1,9 @@
 //! The steps of starting a lab that running labs and templates share.
 
-use std::{collections::BTreeMap, fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::Path};
+use std::{collections::BTreeMap, fs, net::Ipv4Addr, os::unix::fs::PermissionsExt};
 
 use grade::topology::Topology;
-use lab_format::{Lab, model::Cluster, state_file};
+use lab_format::{Lab, model::Cluster};
 use sandbox::{Sandbox, SandboxSpec};
 
 use crate::{
@@ -12,7 +12,9 @@ use crate::{
     host::{Home, Requirements},
     lab_tools, node_program,
     provision::spare_key,
+    recovery,
     session::{Lock, Session},
+    state::{private, save},
     tools,
 };
 
@@ -44,6 +46,7 @@ pub fn in_empty_session<T>(
     build: impl FnOnce(Lock) -> Result<T, Error>,
 ) -> Result<T, Error> {
     let home = Home::for_sessions()?;
+    recovery::before_deleting(session)?;
     let lock = session.lock()?;
     session.clear()?;
     let room = home.check_room(Requirements::for_cluster(cluster));
@@ -128,10 +131,7 @@ pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox,
         }
     }
     let path = session.images_dir();
-    image::Store::new(&path)
-        .create()
-        .map_err(std::io::Error::other)
-        .map_err(Error::io("create", &path))?;
+    private::create_image_store(session.home()).map_err(Error::io("create", &path))?;
     Ok(Sandbox::start(&node_program::substitute(&spec, session)?)?)
 }
 
@@ -161,16 +161,4 @@ pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
         accepts_new_ca: cluster.new_ca,
         members: cluster.member_names(),
     }
-}
-
-pub fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
-    let text = serde_json::to_vec(value).map_err(|error| Error::Failed(error.to_string()))?;
-    state_file::replace(path, &text).map_err(Error::io("write", path))
-}
-
-pub fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
-    let text =
-        state_file::read(path, state_file::MAX_STATE_BYTES).map_err(Error::io("read", path))?;
-    serde_json::from_slice(&text)
-        .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
 }

@@ -5,7 +5,7 @@
 //! its parent is killed.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{self, BufRead, BufReader},
     process::{Child, Stdio},
     sync::{Arc, OnceLock, mpsc},
@@ -26,7 +26,8 @@ use crate::{
     isolated_run::{self, TemporaryHome},
     provision,
     session::{BinaryOverrides, Record, Session},
-    startup::{can_run, in_empty_session, load, run_setup_steps, start_cluster},
+    startup::{can_run, in_empty_session, run_setup_steps, start_cluster},
+    state::{self, load, private},
 };
 
 /// The fewest runs for which a template saves more than it costs.
@@ -189,9 +190,8 @@ pub(crate) fn copy(
         return Err(Error::Failed(message));
     }
     for name in grade::runner::CERTIFICATE_FILES {
-        let path = template.grader_dir().join(name);
-        let copied = fs::copy(&path, session.grader_dir().join(name));
-        copied.map_err(Error::io("copy", &path))?;
+        let pem = state::read(&template.grader_dir().join(name))?;
+        state::write(&session.grader_dir().join(name), &pem, private::FILE_MODE)?;
     }
     sandbox::copy_session(&template.sandbox_dir(), &session.sandbox_dir())?;
     let mut spec = load(&template.spec_path())?;

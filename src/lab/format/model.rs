@@ -28,6 +28,8 @@ pub struct Lab {
     /// Windows line endings are converted first. If setup steps or checks use files, it is the SHA-256 of
     /// that hash followed by theirs.
     pub sha256: String,
+    /// The files that it needs besides `lab.toml`, relative to its directory.
+    pub files: BTreeSet<String>,
     /// A one-line title for lists.
     pub title: String,
     /// Shown at the start. May be empty.

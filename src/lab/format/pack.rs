@@ -11,7 +11,7 @@ use std::{
 };
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::items::{Labs, WrittenItem};
@@ -69,14 +69,17 @@ pub struct Pack {
 }
 
 /// A lab in the exam.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Item {
     pub lab: Name,
     /// The lab's directory.
     pub dir: PathBuf,
+    /// The lab's hash.
+    pub sha256: String,
     /// The lab's title.
     pub title: String,
-    /// The programs that the lab needs.
+    /// The programs that the lab needs. Only the draw uses them, so they are not saved.
+    #[serde(skip)]
     pub tools: Vec<Tool>,
     /// The ids of the tasks that count. Never empty.
     pub tasks: Vec<String>,

@@ -204,6 +204,7 @@ impl Format {
             dir: dir.to_owned(),
             id: file.lab.id,
             sha256: standard::sha256(text.as_bytes()),
+            files: BTreeSet::new(),
             title: file.lab.title,
             intro: file.lab.intro,
             review: file.lab.review,
@@ -242,6 +243,7 @@ impl Format {
         for (wrong, table) in file.wrong.into_iter().zip(root.children("wrong")) {
             lab.wrong.push(wrong.load(&table, &lab));
         }
+        lab.files = source.files.take();
         source.finish().map(|()| lab)
     }
 

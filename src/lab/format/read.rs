@@ -92,6 +92,7 @@ impl<'a> Document<'a> {
                     diagnostics: reader.diagnostics.into(),
                     spans: reader.spans,
                     invalid: reader.invalid,
+                    files: Default::default(),
                 };
                 Ok((value, source))
             }

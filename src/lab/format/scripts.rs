@@ -203,6 +203,7 @@ pub(crate) fn read_with<T: Default>(
         table.error(key, &code, &message, label);
         return T::default();
     }
+    table.add_file(file);
     read().unwrap_or_else(|reason| {
         let message = format!("could not read the {noun} `{file}`");
         table.error(key, &code, &message, &reason);

@@ -8,8 +8,6 @@ use crate::{Lab, scripts, setup, standard, table::Table, template::Templates};
 
 /// For all downloads together.
 const MAX_DOWNLOADS_BYTES: usize = 8 << 20;
-/// For all archives together.
-const MAX_IMAGES_BYTES: u64 = 256 << 20;
 
 /// Reports a path that is a template, with which the lab's hash would depend on the seed.
 fn is_fixed(table: &Table<'_>, key: &str, path: &str, written: &Value) -> bool {
@@ -60,7 +58,7 @@ pub(crate) fn load_downloads(lab: &mut Lab, root: &Table<'_>, written: &Value) {
 
 /// Adds the archives to the lab's hash. `written` is `[[image]]` before its templates were rendered.
 pub(crate) fn load_images(lab: &mut Lab, root: &Table<'_>, written: &Value) {
-    let (mut hashes, mut left_bytes) = (String::new(), MAX_IMAGES_BYTES);
+    let (mut hashes, mut left_bytes) = (String::new(), standard::MAX_IMAGES_BYTES);
     for (at, (image, table)) in lab.images.iter().zip(root.children("image")).enumerate() {
         lab.cluster.require_kubernetes(&table, "archive");
         if !is_fixed(&table, "archive", &image.archive, &written[at]) {

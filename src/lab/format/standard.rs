@@ -20,6 +20,9 @@ pub const MAX_FILE_BYTES: u64 = 256 << 10;
 /// The size limit for a file that is copied to a node as it is.
 pub const MAX_VERBATIM_BYTES: u64 = 1 << 20;
 
+/// The size limit for all of a lab's image archives together.
+pub const MAX_IMAGES_BYTES: u64 = 256 << 20;
+
 /// The virtual directory of the standard labs.
 pub const BUILTIN: &str = "standard-labs:";
 

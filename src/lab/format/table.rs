@@ -15,6 +15,8 @@ pub(crate) struct Source {
     pub spans: BTreeMap<String, Range<usize>>,
     /// Values that were reported as missing or invalid, and hold a placeholder.
     pub invalid: BTreeSet<String>,
+    /// The files that its values name and that have been read, relative to its directory.
+    pub files: RefCell<BTreeSet<String>>,
 }
 
 impl Source {
@@ -95,6 +97,11 @@ impl Table<'_> {
         let span = spans.get(&self.path_of(key)).or(spans.get(&self.path));
         let mut diagnostics = self.source.diagnostics.borrow_mut();
         diagnostics.add(code, span.cloned().unwrap_or(0..0), message, label);
+    }
+
+    /// Notes that the lab needs `file`.
+    pub(crate) fn add_file(&self, file: &str) {
+        self.source.files.borrow_mut().insert(file.to_owned());
     }
 
     /// Reports the errors of a file that this table names.

@@ -7,11 +7,10 @@ use std::{
 };
 
 use engine::{
-    Error,
+    Error, state,
     submissions::{Graded, Manifest, Shard},
 };
 use grade::Report;
-use lab_format::state_file;
 
 use crate::problem::{Problem, ProblemKind};
 
@@ -76,17 +75,16 @@ impl Files {
 
     fn add_file(&mut self, path: &Path, name: &str) -> io::Result<()> {
         let shown = path.to_string_lossy().into_owned();
+        let unreadable = |error: state::Error| io::Error::other(format!("it {}", error.problem));
         if Shard::from_file_name(name).is_some() {
-            let manifest = Manifest::read(path)?;
+            let manifest = state::load(path).map_err(unreadable)?;
             if !is_plausible(&manifest) {
                 return Err(io::Error::other("it has an impossible shard or weight"));
             }
             self.manifests.push((shown, manifest));
             return Ok(());
         }
-        let bytes = state_file::read(path, state_file::MAX_STATE_BYTES)?;
-        let graded: Graded = serde_json::from_slice(&bytes)
-            .map_err(|error| io::Error::other(format!("it is not a result ({error})")))?;
+        let graded: Graded = state::load(path).map_err(unreadable)?;
         if !graded.report.as_ref().is_none_or(adds_up) {
             return Err(io::Error::other("its points don't add up"));
         }

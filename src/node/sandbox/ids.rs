@@ -123,6 +123,12 @@ impl IdMap {
         self.uids.iter().map(|range| range.count).sum::<u32>() > 1
     }
 
+    /// Whether the host's user `uid` is one of the lab's.
+    pub(crate) fn contains(&self, uid: u32) -> bool {
+        let mut ranges = self.uids.iter();
+        ranges.any(|range| uid >= range.outside && uid - range.outside < range.count)
+    }
+
     /// The host's user and group that are root in the lab.
     pub(crate) fn root(&self) -> (u32, u32) {
         (self.uids[0].outside, self.gids[0].outside)

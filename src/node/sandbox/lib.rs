@@ -16,6 +16,7 @@ mod features;
 mod ids;
 mod lifecycle;
 mod node;
+mod owner;
 mod paths;
 mod process;
 mod spec;
@@ -42,10 +43,12 @@ pub use lifecycle::{
 };
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use node::EnableUnit;
+pub use owner::{Peers, give_to_lab_root};
 pub use spec::{
     Account, Balancer, Directory, Exec, File, HostBind, NodeSpec, SandboxSpec, Sites, Subnet,
 };
 pub use terminal_filter::TerminalFilter;
+pub use tree::large_files;
 pub use window::{columns, window_size};
 
 /// Runs the internal command `args[0]`, with which kubedrill re-executes itself: `sandbox-supervisor`,
@@ -66,12 +69,15 @@ pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
 fn run_enter(args: &[OsString]) -> ExitCode {
     let outcome = match args.get(1).and_then(|word| word.to_str()) {
         Some("try") => return lifecycle::trial(),
-        Some("remove") if args.len() == 3 => return tree::run_as_root(args[2].as_ref(), None),
-        Some("copy") if args.len() == 4 => {
-            return tree::run_as_root(args[2].as_ref(), Some(args[3].as_ref()));
+        Some("remove") if args.len() == 3 => {
+            return tree::run_as_root(|| tree::remove_tree(args[2].as_ref()));
         }
+        Some("copy") if args.len() == 4 => {
+            return tree::run_as_root(|| tree::copy_tree(args[2].as_ref(), args[3].as_ref()));
+        }
+        Some("du") => return tree::run_as_root(|| tree::exec_du(&args[2..])),
         Some("network") => enter::enter_network(&args[2..]),
-        Some("exec") => enter::exec_request(&args[2..]),
+        Some("exec") => enter::exec_request(),
         _ => {
             eprintln!("sandbox-enter is an internal command of kubedrill");
             return ExitCode::FAILURE;

@@ -1,11 +1,15 @@
-//! Copies and deletes a lab's files, whatever their owners and permissions.
+//! Copies, measures and deletes a lab's files, whatever their owners and permissions.
 
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io;
+use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use crate::error::{Context as _, Error, Result};
 use crate::userns::in_user_namespace;
 
 /// Directories whose relative path is longer are moved to the top before they are deleted. That
@@ -88,11 +92,41 @@ fn succeed(command: &mut Command) -> io::Result<()> {
     Err(io::Error::other(message.trim().to_owned()))
 }
 
-/// Removes `path`, or copies it to `copy`, as root in a namespace with the lab's user map.
-pub(crate) fn run_as_root(path: &Path, copy: Option<&Path>) -> ExitCode {
+/// The files and directories in `dir` that take at least `min_bytes` on the disk, with their sizes
+/// in bytes. Empty if there is no such directory. Links are not followed.
+pub fn large_files(dir: &Path, min_bytes: u64) -> Result<Vec<(PathBuf, u64)>> {
+    let mut du = Command::new("du");
+    if !nix::unistd::geteuid().is_root() {
+        du = Command::new("/proc/self/exe");
+        du.args(["sandbox-enter", "du"]);
+    }
+    du.args(["--all", "--null", "--block-size=1", "--threshold"]);
+    let output = du.arg(min_bytes.to_string()).arg("--").arg(dir).output();
+    let output = output.context("run du")?;
+    // It also fails if a running node deletes a file meanwhile, but then it lists the others.
+    if !output.status.success() && output.stdout.is_empty() && dir.exists() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        return Err(Error::Child(message.trim().to_owned()));
+    }
+    let parse = |line: &[u8]| {
+        let mut fields = line.splitn(2, |byte| *byte == b'\t');
+        let bytes = str::from_utf8(fields.next()?).ok()?.parse().ok()?;
+        Some((OsStr::from_bytes(fields.next()?).into(), bytes))
+    };
+    let lines = output.stdout.split(|byte| *byte == 0);
+    Ok(lines.filter_map(parse).collect())
+}
+
+/// Replaces this process with `du`.
+pub(crate) fn exec_du(args: &[OsString]) -> io::Result<()> {
+    Err(Command::new("du").args(args).exec())
+}
+
+/// Does `work` as root in a namespace with the lab's user map.
+pub(crate) fn run_as_root(work: impl FnOnce() -> io::Result<()>) -> ExitCode {
     let outcome = in_user_namespace(nix::sched::CloneFlags::empty(), || {
         crate::userns::become_root()
-            .and_then(|()| copy.map_or_else(|| remove_tree(path), |to| copy_tree(path, to)))
+            .and_then(|()| work())
             .map_err(|error| ("change the tree", error.to_string()))
     });
     match outcome {

@@ -79,13 +79,17 @@ fn students_are_graded_on_the_values_of_their_codes_however_the_class_is_split()
     ] {
         assert!(whole.stdout.contains(row), "{whole:?}");
     }
-    for words in ["moved/ada/one.sh: reusing", "one.bob.json is not a valid"] {
+    for words in ["moved/ada/one.sh: reusing", "one.bob.json is damaged"] {
         assert!(whole.stderr.contains(words), "{whole:?}");
     }
     let saved = fs::read_dir(home.path().join("results")).expect("a directory");
     let saved = saved.map(|file| fs::read_to_string(file.expect("a file").path()).expect("text"));
     let saved: Vec<String> = saved.collect();
-    assert_eq!(saved.len(), 5, "one manifest and four results");
+    assert_eq!(
+        saved.len(),
+        6,
+        "one manifest, four results and the damaged file"
+    );
     assert!(!saved.concat().contains(SECRET));
 }
 

@@ -138,7 +138,7 @@ fn a_scripted_exam_is_graded_by_weight_and_teaches() {
         "created\n1\nstatus 7\n",
         "Could not resolve hostname host03",
         "ada@host01: Permission denied",
-        "exams/reports/trial.json",
+        "exams/reports/trial.",
     ];
     expect_texts(&ended.stderr, &told);
     let paper = grade(&ended);
@@ -287,9 +287,9 @@ fn an_interrupted_exam_resumes_with_its_clock_running() {
     fs::create_dir_all(kept.with_file_name("")).expect("a directory");
     fs::write(kept.with_file_name(".kubedrill-session"), "").expect("marked");
     fs::write(&kept, "{").expect("written");
-    let advice = ["is damaged", "`kubedrill stop trial` deletes"];
+    let advice = ["is damaged", "`kubedrill stop trial-damaged-1` deletes"];
     expect_texts(&exam(&home, &["--resume"], "").expect(5).stderr, &advice);
-    home.command(["stop", "trial"]).assert().success();
+    home.command(["stop", "trial-damaged-1"]).assert().success();
     let mut never = home.kubedrill(["exam", "mixed", "--report"]);
     let never = run(&mut never, "").expect(2);
     assert!(never.stderr.contains("there is no report"), "{never:?}");

@@ -393,20 +393,20 @@ fn hostile_saved_state_is_harmless() {
         .expect(0);
     user.run(&["exam", "trial"], "ssh host01 sudo touch /root/done")
         .expect(0);
-    let result = |kind: &str| {
-        let mut files =
-            fs::read_dir(user.path(STATE).join("progress").join(kind)).expect("results");
-        let name = files.next().expect("a result").expect("a file").file_name();
-        format!("progress/{kind}/{}", name.display())
+    let result = |dir: &str| {
+        let files = fs::read_dir(user.path(STATE).join(dir)).expect("results");
+        // Its backup has a longer name.
+        let name = files.flatten().map(|file| file.file_name()).min();
+        format!("{dir}/{}", name.expect("a result").display())
     };
     let texts = [ESCAPE.to_owned(), "../../../..".into(), "a".repeat(70_000)];
     let report = ["exam", "trial", "--report"];
     for (file, commands) in [
         ("sessions/mine/session.json", [&["list"][..], &[]]),
-        (&result("labs"), [&["list"], &[]]),
-        (&result("exams"), [&["list"], &[]]),
+        (&result("progress/labs"), [&["list"], &[]]),
+        (&result("progress/exams"), [&["list"], &[]]),
         (
-            "exams/reports/trial.json",
+            &result("exams/reports"),
             [&report, &["exam", "trial", "--report=mine"]],
         ),
     ] {

@@ -117,8 +117,9 @@ fn result(report: &Report, page: Page) -> String {
         lines.push(format!("Exam {pack}, seed {seed} ({provenance})."));
     } else if let Some((task, _)) = begun.or_else(|| weak().next()) {
         lines.push(wrap(&format!(
-            "`kubedrill exam {pack} --report={}` shows what was missing in that task, and your \
+            "`kubedrill exam {} --report={}` shows what was missing in that task, and your \
              commands with the solution.",
+            report.argument(),
             task.number
         )));
     }
@@ -158,7 +159,7 @@ pub fn details(report: &Report, (task, item): (&TaskReport, &ItemReport), page: 
         parts.push(section("Why", page.text("   ", &task.review) + "\n"));
     }
     if !is_solved(item) {
-        let (pack, number) = (&report.grade.pack, task.number);
+        let (pack, number) = (report.argument(), task.number);
         let mut next =
             format!("   The same task again: `kubedrill exam {pack} --retry {number}`\n");
         if let Some(lab) = &task.practise {

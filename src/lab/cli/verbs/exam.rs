@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     ffi::OsString,
     io::{self, IsTerminal},
-    path::{Path, PathBuf},
+    path::{self, Path, PathBuf},
     sync::mpsc,
     thread,
 };
@@ -14,6 +14,7 @@ use desk::protocol::{Kind, RunId};
 use engine::{
     exam::{self, Ending, Event, ExamState, Options, Report, Request, minutes},
     host::{self, Home},
+    recovery,
     session::{Session, seed_or_random},
     submissions::Code,
 };
@@ -25,7 +26,7 @@ use super::{
 };
 use crate::{
     args::{Args, Desk, Exam, Format, Verb},
-    error::{Error, status},
+    error::{self, Error, status},
     find, input, interrupt,
     page::Page,
     progress_line::ProgressLine,
@@ -65,8 +66,8 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     }
     say(&format!(
         "The report is saved in {}; `kubedrill exam {} --report` shows it again.",
-        Report::file(session.home(), &session.name).display(),
-        session.name
+        report.file(session.home()).display(),
+        report.argument()
     ));
     Ok(match (report.grade.passed, report.is_inconclusive()) {
         (true, _) => status::DONE,
@@ -90,20 +91,31 @@ fn how_to_go_on(session: &Session) -> String {
     }
 }
 
-/// The pack `wanted`. That of an unfinished exam need not be on the search path.
-fn load_pack(wanted: &str) -> Result<Pack, Error> {
+/// The file of the pack `wanted`, which is a name or a path. That of an unfinished exam need not be
+/// on the search path, nor exist any more.
+fn pack_file(wanted: &str) -> Result<PathBuf, Error> {
     let saved = || {
-        let session = Session::for_exam(&host::home().ok()?, &wanted.parse().ok()?);
-        let file = PathBuf::from(ExamState::load(&session).ok()??.provenance.source);
-        (file.file_stem()? == wanted).then_some(file)
+        let name = Name::from_file_stem(Path::new(wanted)).ok()?;
+        let session = Session::for_exam(&host::home().ok()?, &name);
+        let file = ExamState::load(&session).ok()??.pack_file(&name);
+        let is_meant = name == wanted || file == path::absolute(wanted).ok()?;
+        (is_meant && file.file_stem()? == name.as_str()).then_some(file)
     };
-    let file = find::pack(wanted).or_else(|error| saved().ok_or(error))?;
-    Ok(grade::load_pack(&file)?)
+    find::pack(wanted).or_else(|error| saved().ok_or(error))
+}
+
+/// The session of the exam `wanted`. It need not exist.
+fn session_for(wanted: &str) -> Result<Session, Error> {
+    let name = match wanted.parse() {
+        Ok(name) => name,
+        Err(_) => Name::from_file_stem(&pack_file(wanted)?)?,
+    };
+    Ok(Session::for_exam(&host::home()?, &name))
 }
 
 /// Serves a desk for the exam, and opens the exam unless it is running already.
 fn run_in_browser(args: &Exam) -> Result<u8, Error> {
-    let name = load_pack(&args.pack)?.id;
+    let name = Name::from_file_stem(&pack_file(&args.pack)?)?;
     // Whatever the desk lacks must show before the clock starts.
     let opened = Opened::new(Desk::for_browser(args.format))?;
     let wants_new = args.again || args.seed.is_some() || !args.given.is_empty();
@@ -125,19 +137,18 @@ fn say(text: &str) {
 
 /// Begins the exam, or resumes it.
 fn open(args: &Exam) -> Result<exam::Exam, Error> {
-    let pack = load_pack(&args.pack)?;
-    let home = Home::for_sessions()?;
-    home.check_usable()?;
-    let session = Session::for_exam(&home.path, &pack.id);
+    let session = session_for(&args.pack)?;
+    Home::for_sessions()?.check_usable()?;
     if session.is_running() {
         return Err(Error::Usage(format!(
             "the exam `{0}` is already running; `kubedrill shell {0}` opens another shell in it",
-            pack.id
+            session.name
         )));
     }
     if let Some(state) = unfinished_exam(args, &session)? {
-        return exam::Exam::resume(&pack, state);
+        return exam::Exam::resume(session, state);
     }
+    let pack = grade::load_pack(&pack_file(&args.pack)?)?;
     let options = Options {
         given: variable_overrides(args, &pack)?,
         seed: seed_or_random(args.assignment.map(Code::text_seed).or(args.seed))?,
@@ -147,6 +158,7 @@ fn open(args: &Exam) -> Result<exam::Exam, Error> {
     };
     let drawn = pack.drawn(options.seed);
     super::tools::offer(drawn.items.iter().flat_map(|item| &item.tools));
+    super::keep_if_unreadable(&session)?;
     exam::Exam::begin(&pack, options)
 }
 
@@ -156,12 +168,19 @@ fn unfinished_exam(args: &Exam, session: &Session) -> Result<Option<ExamState>, 
         return Ok(None);
     }
     let what = format!("the exam `{}`", session.name);
-    let Some(state) = ExamState::load(session)? else {
+    let Some(state) = recovery::exam_to_resume(session)? else {
         return match args.resume {
             true => Err(Error::Usage(format!("{what} has not been started"))),
             false => Ok(None),
         };
     };
+    if session.name != *args.pack && pack_file(&args.pack)? != state.pack_file(&session.name) {
+        return Err(Error::Usage(format!(
+            "you have an unfinished exam from another pack of that name ({}): `kubedrill exam {}` \
+             resumes it, and --again deletes it",
+            state.provenance.source, session.name
+        )));
+    }
     if !args.resume && !io::stdin().is_terminal() {
         return Err(Error::Usage(format!(
             "{what} was started {} and is unfinished: use --resume to continue or --again to \
@@ -218,6 +237,10 @@ fn take(exam: exam::Exam, format: Format) -> Result<Option<Report>, Error> {
             Event::Grading { done, total } => progress
                 .get_or_insert_with(|| ProgressLine::on_stderr("grading"))
                 .set_step(&format!("{done} of {total} hosts")),
+            Event::SaveProblem(text) => {
+                progress = None;
+                error::print_message(&text);
+            }
             Event::Ended(Ending::Finished) | Event::Warning { .. } => {}
         }
     }
@@ -308,7 +331,14 @@ pub(super) fn open_shell(session: &Session, node: Option<&str>) -> Result<u8, Er
 /// The report of the last finished attempt. The pack need not exist any more.
 fn saved_report(args: &Exam) -> Result<Report, Error> {
     let name = Name::from_file_stem(Path::new(&args.pack))?;
-    Report::load(&host::home()?, &name)
+    let file = find::pack(&args.pack).or_else(|_| path::absolute(&args.pack));
+    let (home, file) = (host::home()?, file.map_err(Error::io("find", &args.pack))?);
+    let report = match Report::load(&home, &name, Some(&file))? {
+        // A pack that was taken by its path is not on the search path.
+        None if name == *args.pack => Report::load(&home, &name, None)?,
+        report => report,
+    };
+    report.ok_or_else(|| Report::missing(&args.pack))
 }
 
 /// Shows the report: with the details of the task `wanted` or of `all`, unless that is empty.

@@ -13,7 +13,11 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_PASSWORD_BYTES: u64 = 64 << 10;
 
 pub fn run(command: args::Image) -> Result<u8, Error> {
-    let store = Store::new(engine::host::home()?.join("images")).with_lock_timeout(LOCK_TIMEOUT);
+    let home = engine::host::home()?;
+    let store = engine::state::private::create_image_store(&home);
+    let store = store
+        .map_err(Error::io("create the image store in", &home))?
+        .with_lock_timeout(LOCK_TIMEOUT);
     match command {
         args::Image::Pull { names, user } => pull(&store, &names, user)?,
         args::Image::Load { file, name } => {

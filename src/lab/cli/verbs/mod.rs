@@ -5,6 +5,7 @@ mod check;
 mod codes;
 mod completion;
 mod desk;
+mod disk;
 mod doctor;
 mod drill;
 mod exam;
@@ -29,10 +30,18 @@ mod which;
 
 use std::path::Path;
 
-use engine::{control::Request, host, session::Session};
+use engine::{
+    control::Request,
+    host, recovery,
+    session::{self, Session},
+};
 use lab_format::Name;
 
-use crate::{args::Verb, error::Error, find};
+use crate::{
+    args::Verb,
+    error::{self, Error},
+    find,
+};
 
 pub use overview::run as overview;
 
@@ -53,6 +62,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Solution(args) => check::solution(&args),
         Verb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
         Verb::Stop(args) => stop::run(&args),
+        Verb::Disk(args) => disk::run(&args),
         Verb::HostAccess(command) => host_access::run(&command),
         Verb::List(args) => list::run(&args),
         Verb::Play(args) => play::run(&args),
@@ -80,6 +90,27 @@ fn session_for(home: &Path, wanted: &str) -> Result<Session, Error> {
         Name::from_dir(&dir)
     })?;
     Ok(Session::at(home, &name))
+}
+
+/// The existing session of the lab, exam or damaged run `wanted`. Its record is not read.
+fn saved_session(wanted: &str) -> Result<Session, Error> {
+    let home = host::home()?;
+    let name = session_for(&home, wanted)?.name;
+    let all = [Session::at, Session::for_exam, Session::damaged].map(|kind| kind(&home, &name));
+    let found = all.into_iter().find(|session| session.dir().exists());
+    found.ok_or_else(|| session::Error::Missing(name).into())
+}
+
+/// Moves a session that is about to be deleted aside if it can't be read, and tells the user. Returns
+/// whether it did.
+fn keep_if_unreadable(session: &Session) -> Result<bool, Error> {
+    match recovery::before_deleting(session) {
+        Err(moved @ Error::MovedAside { .. }) => {
+            error::show(&moved);
+            Ok(true)
+        }
+        other => other.map(|()| false),
+    }
 }
 
 /// The session named `wanted`, or else the only one that `fits`. `one` and `several` complete the

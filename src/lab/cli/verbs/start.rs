@@ -18,7 +18,7 @@ use engine::{
     error::grade_status,
     host,
     limits::{self, Exceeded},
-    mutation, reboot,
+    mutation, reboot, recovery,
     session::{self, Session, seed_or_random},
     submissions::Code,
     template, tools,
@@ -40,7 +40,7 @@ use crate::{
 };
 
 pub fn run(args: Start) -> Result<u8, Error> {
-    let dir = find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab).ok_or(error))?;
+    let dir = find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab)?.ok_or(error))?;
     let session = Session::at(&host::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
     if args.browser {
@@ -48,7 +48,8 @@ pub fn run(args: Start) -> Result<u8, Error> {
     }
     let watched = session.clone();
     interrupt::install_handlers(&session, move || {
-        watched.load().is_ok_and(|record| record.ready).then(|| {
+        let has_work = !matches!(recovery::saved_lab(&watched), Ok(None));
+        has_work.then(|| {
             format!(
                 "`kubedrill start {0}` resumes the lab, `kubedrill stop {0}` deletes it",
                 watched.name
@@ -205,10 +206,14 @@ fn args_for(next: &NextLab, previous: Start) -> Start {
 }
 
 /// The directory of the saved run `name`, whose lab need not be on the search path.
-fn saved_lab_dir(name: &str) -> Option<PathBuf> {
-    let session = Session::at(&host::home().ok()?, &name.parse().ok()?);
-    let dir = session.load().ok()?.lab_dir;
-    dir.ends_with(&session.name).then_some(dir)
+fn saved_lab_dir(name: &str) -> Result<Option<PathBuf>, Error> {
+    let Ok(name) = name.parse() else {
+        return Ok(None);
+    };
+    let record = recovery::lab_to_resume(&Session::at(&host::home()?, &name))?;
+    Ok(record
+        .map(|record| record.lab_dir)
+        .filter(|dir| dir.ends_with(&name)))
 }
 
 /// Refuses to resume the run of another lab with the same name as the one in `dir`.
@@ -231,25 +236,22 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
     if session.is_running() {
         return Err(session::Error::Busy(session.name.clone()).into());
     }
-    if args.resume {
-        // A run that was killed early may have left a directory without a record.
-        let missing = !session.exists() && session.dir().exists();
-        if missing || !session.load()?.ready {
+    if !args.resume && (args.again || args.discard && !interactive) {
+        return super::keep_if_unreadable(session).map(|_| false);
+    }
+    let record = match (recovery::lab_to_resume(session)?, args.resume) {
+        (Some(record), false) => record,
+        (Some(_), true) => return Ok(true),
+        (None, false) => return Ok(false),
+        (None, true) if session.dir().exists() => {
             let message = "the earlier run never finished starting; use --again";
             return Err(Error::Usage(message.into()));
         }
-        return Ok(true);
-    }
-    if args.again || !session.load().is_ok_and(|record| record.ready) {
-        return Ok(false);
-    }
-    let record = session.load()?;
+        (None, true) => return Err(session::Error::Missing(session.name.clone()).into()),
+    };
     if interactive {
         let (name, when) = (&session.name, ago(&record.started_at));
         return ask_to_resume(&format!("You started `{name}` {when}."));
-    }
-    if args.discard {
-        return Ok(false);
     }
     // Never delete someone's work silently.
     Err(Error::Usage(format!(
@@ -389,7 +391,8 @@ fn grade_on_exit(running_lab: &RunningLab, control: &LabControl) -> Result<u8, E
 
 /// Saves a grade. A failure is only reported, so that the grade is still shown.
 pub(super) fn save_grade(running_lab: &RunningLab, report: &Report) -> Progress {
-    running_lab.remember(report).unwrap_or_else(|error| {
+    let saved = running_lab.remember(report, &print_event);
+    saved.unwrap_or_else(|error| {
         error::show(&error);
         Progress::default()
     })

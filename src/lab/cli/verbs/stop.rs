@@ -22,20 +22,15 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn run(args: &LabSelector) -> Result<u8, Error> {
     let session = match &args.lab {
-        // A damaged session must be removable too, so its record is not read.
-        Some(name) => {
-            let session = super::session_for(&host::home()?, name)?;
-            let exam = Session::for_exam(&host::home()?, &session.name);
-            if !session.dir().exists() && exam.dir().exists() {
-                return remove_exam(&exam);
-            }
-            if !session.dir().exists() {
-                return Err(engine::session::Error::Missing(session.name).into());
-            }
-            session
-        }
+        Some(name) => super::saved_session(name)?,
         None => super::session(None, |_| true, ("was started", "were started; name one of"))?,
     };
+    if !session.is_running() && !session.is_damaged() && super::keep_if_unreadable(&session)? {
+        return Ok(status::DONE);
+    }
+    if session.is_exam() {
+        return remove_exam(&session);
+    }
     let (is_running, record) = (session.is_running(), session.load().ok());
     if is_running {
         let sent = client::send_to_session(&session, &Request::Stop, false);

@@ -5,6 +5,7 @@ use std::{path::Path, sync::Arc};
 use engine::{
     Error,
     exam::{self, Ending, Event, Exam, ExamState, Options, Report, Request},
+    recovery,
     session::seed_or_random,
 };
 use lab_format::Name;
@@ -20,17 +21,17 @@ pub fn prepare(run: &Run, start: Start) -> Result<Exam, Error> {
     if start.download {
         run.download_missing_tools()?;
     }
+    if !start.again
+        && let Some(state) = recovery::exam_to_resume(&run.session)?
+    {
+        return Exam::resume(run.session.clone(), state);
+    }
     // An exam that was started by its path is not on the search path.
     let saved = || Some(ExamState::load(&run.session).ok()??.provenance.source);
     let file = run
         .source()
         .or_else(|error| saved().map(Into::into).ok_or(error))?;
     let pack = grade::load_pack(&file)?;
-    if !start.again
-        && let Some(state) = ExamState::load(&run.session)?
-    {
-        return Exam::resume(&pack, state);
-    }
     let options = Options {
         seed: seed_or_random(start.seed)?,
         may_replace: true,
@@ -41,7 +42,7 @@ pub fn prepare(run: &Run, start: Start) -> Result<Exam, Error> {
 
 /// The report of the last finished attempt at the exam `name`.
 pub fn report(home: &Path, name: &Name) -> Result<ExamReport, Error> {
-    let mut report = Report::load(home, name)?;
+    let mut report = last_report(home, name)?;
     let texts = report.tasks.iter_mut().map(|task| {
         task.docs.retain(|url| text::is_web_link(url));
         ReportTexts {
@@ -54,9 +55,17 @@ pub fn report(home: &Path, name: &Name) -> Result<ExamReport, Error> {
     Ok(ExamReport { report, texts })
 }
 
+fn last_report(home: &Path, name: &Name) -> Result<Report, Error> {
+    Report::load(home, name, None)?.ok_or_else(|| Report::missing(name))
+}
+
 fn phase_after(event: Event) -> Option<Phase> {
     let step = match event {
         Event::Opened => return Some(Phase::Running { elsewhere: false }),
+        Event::SaveProblem(text) => {
+            super::warn(&text);
+            return None;
+        }
         Event::Warning { .. } => return None,
         Event::Ended(Ending::Left) => "Switching the hosts off".into(),
         Event::Ended(Ending::TimeUp) => "Time is up. Grading".into(),
@@ -88,15 +97,26 @@ impl Runs {
 
     /// Starts a task of the last finished attempt at `exam` as a lab, and returns its name.
     pub fn retry(self: &Arc<Self>, exam: &Name, task: usize) -> Result<Name, Error> {
-        let report = Report::load(&self.home, exam)?;
-        let lab = report.find(&task.to_string())?.0.retry.load()?;
+        let report = last_report(&self.home, exam)?;
+        let retry = &report.find(&task.to_string())?.0.retry;
+        let lab = retry.load()?;
         let name = lab.id.clone();
         let run = self.get(Kind::Lab, &name);
         if run.is_owned() || run.is_elsewhere() {
             let message = format!("the lab `{name}` is running; leave it or stop it first");
             return Err(Error::Usage(message));
         }
-        self.start_lab(&name, Box::new(|_| Ok(LabPlan::begin(lab, true))))?;
+        let plan = match recovery::lab_to_resume(&run.session)? {
+            None => LabPlan::begin(lab, true),
+            Some(saved) if retry.matches(&saved) && saved.helped == saved.tasks => LabPlan::Resume,
+            Some(_) => {
+                let message = format!(
+                    "this task is the lab `{name}`, of which you have another run; delete that run first"
+                );
+                return Err(Error::Usage(message));
+            }
+        };
+        self.start_lab(&name, Box::new(|_| Ok(plan)))?;
         Ok(name)
     }
 }

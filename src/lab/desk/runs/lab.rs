@@ -9,12 +9,13 @@ use std::{
 use engine::{
     Error, Event, OnEvent, RunningLab,
     control::{self, DrillSeries, LabControl, Request, Response, serving},
+    recovery,
     session::{BinaryOverrides, seed_or_random},
     submissions::Code,
 };
 use lab_format::{Lab, Name, standard};
 
-use super::{Outcome, POLL_INTERVAL, Run, Runs, Wish, state::steps};
+use super::{Outcome, POLL_INTERVAL, Run, Runs, Wish, state::steps, warn};
 use crate::protocol::{Kind, Phase, Solution, Start};
 
 /// How a lab comes to run.
@@ -49,7 +50,7 @@ pub fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<LabPlan, Er
         run.download_missing_tools()?;
     }
     let saved = run.session.load().ok();
-    if !start.again && saved.as_ref().is_some_and(|record| record.ready) {
+    if !start.again && recovery::lab_to_resume(&run.session)?.is_some() {
         return Ok(LabPlan::Resume);
     }
     // A lab that was started by its path is not on the search path.
@@ -63,6 +64,12 @@ pub fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<LabPlan, Er
         false => grade::load_with(&dir, seed, &given)?,
     };
     Ok(LabPlan::begin(lab, false))
+}
+
+fn print_warning(event: Event) {
+    if let Event::Warning(text) = event {
+        warn(&text);
+    }
 }
 
 impl Runs {
@@ -94,7 +101,7 @@ impl Run {
                 Event::Starting(step) => format!("Starting: {step}"),
                 Event::AwaitingApi => "Waiting for the API server".into(),
                 Event::Settling => "Waiting until everything runs as it did when you left".into(),
-                _ => return,
+                other => return print_warning(other),
             };
             self.set_phase(Phase::Starting { step });
         };
@@ -167,10 +174,10 @@ impl Run {
         }
         let next = control.next.get();
         if let Some(next) = next {
-            running_lab.remember(&next.report)?;
+            running_lab.remember(&next.report, &print_warning)?;
         } else if wish == Some(Wish::Leave) {
             stopping("Checking");
-            running_lab.remember(&running_lab.check(&|_| ())?)?;
+            running_lab.remember(&running_lab.check(&|_| ())?, &print_warning)?;
         }
         stopping("Switching the nodes off");
         running_lab.leave()?;
@@ -189,7 +196,7 @@ impl Run {
 
     /// Sends a request that may change what the page shows.
     pub fn ask(&self, request: &Request) -> Result<Response, Error> {
-        let response = self.send(request, &|_| ());
+        let response = self.send(request, &print_warning);
         self.refresh();
         response
     }
@@ -197,10 +204,9 @@ impl Run {
     pub fn check(&self) -> Result<(), Error> {
         let show = |name| self.update(|known| known.checking = name);
         show(Some(String::new()));
-        let response = self.send(&Request::Check(None), &|event| {
-            if let Event::Checking(name) = event {
-                show(Some(name));
-            }
+        let response = self.send(&Request::Check(None), &|event| match event {
+            Event::Checking(name) => show(Some(name)),
+            other => print_warning(other),
         });
         self.refresh();
         show(None);

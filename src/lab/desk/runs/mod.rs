@@ -10,6 +10,7 @@ mod state;
 
 use std::{
     collections::BTreeMap,
+    io::{self, Write as _},
     panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
     sync::{
@@ -255,6 +256,7 @@ impl Run {
         self.end(Wish::Delete);
         self.update(|known| {
             if self.session.dir().exists() {
+                engine::recovery::before_deleting(&self.session)?;
                 self.session.lock_and_remove()?;
             }
             (known.outcome, known.seen) = (None, Seen::Absent);
@@ -308,6 +310,13 @@ impl Run {
         self.update(|known| known.missing_tools.clear());
         Ok(())
     }
+}
+
+/// Reports trouble that stops nothing, in the terminal that runs the desk.
+fn warn(text: &str) {
+    let text = grade::verdict::escape_controls(text);
+    // That terminal may be closed.
+    let _ = writeln!(io::stderr(), "kubedrill: {text}");
 }
 
 /// `path` as sessions and results name it.

@@ -121,7 +121,7 @@ impl Run {
                 },
             },
             (None, Seen::Absent, Some(Outcome::Finished))
-                if Report::file(self.session.home(), &self.id.name).exists() =>
+                if Report::exists(self.session.home(), &self.id.name) =>
             {
                 Phase::Finished
             }

@@ -109,7 +109,7 @@ impl Package {
 
     /// Asks npm, which knows the user's registry and proxy. `None` if it isn't installed.
     fn pack(&self) -> Option<Result<Vec<u8>, String>> {
-        let dir = tempfile::tempdir().ok()?;
+        let dir = engine::state::private::temporary_dir().ok()?;
         let mut npm = Command::new("npm");
         // Without a prefix, npm would obey a project that anybody can put in `/tmp`.
         npm.args(["pack", "--ignore-scripts", "--loglevel=error", "--prefix=."]);
@@ -199,7 +199,7 @@ pub fn fetch() -> Result<Xterm, Error> {
         let path = dir.join(package.file());
         let mut keep = || {
             package.unpack(&archive, &mut xterm)?;
-            fs::create_dir_all(&dir)?;
+            engine::state::private::create_dirs(&dir)?;
             let mut file = tempfile::NamedTempFile::new_in(&dir)?;
             file.write_all(&archive)?;
             file.persist(&path).map_err(|error| error.error)

@@ -22,7 +22,8 @@ use crate::{
     bootstrap::{await_api, run_step},
     event::notify_if_slow,
     session::Session,
-    startup::{load, save, topology},
+    startup::topology,
+    state::{self, load, save},
 };
 
 /// The time limit of a script on a node, which the student may have broken.
@@ -61,7 +62,7 @@ impl Nodes<'_> {
         self.on_each_node(include_str!("leave.sh"), |_| Vec::new());
         let dir = self.session.grader_dir();
         let left = grade::runner::leave(self.sandbox, &dir, self.topology, baseline, lab)?;
-        save(&path, &left)
+        Ok(save(&path, &left)?)
     }
 
     /// After booting: brings back what worked on leaving, and adds the break to `baseline`.
@@ -73,7 +74,9 @@ impl Nodes<'_> {
     ) -> Result<(), Error> {
         let path = self.session.checkpoint_path();
         // There is none if kubedrill was killed.
-        let left: Option<Checkpoint> = load(&path).ok();
+        let left: Option<Checkpoint> = state::load_or_move_aside(&path, &mut |moved| {
+            on_event(Event::Warning(moved.to_string()))
+        })?;
         if let (None, Some(node)) = (&left, self.topology.control_plane(self.sandbox)) {
             await_api(self.sandbox, node, on_event);
         }

@@ -18,7 +18,12 @@ use serde::Serialize;
 
 pub use self::entry::{Entry, Kind, State, Status};
 pub use self::search_path::{LABS, SearchPath};
-use crate::{Error, exam_state::ExamState, progress, session::Session};
+use crate::{
+    Error,
+    exam_state::ExamState,
+    progress,
+    session::{Record, Session},
+};
 
 /// What there is to practise.
 #[derive(Debug, Default, Serialize)]
@@ -135,9 +140,13 @@ impl Catalog {
         for session in Session::all(home)? {
             catalog.add_run(home, &session);
         }
-        for path in progress::damaged(home) {
-            let warning = format!("ignoring the damaged result {}", path.display());
-            catalog.warnings.push(warning);
+        catalog.warnings.extend(progress::warnings(home));
+        for session in Session::all_damaged(home)? {
+            catalog.warnings.push(format!(
+                "the files of a damaged run are kept in {}; `kubedrill stop {}` deletes them",
+                session.dir().display(),
+                session.name
+            ));
         }
         catalog.sort();
         Ok(catalog)
@@ -232,7 +241,10 @@ impl Catalog {
 
     /// Notes the run in `session`, whose lab need not be on the search path.
     fn add_run(&mut self, home: &Path, session: &Session) {
-        let record = session.load().ok();
+        let record = session.load_state::<Record>().unwrap_or_else(|error| {
+            self.warnings.push(error.to_string());
+            None
+        });
         let mut entries = self.entries.iter();
         let known = entries.position(|one| one.kind != Kind::Exam && session.name == *one.name);
         let at = known.unwrap_or_else(|| {

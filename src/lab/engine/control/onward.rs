@@ -105,7 +105,7 @@ fn after_drill(
     on_event: OnEvent<'_>,
 ) -> Result<Response, Error> {
     let report = running_lab.check(on_event)?;
-    running_lab.remember(&report)?;
+    running_lab.remember(&report, on_event)?;
     if can_ask && !report.solved() {
         let question = "This drill isn't solved yet; `check` says why. Skip it?";
         return Ok(Response::Confirm(question.into()));

@@ -91,7 +91,11 @@ pub fn serving<T>(
     let for_host = socket::listen(&host_socket).map_err(Error::io("listen on", &host_socket))?;
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
-        scope.spawn(|| socket::serve(&listener, &done, |one| answer(one, running_lab, control)));
+        scope.spawn(|| {
+            socket::serve(&listener, sandbox::Peers::OwnerAndNodes, &done, |one| {
+                answer(one, running_lab, control)
+            })
+        });
         scope.spawn(|| host_access::serve(&for_host, running_lab, &done));
         let _working = working;
         work()
@@ -100,7 +104,8 @@ pub fn serving<T>(
 
 pub(crate) fn listen(socket: &Path) -> io::Result<UnixListener> {
     let listener = socket::listen(socket)?;
-    // A node's root is a different user on the host.
+    // A node's users are other users on the host. They get here through a mount, and nobody else can
+    // enter the session's directory.
     fs::set_permissions(socket, fs::Permissions::from_mode(0o777))?;
     Ok(listener)
 }
@@ -200,7 +205,7 @@ fn check(
         .transpose()?;
     let report = running_lab.check(on_event)?;
     // Show the grade even if it can't be saved.
-    let progress = running_lab.remember(&report);
+    let progress = running_lab.remember(&report, on_event);
     if let (None, Ok(mut told)) = (task, control.told.lock()) {
         *told = Some(report.clone());
     }

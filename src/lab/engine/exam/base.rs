@@ -1,6 +1,6 @@
 //! `base`, where the candidate's shells start, and the candidate's account on every machine.
 
-use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::Duration};
+use std::{process::Command, time::Duration};
 
 use sandbox::{Exec, NodeState, Sandbox};
 
@@ -33,24 +33,12 @@ pub(super) fn user(has_users: bool) -> &'static str {
 
 /// Boots `base`, with the files that it had before a break.
 pub(super) fn boot(session: &Session, has_users: bool) -> Result<Sandbox, Error> {
-    let dir = session.lab_dir();
-    fs::create_dir_all(&dir).map_err(Error::io("create", &dir))?;
-    open_to_all(session)?;
-    // If kubedrill was killed, its sandbox may still be shutting down.
-    if let Some(leftover) = Sandbox::attach(&session.sandbox_dir())? {
-        leftover.stop()?;
-    }
+    session.create_lab_dir()?;
+    session.stop_leftover_nodes()?;
     let spec = node_program::substitute(&provision::base(session), session)?;
     let sandbox = Sandbox::start(&spec)?;
     add_account(&sandbox, BASE, None, has_users)?;
     Ok(sandbox)
-}
-
-/// Lets the candidate's account reach the sockets of `session`, whatever the umask.
-pub(super) fn open_to_all(session: &Session) -> Result<(), Error> {
-    let dir = session.lab_dir();
-    fs::set_permissions(&dir, fs::Permissions::from_mode(0o755))
-        .map_err(Error::io("change the mode of", &dir))
 }
 
 /// The host that a node belongs to, and the key that the candidate has for its nodes.

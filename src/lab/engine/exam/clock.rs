@@ -1,12 +1,11 @@
 //! The exam's clock: warnings, the end, and the time that prompts show.
 
-use std::{fs, os::unix::fs::PermissionsExt, sync::PoisonError, time::Duration};
+use std::{sync::PoisonError, time::Duration};
 
-use lab_format::state_file;
 use sandbox::Sandbox;
 
 use super::{Ending, Event, Exam, base};
-use crate::{Error, session::Session};
+use crate::{Error, session::Session, state};
 
 const WARNING_MINUTES: [u64; 3] = [5, 15, 30];
 
@@ -47,9 +46,11 @@ fn warning(before_seconds: u64, now_seconds: u64) -> Option<u64> {
 /// Tells the prompts on the machines of `session` when the time is up.
 pub(super) fn publish(session: &Session, deadline: i64) -> Result<(), Error> {
     let path = session.lab_dir().join("deadline");
-    state_file::replace(&path, format!("{deadline}\n").as_bytes())
-        .and_then(|()| fs::set_permissions(&path, fs::Permissions::from_mode(0o644)))
-        .map_err(Error::io("write", &path))
+    Ok(state::write(
+        &path,
+        format!("{deadline}\n").as_bytes(),
+        0o644,
+    )?)
 }
 
 #[cfg(test)]

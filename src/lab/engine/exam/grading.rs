@@ -9,8 +9,8 @@ use std::{
     thread,
 };
 
-use grade::{ExamReport, exam_report::CompetencyReport};
-use lab_format::Name;
+use grade::{ExamReport, Provenance, exam_report::CompetencyReport};
+use lab_format::{Name, pack::Item};
 
 use super::{Ending, Event, Exam, Report, Retry, TaskReport, host::Host, report};
 use crate::{
@@ -20,14 +20,20 @@ use crate::{
     progress::{Attempt, Best, Kind},
     reboot,
     running_lab::record_attempt,
+    state::MovedAside,
     walkthrough::{Walkthrough, matching_solution},
 };
 
 impl Exam {
     /// Saves the report and the result, once the hosts are graded.
-    pub(super) fn conclude(&self, ending: Ending) -> Result<Report, Error> {
+    pub(super) fn conclude(
+        &self,
+        ending: Ending,
+        on_event: &dyn Fn(Event),
+    ) -> Result<Report, Error> {
         let report = self.report(ending);
-        report.save(self.session.home())?;
+        let on_moved = &mut |moved: MovedAside| on_event(Event::SaveProblem(moved.to_string()));
+        report.save(self.session.home(), on_moved)?;
         let grade = &report.grade;
         let attempt = Attempt {
             started_at: report.started_at.clone(),
@@ -43,9 +49,10 @@ impl Exam {
                 at: jiff::Timestamp::now().to_string(),
             },
         };
-        if let Err(error) = record_attempt(Kind::Exam, &self.pack.file, attempt) {
+        if let Err(error) = record_attempt(Kind::Exam, &self.pack.file, attempt, on_moved) {
             // The report is saved, and has to be shown all the same.
-            tracing::error!(%error, "the result is missing from your progress");
+            let message = format!("the result is missing from your progress: {error}");
+            on_event(Event::SaveProblem(message));
         }
         Ok(report)
     }
@@ -70,8 +77,10 @@ impl Exam {
                         let task = &mut state.tasks[host.index];
                         (task.report, task.failure) = (Some(report), None);
                     }),
-                    // The candidate can make room, and resume the exam.
-                    Err(lack @ Error::Host(_)) => return Err(lack),
+                    // The candidate can mend that, and resume the exam.
+                    Err(error @ (Error::Host(_) | Error::State(_) | Error::Session(_))) => {
+                        return Err(error);
+                    }
                     Err(error) => {
                         let failure = Some(error.to_string());
                         self.update(|state| state.tasks[host.index].failure = failure);
@@ -97,14 +106,21 @@ impl Exam {
         let mut running = host.lock();
         let lab = match running.take() {
             Some(lab) => lab,
-            None => Arc::new(host.boot()?),
+            None => Arc::new(host.resume()?.ok_or_else(|| {
+                let failure = self.state().tasks[host.index].failure.clone();
+                Error::Failed(failure.unwrap_or_else(|| "the host's files are missing".into()))
+            })?),
         };
         let lab = running.insert(lab);
         let begun = self.state().begun();
         let commands = work::recorded(&lab.sandbox, begun);
         self.state().tasks[host.index].commands = commands;
         reboot::settle(lab, &reboot::boots(&lab.sandbox)?, &|_| ())?;
-        lab.check(&|_| ())
+        let original = &self.pack.items[host.index].dir;
+        Ok(grade::Report {
+            provenance: Provenance::new(original, &lab.lab.sha256),
+            ..lab.check(&|_| ())?
+        })
     }
 
     fn report(&self, ending: Ending) -> Report {
@@ -126,7 +142,13 @@ impl Exam {
             let catalog = catalog.as_ref().filter(|_| !is_solved);
             let practice = catalog.and_then(|all| all.practice_for(&item.competency));
             let practise = practice.and_then(|entry| entry.name.parse().ok());
-            task_report(host, &state.tasks[at], spent_seconds[at], practise)
+            task_report(
+                host,
+                &self.pack.items[at],
+                &state.tasks[at],
+                spent_seconds[at],
+                practise,
+            )
         });
         Report {
             started_at: state.started_at.clone(),
@@ -162,6 +184,7 @@ fn stop(host: &Host) -> Result<(), Error> {
 
 fn task_report(
     host: &Host,
+    item: &Item,
     task: &TaskState,
     spent_seconds: u64,
     practise: Option<Name>,
@@ -192,7 +215,7 @@ fn task_report(
         review: lab.review.clone(),
         practise,
         retry: Retry {
-            dir: lab.dir.clone(),
+            dir: item.dir.clone(),
             seed: lab.seed,
             given: lab.given.clone(),
             tasks: lab.tasks.iter().map(|task| task.id.clone()).collect(),

@@ -7,7 +7,7 @@ use sandbox::NodeState;
 
 use super::base::{self, Membership};
 use crate::{
-    Error, RunningLab,
+    Error, RunningLab, recovery,
     session::{self, BinaryOverrides, Session},
     view::LabView,
 };
@@ -78,13 +78,22 @@ impl Host {
 
     /// Starts the lab, or resumes it if it was started before a break.
     pub fn boot(&self) -> Result<RunningLab, Error> {
-        let session = self.session.clone();
-        match session.load().is_ok_and(|record| record.ready) {
-            true => RunningLab::resume(session, &|_| ()),
-            false => {
-                RunningLab::prepare(self.lab.clone(), session, self.overrides.clone(), &|_| ())
-            }
+        let (session, overrides) = (self.session.clone(), self.overrides.clone());
+        let prepare = || RunningLab::prepare(self.lab.clone(), session, overrides, &|_| ());
+        self.resume()?.map_or_else(prepare, Ok)
+    }
+
+    /// Resumes the lab; `None` if it has no saved run.
+    pub fn resume(&self) -> Result<Option<RunningLab>, Error> {
+        let Some(mut record) = recovery::lab_to_resume(&self.session)? else {
+            return Ok(None);
+        };
+        // The home directory may have moved, and an earlier kubedrill named the original lab.
+        if record.lab_dir != self.lab.dir {
+            record.lab_dir.clone_from(&self.lab.dir);
+            self.session.save(&record)?;
         }
+        RunningLab::resume(self.session.clone(), &|_| ()).map(Some)
     }
 
     /// Lets the candidate log in on the nodes of the running `lab`.
@@ -95,7 +104,6 @@ impl Host {
             host: self.name(),
             key: &format!("{:032x}", u128::from_be_bytes(key)),
         };
-        base::open_to_all(&self.session)?;
         for node in lab.sandbox.nodes() {
             if lab.sandbox.node_state(&node)? == NodeState::Up {
                 base::add_account(&lab.sandbox, &node, Some(&membership), has_users)?;

@@ -8,6 +8,7 @@ pub mod bench;
 mod clock;
 mod grading;
 mod host;
+mod labs;
 mod report;
 mod server;
 mod ssh;
@@ -22,7 +23,7 @@ pub use base::{RESTORE_TERMINAL, script_shell, shell};
 pub use host::host_name;
 use lab_format::{
     Lab, Name, Pack,
-    pack::{Item, Overrides, Replacements},
+    pack::{Item, Replacements},
 };
 pub use report::{DomainReport, Report, Retry, TaskReport};
 pub use server::send;
@@ -33,10 +34,10 @@ pub use crate::exam_state::{
     work::TypedCommand,
 };
 use crate::{
-    Error, breaks,
+    Error, breaks, disk,
     exam_state::TaskState,
     host::{Home, Requirements},
-    lab_tools,
+    lab_tools, recovery,
     session::{Lock, Session},
     startup::can_run,
 };
@@ -77,43 +78,40 @@ impl Exam {
         }
         let home = Home::for_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
-        let labs = load_labs(&pack, seed, &options.given)?;
+        let load = |item: &Item| labs::load(item, &item.dir, seed, &options.given);
+        let labs: Vec<Lab> = pack.items.iter().map(load).collect::<Result<_, _>>()?;
         let needs = requirements(&pack, &labs).map_err(|error| match error {
             Error::NoLabTool { lab, tool } if !may_replace => Error::NoAssignmentTool { lab, tool },
             other => other,
         })?;
+        recovery::before_deleting(&session)?;
         let lock = session.lock()?;
         session.clear()?;
         if let Err(lack) = home.check_room(needs) {
             session.remove()?;
             return Err(lack.into());
         }
+        let labs = labs.into_iter().map(|lab| labs::copy(lab, &session));
+        let labs = labs.collect::<Result<_, _>>()?;
         let state = ExamState::new(&pack, options, replacements);
         state.save(&session)?;
         Self::new(pack, labs, session, state, lock)
     }
 
-    /// Continues an unfinished attempt, whose clock has kept running.
+    /// Continues an unfinished attempt with the labs that it began with. Its clock has kept running.
     ///
     /// # Errors
-    /// It was started from another pack, or another version of it or of its labs.
-    pub fn resume(pack: &Pack, state: ExamState) -> Result<Self, Error> {
-        let pack = pack.drawn_with(state.seed, &state.replacements);
-        let then = &state.provenance;
-        let now = grade::Provenance::new(&pack.file, &pack.sha256);
-        if then.source != now.source
-            || then.sha256 != now.sha256
-            || state.tasks.len() != pack.items.len()
-        {
-            return Err(Error::Usage(format!(
-                "the exam `{}` has changed since you started it ({then}); use --again",
-                pack.id
-            )));
-        }
-        let session = Session::for_exam(&Home::for_sessions()?.path, &pack.id);
+    /// The disk is full, or one of those labs is lost. The attempt is kept.
+    pub fn resume(session: Session, mut state: ExamState) -> Result<Self, Error> {
         let lock = session.lock()?;
         session.require_no_links()?;
-        let labs = load_labs(&pack, state.seed, &state.given)?;
+        disk::check_not_full(&session)?;
+        let pack = state.pack(&session.name);
+        let pack = pack.map_or_else(|| labs::draw_again(&session, &state), Ok)?;
+        let load = |item| labs::load_copy(item, &session, &state);
+        let labs = pack.items.iter().map(load).collect::<Result<_, _>>()?;
+        state.set_pack(&pack);
+        state.save(&session)?;
         Self::new(pack, labs, session, state, lock)
     }
 
@@ -159,7 +157,9 @@ impl Exam {
             Some(ending) => ending,
             None => self.open(on_event)?,
         };
-        self.state().save(&self.session)?;
+        let saved = self.state().save(&self.session);
+        disk::check_not_full(&self.session)?;
+        saved?;
         on_event(Event::Ended(ending));
         if ending == Ending::Left {
             return Ok(None);
@@ -168,7 +168,7 @@ impl Exam {
         if breaks::is_interrupted() {
             return Ok(None);
         }
-        let report = self.conclude(ending)?;
+        let report = self.conclude(ending, on_event)?;
         self.session.remove()?;
         Ok(Some(report))
     }
@@ -237,17 +237,6 @@ impl Exam {
             ending: state.ending(),
         }
     }
-}
-
-/// The labs of a drawn pack, each with only the tasks that count.
-fn load_labs(pack: &Pack, seed: u64, given: &Overrides) -> Result<Vec<Lab>, Error> {
-    let load = |item: &Item| {
-        let given = given.get(&item.lab).cloned().unwrap_or_default();
-        let mut lab = grade::load_with(&item.dir, seed, &given)?;
-        lab.tasks.retain(|task| item.tasks.contains(&task.id));
-        Ok(lab)
-    };
-    pack.items.iter().map(load).collect()
 }
 
 /// The resources that all hosts need together. Fails if one can't run on this machine.

@@ -1,18 +1,26 @@
-//! The report of a finished exam, in `<home>/exams/reports/<pack>.json`.
+//! The report of a finished exam, in `<home>/exams/reports/<pack>.<hash>.json`. The hash is that of
+//! the pack's source, because two packs can have one name. Earlier versions wrote `<pack>.json`.
 
 use std::{
-    collections::BTreeMap,
-    fs, io,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
-use grade::{ExamReport, exam_report::ItemReport};
-use lab_format::{Lab, Name, state_file};
+use grade::{ExamReport, Provenance, exam_report::ItemReport};
+use lab_format::{Lab, Name, standard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Ending, TypedCommand};
-use crate::{Error, session::Record, walkthrough::Walkthrough};
+use crate::{
+    Error,
+    catalog::SearchPath,
+    session::Record,
+    state::{self, MovedAside, private},
+    walkthrough::Walkthrough,
+};
+
+const DIR: &str = "exams/reports";
 
 /// The grade of an exam, and what there is to learn from it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -127,35 +135,91 @@ impl Report {
         self.grade.is_inconclusive() || self.tasks.iter().any(|task| task.failure.is_some())
     }
 
-    /// Loads the report of the last finished attempt at `pack`.
+    /// Loads the report of the last finished attempt at the pack in `file`, or without that at any
+    /// pack named `pack`. `None` if there was no such attempt.
     ///
     /// # Errors
-    /// There is none, or it is damaged.
-    pub fn load(home: &Path, pack: &Name) -> Result<Self, Error> {
-        let path = Self::file(home, pack);
-        match crate::startup::load(&path) {
-            Err(Error::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
-                Err(Error::Usage(format!(
-                    "there is no report for the exam `{pack}`: you haven't finished it yet"
-                )))
-            }
-            other => other,
+    /// A report that may be the one can't be read.
+    pub fn load(home: &Path, pack: &Name, file: Option<&Path>) -> Result<Option<Self>, Error> {
+        let load = |path: PathBuf| state::optional(state::load_with_backup::<Self>(&path));
+        let Some(source) = file.map(|file| Provenance::new(file, "").source) else {
+            let all = Result::<Vec<_>, _>::from_iter(files(home, pack).into_iter().map(load))?;
+            let begun = |one: &Self| one.started_at.parse::<jiff::Timestamp>().ok();
+            return Ok(all.into_iter().flatten().max_by_key(begun));
+        };
+        if let Some(report) = load(file_for(home, pack, &source))? {
+            return Ok(Some(report));
+        }
+        let earlier = load(home.join(DIR).join(format!("{pack}.json")))?;
+        Ok(earlier.filter(|report| report.grade.provenance.source == source))
+    }
+
+    /// The error for a report that [`Self::load`] didn't find.
+    pub fn missing(exam: &str) -> Error {
+        Error::Usage(format!(
+            "there is no report for the exam `{exam}`: you haven't finished it yet"
+        ))
+    }
+
+    /// Whether any pack named `pack` has a report.
+    pub fn exists(home: &Path, pack: &Name) -> bool {
+        !files(home, pack).is_empty()
+    }
+
+    /// Where it is kept.
+    pub fn file(&self, home: &Path) -> PathBuf {
+        file_for(home, &self.grade.pack, &self.grade.provenance.source)
+    }
+
+    /// How to name its exam in a command: by its path if its name means another pack.
+    pub fn argument(&self) -> &str {
+        let (pack, source) = (&self.grade.pack, &self.grade.provenance.source);
+        let is_same = |file: PathBuf| {
+            file.canonicalize()
+                .is_ok_and(|file| file == Path::new(source))
+        };
+        match Path::new(source).is_relative()
+            || SearchPath::from_env().pack(pack).is_none_or(is_same)
+        {
+            true => pack,
+            false => source,
         }
     }
 
-    /// Where the report of the last finished attempt at `pack` is kept.
-    pub fn file(home: &Path, pack: &Name) -> PathBuf {
-        home.join("exams/reports").join(format!("{pack}.json"))
+    pub(super) fn save(
+        &self,
+        home: &Path,
+        on_moved: &mut dyn FnMut(MovedAside),
+    ) -> Result<(), Error> {
+        let dir = home.join(DIR);
+        private::create_in_home(home, &dir).map_err(Error::io("create", &dir))?;
+        Ok(state::replace_with_backup(
+            &self.file(home),
+            self,
+            on_moved,
+        )?)
     }
+}
 
-    pub(super) fn save(&self, home: &Path) -> Result<(), Error> {
-        let path = Self::file(home, &self.grade.pack);
-        let text =
-            serde_json::to_vec_pretty(self).map_err(|error| Error::Failed(error.to_string()))?;
-        fs::create_dir_all(path.parent().unwrap_or(home))
-            .and_then(|()| state_file::replace_durably(&path, &text))
-            .map_err(Error::io("write", &path))
-    }
+fn file_for(home: &Path, pack: &Name, source: &str) -> PathBuf {
+    let hash = standard::sha256(source.as_bytes());
+    home.join(DIR).join(format!("{pack}.{hash:.12}.json"))
+}
+
+/// The reports of all packs named `pack`, including those of which only the backup is left.
+fn files(home: &Path, pack: &Name) -> BTreeSet<PathBuf> {
+    let report = |path: &PathBuf| {
+        let name = path
+            .file_name()?
+            .to_str()?
+            .trim_end_matches(state::BACKUP_SUFFIX);
+        let is_wanted = *pack == name.split('.').next()? && name.ends_with(".json");
+        is_wanted.then(|| path.with_file_name(name))
+    };
+    standard::entries(&home.join(DIR))
+        .iter()
+        .filter_map(report)
+        .collect()
 }
 
 /// The totals of `items` by the first part of their competencies.

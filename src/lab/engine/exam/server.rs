@@ -68,8 +68,14 @@ impl<'scope, 'env> Server<'scope, 'env> {
         answer: impl Fn(&UnixStream) -> io::Result<()> + Send + 'scope,
     ) -> Result<(), Error> {
         let listener = control::listen(socket).map_err(Error::io("listen on", socket))?;
-        self.scope
-            .spawn(move || socket::serve(&listener, self.closed, answer));
+        self.scope.spawn(move || {
+            socket::serve(
+                &listener,
+                sandbox::Peers::OwnerAndNodes,
+                self.closed,
+                answer,
+            )
+        });
         Ok(())
     }
 }

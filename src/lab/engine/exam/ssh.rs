@@ -1,6 +1,7 @@
 //! The other end of `ssh` on `base`: boots a host if necessary, and runs a shell on it.
 
 use std::{
+    fs::File,
     io::{self, BufRead, BufReader, Read},
     net::Shutdown,
     os::{
@@ -54,8 +55,11 @@ impl<'env> Server<'_, 'env> {
     }
 
     /// Returns the command's exit status, or a message for the candidate.
-    fn log_in(self, stream: &UnixStream, login: &Login, fds: [OwnedFd; 3]) -> Result<u8, String> {
+    fn log_in(self, stream: &UnixStream, login: &Login, fds: [File; 3]) -> Result<u8, String> {
         let (exam, name) = (self.exam, &login.host);
+        if !fds.iter().all(|fd| login.takes(fd)) {
+            return Err("ssh: a login without a terminal takes only pipes".into());
+        }
         let Some(host) = exam.hosts.iter().find(|host| host.name() == name) else {
             return Err(format!(
                 "ssh: Could not resolve hostname {name}: Name or service not known"
@@ -140,21 +144,23 @@ impl<'env> Server<'_, 'env> {
         self.exam
             .update(|state| state.tasks[host.index].failure = failure);
         let reason = match error {
-            Error::Host(lack) => format!(": {lack}"),
+            Error::Host(_) | Error::State(_) | Error::Session(_) | Error::MovedAside { .. } => {
+                format!(": {error}")
+            }
             _ => ". Try again, or go on with another task; the report will say why.".into(),
         };
         format!("ssh: {} could not be started{reason}", host.name())
     }
 }
 
-fn receive(stream: &UnixStream) -> io::Result<(Login, [OwnedFd; 3])> {
+fn receive(stream: &UnixStream) -> io::Result<(Login, [File; 3])> {
     // A client that hands over its own end of `stream` can't be seen to go.
     stream.set_read_timeout(Some(SAVE_INTERVAL))?;
     let streams = guest::receive_fds(stream)?.try_into();
-    let streams = streams.map_err(|_| io::ErrorKind::InvalidData)?;
+    let streams: [OwnedFd; 3] = streams.map_err(|_| io::ErrorKind::InvalidData)?;
     let mut line = String::new();
     BufReader::new(stream.take(MAX_LOGIN_BYTES)).read_line(&mut line)?;
-    Ok((serde_json::from_str(&line)?, streams))
+    Ok((serde_json::from_str(&line)?, streams.map(File::from)))
 }
 
 /// Whether the client has given up.
@@ -163,7 +169,7 @@ fn is_closed(stream: &UnixStream) -> bool {
     poll(&mut polled, PollTimeout::ZERO).is_ok_and(|ready| ready > 0)
 }
 
-fn spawn(lab: &RunningLab, login: &Login, user: &str, fds: [OwnedFd; 3]) -> Result<Child, Error> {
+fn spawn(lab: &RunningLab, login: &Login, user: &str, fds: [File; 3]) -> Result<Child, Error> {
     let term = login.term.iter().map(|term| ("TERM".into(), term.clone()));
     let exec = Exec {
         env: term.collect(),

@@ -4,6 +4,7 @@
 //! ```text
 //! <home>/exams/sessions/<pack>/
 //!   exam.json      the [`ExamState`]
+//!   labs/<name>/   copies of its labs, as they were when it began
 //!   lock           held by the kubedrill that runs the exam
 //!   sandbox/, lab/ as in a lab's session, for `base`
 //!   sessions/…     the sessions of its labs. They are named after their hosts, because nodes see
@@ -13,13 +14,17 @@
 pub mod view;
 pub mod work;
 
-use std::{io, path::PathBuf, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use grade::Provenance;
 use jiff::Timestamp;
 use lab_format::{
-    Pack,
-    pack::{Overrides, Replacements},
+    Name, Pack, layout,
+    pack::{Item, Overrides, Replacements},
+    standard,
 };
 use serde::{Deserialize, Serialize};
 
@@ -28,9 +33,8 @@ use self::{
     work::{TypedCommand, Visit},
 };
 use crate::{
-    Error,
     session::{BinaryOverrides, Session},
-    startup,
+    state,
 };
 
 /// How to draw an exam.
@@ -67,6 +71,28 @@ pub struct ExamState {
     pub(crate) replacements: Replacements,
     /// One for each of the drawn pack's items.
     pub(crate) tasks: Vec<TaskState>,
+    /// `None` if an earlier kubedrill saved the exam.
+    drawn: Option<Drawn>,
+}
+
+/// The parts of the drawn [`Pack`] that [`ExamState`] has no other field for.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Drawn {
+    intro: String,
+    minutes: u32,
+    pass_percent: u32,
+    items: Vec<Item>,
+}
+
+impl From<&Pack> for Drawn {
+    fn from(pack: &Pack) -> Self {
+        Self {
+            intro: pack.intro.clone(),
+            minutes: pack.minutes,
+            pass_percent: pack.pass,
+            items: pack.items.clone(),
+        }
+    }
 }
 
 /// What has happened to one task.
@@ -83,10 +109,6 @@ pub(crate) struct TaskState {
     pub commands: Vec<TypedCommand>,
 }
 
-fn file(session: &Session) -> PathBuf {
-    session.dir().join("exam.json")
-}
-
 impl ExamState {
     pub(crate) fn new(pack: &Pack, options: Options, replacements: Replacements) -> Self {
         Self {
@@ -101,29 +123,69 @@ impl ExamState {
             overrides: options.overrides,
             replacements,
             tasks: vec![TaskState::default(); pack.items.len()],
+            drawn: Some(pack.into()),
         }
     }
 
     /// Loads the state of the exam in `session`; `None` if it was never started.
     ///
     /// # Errors
-    /// The file is damaged or unreadable.
-    pub fn load(session: &Session) -> Result<Option<Self>, Error> {
-        if !session.is_ours() {
-            return Ok(None);
+    /// The exam was started, but its file can't be read.
+    pub fn load(session: &Session) -> Result<Option<Self>, state::Error> {
+        let state = session.load_state::<Self>()?;
+        if let Some(Self {
+            drawn:
+                Some(Drawn {
+                    items,
+                    pass_percent,
+                    ..
+                }),
+            tasks,
+            ..
+        }) = &state
+        {
+            let weight: u64 = items.iter().map(|item| u64::from(item.weight)).sum();
+            if items.len() != tasks.len() || weight != 100 || *pass_percent > 100 {
+                let problem = state::Problem::Damaged("its tasks don't add up".into());
+                return Err(problem.at(&session.record_path()));
+            }
         }
-        match startup::load(&file(session)) {
-            Err(Error::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Error::Failed(format!(
-                "{error}; `kubedrill stop {}` deletes the unfinished exam",
-                session.name
-            ))),
-            Ok(state) => Ok(Some(state)),
+        Ok(state)
+    }
+
+    pub(crate) fn save(&self, session: &Session) -> Result<(), state::Error> {
+        state::save(&session.record_path(), self)
+    }
+
+    /// The file that the exam `name` was started from. It may have changed, or be gone.
+    pub fn pack_file(&self, name: &Name) -> PathBuf {
+        let builtin = Path::new(standard::BUILTIN).join(layout::PACKS);
+        match self.provenance.source == standard::source(&builtin) {
+            true => builtin.join(format!("{name}.toml")),
+            false => (&self.provenance.source).into(),
         }
     }
 
-    pub(crate) fn save(&self, session: &Session) -> Result<(), Error> {
-        startup::save(&file(session), self)
+    /// The pack `name` as it was drawn when the exam began, if that was saved.
+    pub(crate) fn pack(&self, name: &Name) -> Option<Pack> {
+        let drawn = self.drawn.clone()?;
+        Some(Pack {
+            file: self.pack_file(name),
+            id: name.clone(),
+            sha256: self.provenance.sha256.clone(),
+            title: self.title.clone(),
+            intro: drawn.intro,
+            minutes: drawn.minutes,
+            pass: drawn.pass_percent,
+            shuffle: false,
+            items: drawn.items,
+            pools: Vec::new(),
+        })
+    }
+
+    pub(crate) fn set_pack(&mut self, pack: &Pack) {
+        self.provenance.sha256.clone_from(&pack.sha256);
+        self.drawn = Some(pack.into());
     }
 
     /// When the exam began. An invalid time counts as long ago.

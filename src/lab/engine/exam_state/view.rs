@@ -82,7 +82,7 @@ pub enum Ending {
 }
 
 /// What a running exam reports.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     /// Requests and shells are accepted from now on. An exam that is resumed after its end
     /// doesn't open.
@@ -93,6 +93,8 @@ pub enum Event {
     Ended(Ending),
     /// So many of the hosts that were used have been graded.
     Grading { done: usize, total: usize },
+    /// What went wrong in saving the result. The report follows all the same.
+    SaveProblem(String),
 }
 
 impl ExamView {

@@ -1,25 +1,29 @@
 //! Forwards a port of the host's loopback address into a lab.
 //!
-//! A socket stays in the network where it was created. So a process in the lab's network can accept
-//! connections on a listener from the host, while those that it opens itself lead to the nodes. No
-//! connection can be opened in the other direction.
+//! A socket stays in the network where it was created. So a process in the lab's network can serve
+//! connections that were accepted on the host, while those that it opens itself lead to the nodes. No
+//! connection can be opened in the other direction, and none by another account of the host.
 
 use std::{
     io,
     net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
-    os::fd::OwnedFd,
-    process::{self, Child, Command, Stdio},
-    thread,
+    os::{
+        fd::{AsFd, OwnedFd},
+        unix::net::UnixStream,
+    },
+    process::{Child, Command, Stdio},
+    thread::{self, JoinHandle},
     time::Duration,
 };
 
-use sandbox::Sandbox;
+use nix::unistd::Uid;
+use sandbox::{Sandbox, guest};
 
-use super::{Access, RETRY_INTERVAL};
-use crate::{Error, session::Session};
+use super::{Access, RETRY_INTERVAL, peer};
+use crate::{Error, session::Session, socket};
 
-/// The argument that makes kubedrill call [`relay`]. The parent's process ID and the targets follow,
-/// and standard input is the listener.
+/// The argument that makes kubedrill call [`relay`]. The targets follow, and the connections arrive on
+/// standard input.
 pub const SUBCOMMAND: &str = "forward-inside";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,6 +45,7 @@ impl Port {
     pub fn open(wanted: Option<u16>, preferred: u16) -> Result<Self, Error> {
         let bind = |number| -> io::Result<Self> {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, number))?;
+            listener.set_nonblocking(true)?;
             let number = listener.local_addr()?.port();
             Ok(Self { listener, number })
         };
@@ -52,9 +57,12 @@ impl Port {
     }
 }
 
-/// The process that forwards a port's connections. It ends when this is dropped, and with the thread
-/// that started it.
-pub(super) struct Forwarder(Child);
+/// The process that forwards a port's connections. It ends when this is dropped, and with this process.
+pub(super) struct Forwarder {
+    child: Child,
+    /// The thread that accepts the connections, and the pipe that ends it when closed.
+    acceptor: Option<(JoinHandle<()>, io::PipeWriter)>,
+}
 
 impl Forwarder {
     /// Each connection goes to the first of `targets` that accepts it. Failures go to `errors`.
@@ -66,26 +74,55 @@ impl Forwarder {
     ) -> Result<Self, Error> {
         let failed = Error::io("start", "the process that forwards the port");
         let mut command = Command::new("/proc/self/exe");
-        command.arg(SUBCOMMAND).arg(process::id().to_string());
+        command.arg(SUBCOMMAND);
         command.args(targets.iter().map(ToString::to_string));
+        let listener = port.listener.try_clone().map_err(failed)?;
+        let (ours, theirs) = UnixStream::pair().map_err(failed)?;
+        let (done, running) = io::pipe().map_err(failed)?;
         let child = (sandbox.enter_network(&command)?)
-            .stdin(OwnedFd::from(port.listener.try_clone().map_err(failed)?))
+            .stdin(OwnedFd::from(theirs))
             .stdout(Stdio::null())
             .stderr(errors)
-            .spawn();
-        child.map(Self).map_err(failed)
+            .spawn()
+            .map_err(failed)?;
+        let thread = thread::spawn(move || accept(&listener, &ours, &done));
+        let acceptor = Some((thread, running));
+        Ok(Self { child, acceptor })
     }
 
     pub(super) fn is_running(&mut self) -> bool {
-        matches!(self.0.try_wait(), Ok(None))
+        matches!(self.child.try_wait(), Ok(None))
     }
 }
 
 impl Drop for Forwarder {
     fn drop(&mut self) {
         // It may have exited already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+        if let Some((thread, running)) = self.acceptor.take() {
+            drop(running);
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Sends this user's connections to `forwarder`. It takes root's too, because port forwarders such as
+/// WSL's run as root.
+fn accept(listener: &TcpListener, forwarder: &UnixStream, done: &io::PipeReader) {
+    while socket::await_client(listener, done) {
+        let Ok((client, _)) = listener.accept() else {
+            // Don't spin while there are no file descriptors left.
+            thread::sleep(RETRY_INTERVAL);
+            continue;
+        };
+        match peer::uid(&client).map(Uid::from_raw) {
+            Some(uid) if uid == Uid::effective() || uid.is_root() => {
+                // If the process is gone, the client is disconnected.
+                let _ = guest::send_fds(forwarder, &[client.as_fd()]);
+            }
+            uid => tracing::debug!(?uid, "refused another user"),
+        }
     }
 }
 
@@ -114,21 +151,25 @@ pub fn run(session: &Session, port: &Port, target: SocketAddr) -> Result<(), Err
     }
 }
 
-/// Connects each client of `listener` to the first of `targets` that accepts it. Never returns.
-pub fn relay(listener: &TcpListener, targets: &[SocketAddr], on_error: fn(SocketAddr, &io::Error)) {
-    let connect = |target: &SocketAddr| {
+/// Connects each client that arrives on `clients` to the first of `targets` that accepts it. Returns
+/// when that socket is closed.
+pub fn relay(
+    clients: &UnixStream,
+    targets: &'static [SocketAddr],
+    on_error: fn(SocketAddr, &io::Error),
+) {
+    let connect = move |target: &SocketAddr| {
         let server = TcpStream::connect_timeout(target, CONNECT_TIMEOUT);
         server.inspect_err(|error| on_error(*target, error)).ok()
     };
-    thread::scope(|scope| {
-        for client in listener.incoming() {
-            let Ok(client) = client else {
-                // Don't spin while there are no file descriptors left.
-                thread::sleep(RETRY_INTERVAL);
-                continue;
-            };
-            // Without a thread, the client is disconnected.
-            let _ = thread::Builder::new().spawn_scoped(scope, move || {
+    loop {
+        let received = match guest::receive_fds(clients) {
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return,
+            received => received,
+        };
+        // Without a file descriptor or a thread, the client is disconnected.
+        for client in received.into_iter().flatten().map(TcpStream::from) {
+            let _ = thread::Builder::new().spawn(move || {
                 if let Some(server) = targets.iter().find_map(connect) {
                     thread::scope(|scope| {
                         let upload = || pass(&client, &server);
@@ -139,7 +180,7 @@ pub fn relay(listener: &TcpListener, targets: &[SocketAddr], on_error: fn(Socket
                 }
             });
         }
-    });
+    }
 }
 
 /// Copies one direction of a connection. An error also ends the other direction.

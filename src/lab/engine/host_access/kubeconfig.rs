@@ -7,7 +7,7 @@ use kube_api::kubeconfig::{self, Overrides};
 use serde_json::{Map, Value, json};
 
 use super::forward::{Forwarder, Port};
-use crate::{Error, RunningLab, startup};
+use crate::{Error, RunningLab, state};
 
 const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
 const MAX_CONF_BYTES: u64 = 1 << 20;
@@ -48,9 +48,14 @@ impl ApiPort {
         let saved = lab.session.grader_dir().join("api-port.json");
         self.0
             .take_if(|(port, _)| wanted.is_none_or(|wanted| wanted == port.number));
-        let port = Port::open(wanted, startup::load(&saved).unwrap_or(0))?;
+        // The file is only a preference, a number without a format version.
+        let port = Port::open(wanted, state::load(&saved).unwrap_or(0))?;
         let number = port.number;
-        startup::save(&saved, &number)?;
+        state::write(
+            &saved,
+            number.to_string().as_bytes(),
+            state::private::FILE_MODE,
+        )?;
         let addresses = nodes
             .iter()
             .filter_map(|node| lab.topology.addresses.get(*node));

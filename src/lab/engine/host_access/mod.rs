@@ -7,6 +7,7 @@
 pub mod copy;
 pub mod forward;
 mod kubeconfig;
+mod peer;
 mod server;
 mod unpack;
 

@@ -20,18 +20,23 @@ pub fn serve(listener: &UnixListener, lab: &RunningLab, done: &io::PipeReader) {
     let grader_dir = lab.session.grader_dir();
     let mut inspector = Inspector::new(&lab.sandbox, &grader_dir, &lab.topology);
     let mut api_port = ApiPort::default();
-    socket::serve(listener, done, |stream: &UnixStream| {
-        let request = socket::read_request(stream)?;
-        let answer = match refusal {
-            Some(reason) => Err(Error::Usage(reason.into())),
-            None => respond(request, lab, &mut inspector, &mut api_port),
-        };
-        let answer = answer.map_err(|error| match error {
-            Error::Usage(message) => Failure::Refused(message),
-            error => Failure::Failed(error.to_string()),
-        });
-        socket::write_line(stream, &answer)
-    });
+    socket::serve(
+        listener,
+        sandbox::Peers::Owner,
+        done,
+        |stream: &UnixStream| {
+            let request = socket::read_request(stream)?;
+            let answer = match refusal {
+                Some(reason) => Err(Error::Usage(reason.into())),
+                None => respond(request, lab, &mut inspector, &mut api_port),
+            };
+            let answer = answer.map_err(|error| match error {
+                Error::Usage(message) => Failure::Refused(message),
+                error => Failure::Failed(error.to_string()),
+            });
+            socket::write_line(stream, &answer)
+        },
+    );
 }
 
 fn respond(

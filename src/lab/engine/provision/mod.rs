@@ -10,8 +10,6 @@ mod network;
 mod runtime;
 pub(crate) mod spare_key;
 
-use std::path::PathBuf;
-
 use kubeadm::config::Config;
 use kubeadm::phases::{self, objects};
 use lab_format::model::{Installed, Lab, Spare};
@@ -19,6 +17,7 @@ use sandbox::{File, HostBind, NodeSpec, SandboxSpec};
 use time::OffsetDateTime;
 
 use crate::session::{BinaryOverrides, Session};
+use crate::state;
 use authorities::Authorities;
 use joined::Joined;
 use layout::{Layout, Machine};
@@ -93,11 +92,8 @@ pub struct Step {
 pub enum Error {
     #[error("could not create the cluster's certificates: {0}")]
     Certificates(String),
-    #[error("could not write {}: {source}", path.display())]
-    Write {
-        path: PathBuf,
-        source: std::io::Error,
-    },
+    #[error(transparent)]
+    Write(#[from] state::Error),
 }
 
 /// The error is why a key or a certificate could not be made.
@@ -300,7 +296,7 @@ fn save_grader_certificates(session: &Session, authorities: &Authorities) -> Res
     let texts = authorities.for_grader().map_err(Error::Certificates)?;
     for (name, text) in grade::runner::CERTIFICATE_FILES.into_iter().zip(texts) {
         let path = session.grader_dir().join(name);
-        std::fs::write(&path, text).map_err(|source| Error::Write { path, source })?;
+        state::write(&path, text.as_bytes(), state::private::FILE_MODE)?;
     }
     Ok(())
 }

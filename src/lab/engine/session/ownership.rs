@@ -8,7 +8,8 @@ use std::{fs, io, path::Path};
 use lab_format::standard::is_inside;
 use sandbox::Sandbox;
 
-use super::{Error, LOCK, Session, create_error, io_error};
+use super::{DELETING, Error, LOCK, Session, create_error, io_error};
+use crate::state::private;
 
 /// The file that marks a directory as created by kubedrill.
 const MARKER: &str = ".kubedrill-session";
@@ -33,6 +34,13 @@ impl Session {
         }
     }
 
+    /// Fails if there is something in the session's place that kubedrill doesn't recognise as its own.
+    pub(crate) fn refuse_foreign(&self) -> Result<(), Error> {
+        self.dir
+            .symlink_metadata()
+            .map_or(Ok(()), |_| self.require_ours())
+    }
+
     /// Checks that none of the directories that a resumed lab writes to has become a link.
     ///
     /// # Errors
@@ -43,6 +51,7 @@ impl Session {
             self.lab_dir(),
             self.grader_dir(),
             self.lab_images_dir(),
+            self.lab_copies_dir(),
         ];
         let link = dirs.into_iter().find(|dir| dir.is_symlink());
         link.map_or(Ok(()), |link| Err(Error::Foreign(link)))
@@ -56,9 +65,10 @@ impl Session {
             if existing.is_some_and(|dir| !is_inside(&self.home, dir)) {
                 return Err(Error::Foreign(self.dir.clone()));
             }
-            fs::create_dir_all(&self.dir).map_err(create_error(&self.dir))?;
+        } else {
+            self.require_ours()?;
         }
-        self.require_ours()?;
+        private::create_in_home(&self.home, &self.dir).map_err(create_error(&self.dir))?;
         let marker = self.dir.join(MARKER);
         match fs::File::create_new(&marker) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
@@ -66,6 +76,33 @@ impl Session {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Stops the nodes that a killed kubedrill has left, which may still be shutting down.
+    pub(crate) fn stop_leftover_nodes(&self) -> Result<(), Error> {
+        for session in self.labs()?.iter().chain([self]) {
+            if is_real_dir(&session.sandbox_dir())
+                && let Some(leftover) = Sandbox::attach(&session.sandbox_dir())?
+            {
+                leftover.stop()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves the session with all its files to a new name among the damaged ones, and returns that.
+    pub(crate) fn move_aside(&self) -> Result<Self, Error> {
+        let _lock = self.lock()?;
+        self.stop_leftover_nodes()?;
+        let names =
+            (1..u32::MAX).map(|number| format!("{:.44}-damaged-{number}", self.name.as_str()));
+        let mut all = names.filter_map(|name| Some(Self::damaged(&self.home, &name.parse().ok()?)));
+        let to = all.find(|one| one.dir.symlink_metadata().is_err());
+        let to =
+            to.ok_or_else(|| io_error("move", &self.dir)(io::ErrorKind::AlreadyExists.into()))?;
+        private::create_in_home(&self.home, &to.dir).map_err(create_error(&to.dir))?;
+        fs::rename(&self.dir, &to.dir).map_err(io_error("move", &self.dir))?;
+        Ok(to)
     }
 
     /// Deletes all files of the session, and of an exam's labs, after stopping any leftover nodes.
@@ -76,6 +113,10 @@ impl Session {
     pub fn clear(&self) -> Result<(), Error> {
         self.require_ours()?;
         tracing::debug!(dir = ?self.dir, "deleting the session's files");
+        self.stop_leftover_nodes()?;
+        // If this is interrupted, what is left must look neither saved nor damaged.
+        let deleting = self.dir.join(DELETING);
+        let _ = fs::rename(self.record_path(), &deleting);
         for lab in self.labs()? {
             lab.remove()?;
         }
@@ -83,15 +124,15 @@ impl Session {
             let entry = entry.map_err(io_error("list", &self.dir))?;
             let path = entry.path();
             if is_real_dir(&path) {
-                if let Some(leftover) = Sandbox::attach(&path)? {
-                    leftover.stop()?;
-                }
                 sandbox::remove_session(&path)?;
-            } else if entry.file_name() != LOCK && entry.file_name() != MARKER {
+            } else if ![LOCK, MARKER, DELETING]
+                .iter()
+                .any(|name| path.ends_with(name))
+            {
                 remove_if_present(&path, |path| fs::remove_file(path))?;
             }
         }
-        Ok(())
+        remove_if_present(&deleting, |path| fs::remove_file(path))
     }
 
     /// Like [`Self::clear`], but also deletes the directory. Does nothing if there is none.

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs, io, iter,
+    fs, iter,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, OnceLock, PoisonError,
@@ -27,6 +27,7 @@ use crate::{
     isolated_run, lab_tools,
     limits::Limits,
     session::BinaryOverrides,
+    state::{self, MovedAside},
     template::{MIN_RUNS, Template},
 };
 
@@ -58,8 +59,8 @@ pub enum BatchEvent<'a> {
         results: usize,
         jobs: usize,
     },
-    /// The directory's manifest was that of the assignment with this id.
-    ManifestReplaced(&'a str),
+    /// So many students who were graded before, and are not in this run, stay in the class.
+    KeptStudents(usize),
     Reused {
         graded: &'a Graded,
         file: &'a Path,
@@ -69,18 +70,12 @@ pub enum BatchEvent<'a> {
         graded: &'a Graded,
         what: &'a str,
     },
-    /// Its saved result can't be read, and will be replaced.
-    Damaged {
-        file: &'a Path,
-        error: &'a io::Error,
-    },
+    /// A damaged result or manifest has made room for a new one.
+    MovedAside(&'a MovedAside),
     /// Other runs may have spoiled this result, so it is graded again at the end, alone.
     Postponed(&'a Graded),
     Graded(&'a Graded),
-    Unsaved {
-        file: &'a Path,
-        error: &'a io::Error,
-    },
+    Unsaved(&'a state::Error),
 }
 
 type OnBatchEvent<'a> = &'a (dyn Fn(BatchEvent<'_>) + Sync);
@@ -148,10 +143,8 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<BatchRe
     let (manifest, mut work) = plan(request);
     let wanted = request.jobs.unwrap_or(JOBS_PER_PROCESSOR * processors);
     let jobs = jobs_that_fit(&request.assignment, wanted.min(work.len()))?;
-    if let Some(dir) = &request.results
-        && let Some(other) = saved::save_manifest(dir, &manifest)?
-    {
-        on_event(BatchEvent::ManifestReplaced(&other));
+    if let Some(dir) = &request.results {
+        saved::save_manifest(dir, manifest, request, on_event)?;
     }
     let results = work.len();
     on_event(BatchEvent::Planned { results, jobs });
@@ -331,11 +324,12 @@ impl Batch<'_> {
             (self.on_event)(BatchEvent::Postponed(&graded));
             return None;
         }
+        let on_moved = &mut |moved| (self.on_event)(BatchEvent::MovedAside(&moved));
         if let Some(file) = &file
-            && let Err(error) = &saved::save(file, &graded)
+            && let Err(error) = &state::replace(file, &graded, on_moved)
         {
             self.unsaved.fetch_add(1, Ordering::Relaxed);
-            (self.on_event)(BatchEvent::Unsaved { file, error });
+            (self.on_event)(BatchEvent::Unsaved(error));
         }
         (self.on_event)(BatchEvent::Graded(&graded));
         Some(graded)
@@ -343,15 +337,9 @@ impl Batch<'_> {
 
     /// The result in `file`, if it is a grade and holds for `wanted`.
     fn reuse(&self, file: &Path, wanted: &Graded, work: &Work<'_>) -> Option<Graded> {
-        let mut graded = match Graded::read(file) {
-            Ok(saved) if saved.status() == status::COULD_NOT_CHECK => return None,
-            Ok(saved) => saved,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
-            Err(ref error) => {
-                (self.on_event)(BatchEvent::Damaged { file, error });
-                return None;
-            }
-        };
+        // Saving the new result deals with a file that can't be read.
+        let saved = state::load::<Graded>(file).ok();
+        let mut graded = saved.filter(|saved| saved.status() != status::COULD_NOT_CHECK)?;
         if let Some(what) = saved::difference(&graded, wanted, &work.part.task_ids()) {
             let graded = wanted;
             (self.on_event)(BatchEvent::Outdated { graded, what });

@@ -1,13 +1,10 @@
 //! The manifest of a shard: which results a directory should hold once the shard has finished.
 
-use std::{collections::BTreeMap, fmt, io, path::Path, str::FromStr};
+use std::{collections::BTreeMap, fmt, str::FromStr};
 
-use lab_format::state_file;
+use lab_format::standard;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-/// Enough for 100,000 students in one shard.
-const MAX_MANIFEST_BYTES: u64 = 512 << 20;
 
 /// What one shard grades. It is saved before grading starts, so that missing results can be named.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -20,17 +17,6 @@ pub struct Manifest {
     pub class: Class,
     /// The students of this shard, sorted by name.
     pub students: Vec<StudentEntry>,
-}
-
-impl Manifest {
-    /// Reads a manifest, without following a link or waiting for a FIFO.
-    ///
-    /// # Errors
-    /// The file can't be read, or is not a manifest.
-    pub fn read(file: &Path) -> io::Result<Self> {
-        let bytes = state_file::read(file, MAX_MANIFEST_BYTES)?;
-        Ok(serde_json::from_slice(&bytes)?)
-    }
 }
 
 /// The lab or exam pack that the class was given.
@@ -61,6 +47,16 @@ pub struct Class {
     pub size: usize,
     /// The SHA-256 of their sorted names, each followed by a newline, in hexadecimal.
     pub sha256: String,
+}
+
+impl Class {
+    /// The class of the students with these sorted names.
+    pub(super) fn of<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Self {
+        let size = names.len();
+        let lines = String::from_iter(names.flat_map(|name| [name, "\n"]));
+        let sha256 = standard::sha256(lines.as_bytes());
+        Self { size, sha256 }
+    }
 }
 
 /// What one student is graded on.

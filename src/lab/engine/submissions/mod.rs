@@ -9,10 +9,9 @@ mod saved;
 mod script;
 mod values;
 
-use std::{collections::BTreeMap, io, path::Path};
+use std::collections::BTreeMap;
 
 use grade::{Provenance, Report};
-use lab_format::state_file;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -58,15 +57,6 @@ pub struct Graded {
 }
 
 impl Graded {
-    /// Reads a saved result, without following a link or waiting for a FIFO.
-    ///
-    /// # Errors
-    /// The file can't be read, or is not a result.
-    pub fn read(file: &Path) -> io::Result<Self> {
-        let bytes = state_file::read(file, state_file::MAX_STATE_BYTES)?;
-        Ok(serde_json::from_slice(&bytes)?)
-    }
-
     /// The exit status for this result alone.
     pub fn status(&self) -> u8 {
         self.report

@@ -10,7 +10,7 @@ use std::{
 };
 
 use grade::verdict::escape_controls;
-use lab_format::{standard, state_file};
+use lab_format::state_file;
 
 use super::{AssignmentKind, Class, Shard, script::EXTENSIONS};
 use crate::Error;
@@ -108,11 +108,11 @@ impl Roster {
     }
 
     pub(super) fn class(&self) -> Class {
-        let names = self.by_name.keys().flat_map(|name| [name, "\n"]);
-        Class {
-            size: self.students.len(),
-            sha256: standard::sha256(names.collect::<String>().as_bytes()),
-        }
+        Class::of(self.by_name.keys())
+    }
+
+    pub(super) fn has(&self, student: &str) -> bool {
+        self.by_name.contains_key(student)
     }
 
     /// The students of `shard`, in the order in which they were given.

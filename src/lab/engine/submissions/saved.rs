@@ -1,21 +1,23 @@
 //! The directory of results: one file per student and lab, and one manifest per shard.
 
 use std::{
+    collections::BTreeMap,
     fmt::Write as _,
-    fs::{self, DirBuilder, Permissions},
-    io::{self, Write},
-    os::unix::{
-        ffi::OsStrExt,
-        fs::{DirBuilderExt, PermissionsExt},
-    },
+    fs::{self, File},
+    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
 };
 
 use lab_format::{Name, standard};
-use serde::Serialize;
 
-use super::{Graded, Manifest, Shard, script::is_manifest};
-use crate::{Error, host};
+use super::{
+    BatchEvent, BatchRequest, Class, Graded, Manifest, Roster, Shard, StudentEntry,
+    script::is_manifest,
+};
+use crate::{
+    Error, host,
+    state::{self, private},
+};
 
 /// Leaves room for the lab's name, a hash and the extension within the usual 255 bytes.
 const MAX_ENCODED_BYTES: usize = 110;
@@ -30,9 +32,7 @@ pub fn default_results_dir(assignment: &str, class: &Path) -> Result<PathBuf, Er
     let class = class.canonicalize().unwrap_or_else(|_| class.to_owned());
     let hash = standard::sha256(class.as_os_str().as_bytes());
     let dir = home.join("grades").join(format!("{assignment}-{hash:.8}"));
-    // The users of labs must be able to enter the home directory itself.
-    let create = |dir, mode| DirBuilder::new().recursive(true).mode(mode).create(dir);
-    match create(&home, 0o755).and_then(|()| create(&dir, 0o700)) {
+    match private::create_in_home(&home, &dir) {
         Ok(()) => Ok(dir),
         Err(error) => Err(Error::Failed(format!(
             "could not create {} for the results ({error}); name another directory with --results",
@@ -58,36 +58,124 @@ pub fn file_name(lab: &Name, student: &str) -> String {
     format!("{lab}.{name}.json")
 }
 
-/// Replaces `file` at once, also if the machine crashes or another one writes the same file.
-pub fn save(file: &Path, value: &impl Serialize) -> io::Result<()> {
-    let mut new = tempfile::Builder::new()
-        .permissions(Permissions::from_mode(0o666))
-        .tempfile_in(file.with_file_name("."))?;
-    new.write_all(&serde_json::to_vec_pretty(value)?)?;
-    new.as_file().sync_data()?;
-    new.persist(file)?;
+/// Saves `manifest` in `dir`, with the students who were graded there before and are not in the
+/// request. Removes the manifests of an earlier split into another number of shards.
+pub fn save_manifest(
+    dir: &Path,
+    mut manifest: Manifest,
+    request: &BatchRequest,
+    on_event: &dyn Fn(BatchEvent<'_>),
+) -> Result<(), Error> {
+    create_private(dir, request).map_err(Error::io("create", dir))?;
+    // Two late students may be graded at once. Not every network file system can lock a directory.
+    let _lock = File::open(dir).and_then(|dir| dir.lock().map(|()| dir));
+    let mut earlier = Vec::new();
+    for file in standard::entries(dir) {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        if Shard::from_file_name(&name).is_none() {
+            continue;
+        }
+        let on_moved = &mut |moved| on_event(BatchEvent::MovedAside(&moved));
+        match state::load_or_move_aside::<Manifest>(&file, on_moved)? {
+            Some(found) if found.assignment.id == manifest.assignment.id => earlier.push(found),
+            Some(found) => {
+                return Err(Error::Usage(format!(
+                    "{} has the results of `{}`; give each assignment its own --results",
+                    dir.display(),
+                    found.assignment.id
+                )));
+            }
+            None => {}
+        }
+    }
+    let kept = add_earlier_students(&mut manifest, &earlier, &request.roster, dir)?;
+    state::save(&dir.join(manifest.shard.file_name()), &manifest)?;
+    for other in earlier
+        .iter()
+        .filter(|one| one.shard.count != manifest.shard.count)
+    {
+        // Another shard may be faster.
+        let _ = fs::remove_file(dir.join(other.shard.file_name()));
+    }
+    if kept > 0 {
+        on_event(BatchEvent::KeptStudents(kept));
+    }
     Ok(())
 }
 
-/// Saves `manifest`, and removes those of an earlier split of its class into another number of
-/// shards. Returns the id of another assignment if its manifest was replaced.
-pub fn save_manifest(dir: &Path, manifest: &Manifest) -> Result<Option<String>, Error> {
-    let id = &manifest.assignment.id;
-    let id_in = |file: &Path| Some(Manifest::read(file).ok()?.assignment.id);
-    fs::create_dir_all(dir).map_err(Error::io("create", dir))?;
-    let file = dir.join(manifest.shard.file_name());
-    let replaced = id_in(&file).filter(|other| other != id);
-    save(&file, manifest).map_err(Error::io("write", &file))?;
-    for entry in fs::read_dir(dir).map_err(Error::io("list", dir))?.flatten() {
-        let shard = entry.file_name().to_str().and_then(Shard::from_file_name);
-        if shard.is_some_and(|shard| shard.count != manifest.shard.count)
-            && id_in(&entry.path()).as_ref() == Some(id)
-        {
-            // Another shard may be faster.
-            let _ = fs::remove_file(entry.path());
-        }
+/// Creates the directory of results, or closes what an earlier version left open there.
+fn create_private(dir: &Path, request: &BatchRequest) -> std::io::Result<()> {
+    private::create_dirs(dir)?;
+    private::restrict_entries(dir, &|name| {
+        let mut labs = request.assignment.parts.iter().map(|part| &part.lab.id);
+        Shard::from_file_name(name).is_some()
+            || name.ends_with(".json") && labs.any(|lab| name.starts_with(&format!("{lab}.")))
+    })
+}
+
+/// Adds the students of the `earlier` manifests who are not in `roster`, and returns their number.
+/// Fails if they would be dropped although their submissions may still exist.
+fn add_earlier_students(
+    manifest: &mut Manifest,
+    earlier: &[Manifest],
+    roster: &Roster,
+    dir: &Path,
+) -> Result<usize, Error> {
+    let listed = earlier.iter().flat_map(|one| &one.students);
+    let mut others = BTreeMap::from_iter(listed.map(|one| (&one.student, one)));
+    let obstacle = earlier
+        .iter()
+        .find_map(|one| obstacle(one, manifest, others.len()));
+    let is_withdrawn = |one: &StudentEntry| {
+        let submission = Path::new(&one.submission);
+        submission.with_file_name(".").exists() && submission.symlink_metadata().is_err()
+    };
+    let keeps_grade = |one: &StudentEntry| {
+        obstacle.is_none() && one.labs.iter().any(|lab| dir.join(&lab.result).exists())
+    };
+    others.retain(|name, one| !roster.has(name) && (keeps_grade(one) || !is_withdrawn(one)));
+    let Some(first) = others.keys().next() else {
+        return Ok(0);
+    };
+    if let Some(obstacle) = obstacle {
+        return Err(Error::Usage(format!(
+            "{} also has the results of other students, such as `{first}`, and this run can't be \
+             added to them because {obstacle}: grade the whole class, or name another directory \
+             with --results",
+            dir.display()
+        )));
     }
-    Ok(replaced)
+    let students = &mut manifest.students;
+    students.extend(others.values().copied().cloned());
+    students.sort_by(|one, other| one.student.cmp(&other.student));
+    manifest.class = Class::of(students.iter().map(|one| &one.student));
+    Ok(others.len())
+}
+
+/// Why `new` can't take over the students of `earlier`. All earlier manifests together list `listed`
+/// students.
+fn obstacle(earlier: &Manifest, new: &Manifest, listed: usize) -> Option<&'static str> {
+    [
+        ("it has --shard", new.shard != Shard::WHOLE),
+        (
+            "some of their shards are missing",
+            listed < earlier.class.size,
+        ),
+        (
+            "the assignment has changed",
+            earlier.assignment != new.assignment,
+        ),
+        (
+            "it has another secret, --seed or --set",
+            earlier.values_sha256 != new.values_sha256,
+        ),
+        (
+            "kubedrill's version has changed",
+            earlier.kubedrill_version != new.kubedrill_version,
+        ),
+    ]
+    .into_iter()
+    .find_map(|(reason, applies)| applies.then_some(reason))
 }
 
 /// Why `saved` doesn't hold for `wanted` with these tasks; `None` if it can be reused. Directories

@@ -155,6 +155,7 @@ impl Member {
             competency: competency.unwrap_or_else(|| self.lab.to_string()),
             lab: self.lab,
             dir: lab.dir,
+            sha256: lab.sha256,
             title: lab.title,
             tools: lab.tools,
             tasks: self.tasks,

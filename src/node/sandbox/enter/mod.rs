@@ -5,7 +5,7 @@ mod inspect;
 mod relay;
 mod user;
 
-use std::ffi::{CString, OsStr, OsString};
+use std::ffi::{CString, OsString};
 use std::fs;
 use std::io;
 use std::os::fd::{AsFd as _, OwnedFd};
@@ -69,7 +69,11 @@ pub(crate) enum Target {
     Here,
 }
 
-/// The JSON argument of `sandbox-enter exec`.
+/// The variable with the [`Request`] as JSON. That can hold a lab's secrets, and every account of the
+/// host could read an argument.
+const REQUEST_VARIABLE: &str = "KUBEDRILL_EXEC";
+
+/// What `sandbox-enter exec` does.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
     pub(crate) target: Target,
@@ -122,10 +126,10 @@ pub(crate) fn enter_network(args: &[OsString]) -> Result<u8> {
     })
 }
 
-/// `exec JSON`.
-pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
-    let json = args.first().map(|json| json.as_bytes()).unwrap_or_default();
-    let request: Request = serde_json::from_slice(json).context("read the request")?;
+/// `exec`.
+pub(crate) fn exec_request() -> Result<u8> {
+    let json = std::env::var_os(REQUEST_VARIABLE).unwrap_or_default();
+    let request: Request = serde_json::from_slice(json.as_bytes()).context("read the request")?;
     // This process can reach the host, so processes in the target must not be able to trace it.
     sys::set_dumpable(false).context("clear the dumpable flag")?;
     if let Target::Inspect {
@@ -400,10 +404,7 @@ fn exec_path(name: &str, argv: &[String], env: &[(String, String)]) -> (u8, Stri
 pub(crate) fn command(program: &Path, request: &Request) -> Result<Command> {
     let json = serde_json::to_vec(request).context("write the request")?;
     let mut command = Command::new(program);
-    command.arg0("kubedrill").args([
-        OsStr::new("sandbox-enter"),
-        OsStr::new("exec"),
-        &OsString::from_vec(json),
-    ]);
+    command.arg0("kubedrill").args(["sandbox-enter", "exec"]);
+    command.env(REQUEST_VARIABLE, OsString::from_vec(json));
     Ok(command)
 }

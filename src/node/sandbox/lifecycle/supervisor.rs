@@ -6,7 +6,7 @@
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::os::fd::AsFd as _;
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _, chown};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::process::ExitCode;
@@ -25,6 +25,7 @@ use super::state::{self, NodeEntry, State};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::node::EnableUnit;
+use crate::owner::{Peers, give_to_lab_root};
 use crate::process::Process;
 use crate::spec::SandboxSpec;
 use crate::{cgroup, sys};
@@ -112,7 +113,7 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
         spec.program = program;
     }
     let ids = IdMap::choose();
-    make_directories(&spec, &ids)?;
+    make_directories(&spec)?;
     let lock = lock(&spec.session_dir)?;
     state::clear(&spec.session_dir);
     let directory = fs::File::open(&spec.session_dir).context("open the session's directory")?;
@@ -206,7 +207,7 @@ fn launch(
     Ok((child, inside, ours))
 }
 
-fn make_directories(spec: &SandboxSpec, ids: &IdMap) -> Result<()> {
+fn make_directories(spec: &SandboxSpec) -> Result<()> {
     let make = |path: &Path, mode: u32| {
         fs::DirBuilder::new()
             .recursive(true)
@@ -217,14 +218,11 @@ fn make_directories(spec: &SandboxSpec, ids: &IdMap) -> Result<()> {
     };
     make(&spec.session_dir, 0o700)?;
     make(&spec.session_dir.join("nodes"), 0o711)?;
-    let (uid, gid) = ids.root();
     for node in &spec.nodes {
         let path = spec.session_dir.join("nodes").join(&node.name);
         make(&path, 0o700)?;
-        if fs::metadata(&path).is_ok_and(|found| found.uid() != uid) {
-            chown(&path, Some(uid), Some(gid))
-                .with_context(|| format!("change the owner of {}", path.display()))?;
-        }
+        give_to_lab_root(&path)
+            .with_context(|| format!("change the owner of {}", path.display()))?;
     }
     Ok(())
 }
@@ -336,6 +334,9 @@ impl Supervisor {
         let Ok((stream, _)) = self.listener.accept() else {
             return Ok(true);
         };
+        if !Peers::Owner.admit(&stream) {
+            return Ok(true);
+        }
         let _ = stream.set_read_timeout(Some(REQUEST_TIMEOUT));
         let mut line = String::new();
         let read = BufReader::new(&stream).read_line(&mut line);

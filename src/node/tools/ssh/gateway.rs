@@ -2,13 +2,17 @@
 //! streams to the kubedrill outside, which runs the command on the host.
 //!
 //! The client sends the streams, a [`Login`] as a line of JSON, and then a byte whenever its
-//! terminal is resized. Each line that it gets back is an [`Answer`].
+//! terminal is resized. Each line that it gets back is an [`Answer`]. A login without a terminal
+//! takes only pipes, because the host gets the streams themselves.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Write as _};
-use std::os::fd::AsFd as _;
+use std::io::{self, BufRead as _, BufReader, PipeReader, Write as _};
+use std::os::fd::{AsFd as _, BorrowedFd};
+use std::os::unix::fs::FileTypeExt as _;
 use std::os::unix::net::UnixStream;
+use std::thread::{self, Scope};
 
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigSet, Signal};
 use sandbox::guest;
 use serde::{Deserialize, Serialize};
@@ -30,6 +34,17 @@ pub struct Login {
     pub term: Option<String>,
 }
 
+impl Login {
+    /// Whether `stream` may be one of its standard streams. Through a file or a directory, a node
+    /// could reach what is outside it. With a terminal, the node gets a new one and none of the streams.
+    pub fn takes(&self, stream: &File) -> bool {
+        self.term.is_some()
+            || stream
+                .metadata()
+                .is_ok_and(|found| found.file_type().is_fifo())
+    }
+}
+
 /// A line for the client.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Answer {
@@ -43,11 +58,21 @@ pub enum Answer {
 
 /// Logs in, and returns the command's exit status.
 pub(super) fn log_in(login: &Login, no_input: bool, is_quiet: bool) -> Result<u8, String> {
-    let closed = || format!("Connection to {} closed by remote host.", login.host);
-    let stream = connect(login, no_input).map_err(|error| {
+    let failed = |error| {
         let reason = posix::strerror(&error);
         format!("ssh: connect to host {} port 22: {reason}", login.host)
-    })?;
+    };
+    let (ended, running) = io::pipe().map_err(failed)?;
+    thread::scope(|scope| {
+        let _running = running;
+        let streams = standard_streams(login, no_input, scope, &ended);
+        let stream = streams.and_then(|streams| connect(login, &streams));
+        await_exit(stream.map_err(failed)?, login, is_quiet)
+    })
+}
+
+fn await_exit(stream: UnixStream, login: &Login, is_quiet: bool) -> Result<u8, String> {
+    let closed = || format!("Connection to {} closed by remote host.", login.host);
     for line in BufReader::new(stream).lines().map_while(Result::ok) {
         match serde_json::from_str(&line).map_err(|_| closed())? {
             Answer::Note(_) if is_quiet => {}
@@ -64,19 +89,66 @@ pub(super) fn log_in(login: &Login, no_input: bool, is_quiet: bool) -> Result<u8
     Err(closed())
 }
 
-fn connect(login: &Login, no_input: bool) -> io::Result<UnixStream> {
-    let mut stream = UnixStream::connect(SOCKET)?;
-    let input = match no_input {
-        true => File::open("/dev/null")?.into(),
-        false => io::stdin().as_fd().try_clone_to_owned()?,
+/// The streams to send: ours if the login takes them, and otherwise pipes that threads copy.
+fn standard_streams<'scope>(
+    login: &Login,
+    no_input: bool,
+    scope: &'scope Scope<'scope, '_>,
+    ended: &'scope PipeReader,
+) -> io::Result<[File; 3]> {
+    let duplicate = |fd: BorrowedFd<'_>| fd.try_clone_to_owned().map(File::from);
+    let mut input = match no_input {
+        true => File::open("/dev/null")?,
+        false => duplicate(io::stdin().as_fd())?,
     };
-    let (output, error) = (io::stdout(), io::stderr());
-    guest::send_fds(&stream, &[input.as_fd(), output.as_fd(), error.as_fd()])?;
+    if !login.takes(&input) {
+        let (reader, mut writer) = io::pipe()?;
+        let mut ours = std::mem::replace(&mut input, duplicate(reader.as_fd())?);
+        // It may wait for input forever, so it isn't joined.
+        thread::Builder::new().spawn(move || while copy_chunk(&mut ours, &mut writer) {})?;
+    }
+    let output = |fd: BorrowedFd<'_>| {
+        let ours = duplicate(fd)?;
+        if login.takes(&ours) {
+            return Ok(ours);
+        }
+        let (reader, writer) = io::pipe()?;
+        thread::Builder::new().spawn_scoped(scope, || copy_output(reader, ours, ended))?;
+        duplicate(writer.as_fd())
+    };
+    Ok([
+        input,
+        output(io::stdout().as_fd())?,
+        output(io::stderr().as_fd())?,
+    ])
+}
+
+/// Copies until the command has ended and `from` is empty. A daemon may keep the pipe open.
+fn copy_output(mut from: PipeReader, mut to: File, ended: &PipeReader) {
+    loop {
+        let mut fds = [ended.as_fd(), from.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        if poll(&mut fds, PollTimeout::NONE).is_ok()
+            && (fds[1].any() != Some(true) || !copy_chunk(&mut from, &mut to))
+        {
+            return;
+        }
+    }
+}
+
+/// Returns whether to go on. Unlike `io::copy`, it doesn't lock a pipe while it waits for input.
+fn copy_chunk(from: &mut impl io::Read, to: &mut impl io::Write) -> bool {
+    let mut chunk = [0; 1 << 14];
+    matches!(from.read(&mut chunk), Ok(count @ 1..) if to.write_all(&chunk[..count]).is_ok())
+}
+
+fn connect(login: &Login, streams: &[File; 3]) -> io::Result<UnixStream> {
+    let mut stream = UnixStream::connect(SOCKET)?;
+    guest::send_fds(&stream, &streams.each_ref().map(File::as_fd))?;
     stream.write_all((serde_json::to_string(login)? + "\n").as_bytes())?;
     let resized = SigSet::from(Signal::SIGWINCH);
     resized.thread_block()?;
     let mut notifier = stream.try_clone()?;
-    std::thread::Builder::new()
+    thread::Builder::new()
         .spawn(move || while resized.wait().is_ok() && notifier.write_all(b"w").is_ok() {})?;
     Ok(stream)
 }

@@ -35,7 +35,8 @@ fn measure(dir: &Path, size: usize, args: &Bench) -> Result<usize, Error> {
         secret: Secret::new(b"bench").filter(|_| args.per_student),
     };
     let assignment = LoadedAssignment::load(&Target::Lab(dir.into()), values, &BTreeMap::new())?;
-    let files = tempfile::tempdir().map_err(Error::io("create", "a temporary directory"))?;
+    let files = engine::state::private::temporary_dir()
+        .map_err(Error::io("create", "a temporary directory"))?;
     let mut is_solution = BTreeMap::new();
     for number in 0..size {
         let student = format!("student-{number:06}");

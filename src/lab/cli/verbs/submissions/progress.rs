@@ -69,17 +69,9 @@ impl Progress {
                     self.line(graded, &summary(graded));
                 }
             }
-            BatchEvent::ManifestReplaced(other) => self.warn(format!(
-                "the directory also has results of `{other}`, whose manifest was replaced; give \
-                 each assignment its own --results"
-            )),
-            BatchEvent::Damaged { file, error } => self.warn(format!(
-                "{} is not a valid result ({error}); grading again",
-                shown(file)
-            )),
-            BatchEvent::Unsaved { file, error } => {
-                self.warn(format!("could not write {}: {error}", shown(file)));
-            }
+BatchEvent::KeptStudents(count) => self.warn(format!("the results also have {count} more of the class from earlier runs; `kubedrill report` shows everybody")),
+BatchEvent::MovedAside(moved) => self.warn(moved.to_string()),
+BatchEvent::Unsaved(error) => self.warn(format!("a result was not saved: {error}")),
         }
         if let Some(line) = &self.bar {
             line.set_step(&bar(self.done, self.total, self.time_left()));
