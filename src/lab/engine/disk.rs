@@ -1,7 +1,7 @@
 //! Finds and deletes the large files of a lab or an exam. No node has to boot for that, so it works
 //! when the disk is full.
 
-use std::{cmp::Reverse, env, path::PathBuf};
+use std::{cmp::Reverse, collections::BTreeMap, env, path::PathBuf};
 
 use grade::verdict::escape_controls;
 use serde::Serialize;
@@ -16,7 +16,16 @@ use crate::{
 const MIN_BYTES: u64 = 1 << 20;
 
 /// The directories in a node's directory on the host, and where the node has them.
-const TREES: [(&str, &str); 2] = [("root", "/"), ("usr/upper", "/usr/")];
+const TREES: [(&str, &str); 5] = [
+    ("root", "/"),
+    ("usr/upper", "/usr/"),
+    ("etc-alternatives/upper", "/etc/alternatives/"),
+    (
+        "etc-pki-ca-trust-extracted/upper",
+        "/etc/pki/ca-trust/extracted/",
+    ),
+    ("etc-ssl-certs/upper", "/etc/ssl/certs/"),
+];
 
 /// A file or a directory on a node.
 #[derive(Debug, Clone, Serialize)]
@@ -64,13 +73,18 @@ fn measure(session: &Session) -> Result<Vec<Usage>, Error> {
 /// The files can't be measured.
 pub fn largest(session: &Session) -> Result<Vec<Usage>, Error> {
     let mut all = measure(session)?;
-    let notable_bytes = all.first().map_or(0, |one| one.bytes / 20);
-    all.retain(|one| one.bytes >= notable_bytes);
-    let is_leaf = |one: &&Usage| {
-        let mut parents = all.iter().filter_map(|other| other.host_path.parent());
-        !parents.any(|parent| parent == one.host_path)
-    };
-    Ok(all.iter().filter(is_leaf).cloned().collect())
+    let mut listed_bytes = BTreeMap::<PathBuf, u64>::new();
+    for one in &all {
+        *listed_bytes
+            .entry(one.host_path.with_file_name(""))
+            .or_default() += one.bytes;
+    }
+    all.retain(|one| {
+        listed_bytes
+            .get(&one.host_path)
+            .is_none_or(|bytes| *bytes < one.bytes / 2)
+    });
+    Ok(all)
 }
 
 /// Deletes the file or directory with this [`Usage::name`], and returns its size in bytes.

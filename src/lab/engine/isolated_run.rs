@@ -54,7 +54,11 @@ impl TemporaryHome {
 impl Drop for TemporaryHome {
     fn drop(&mut self) {
         // A run that failed leaves its session, which may have files of other users.
-        let sessions = [Session::all(self.path()), Session::all_exams(self.path())];
+        let sessions = [
+            Session::all(self.path()),
+            Session::all_exams(self.path()),
+            Session::all_damaged(self.path()),
+        ];
         for session in sessions.into_iter().flatten().flatten() {
             if let Err(error) = session.remove() {
                 tracing::error!(%error, "could not remove a temporary session");

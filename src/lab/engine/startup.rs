@@ -131,7 +131,14 @@ pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox,
         }
     }
     let path = session.images_dir();
-    private::create_image_store(session.home()).map_err(Error::io("create", &path))?;
+    let store = private::create_image_store(session.home()).map_err(Error::io("create", &path))?;
+    // No container could start, and the lab would wait for its cluster.
+    store.list().map_err(|error| {
+        Error::Failed(format!(
+            "{error}; move {} away, and load your images again",
+            path.display()
+        ))
+    })?;
     Ok(Sandbox::start(&node_program::substitute(&spec, session)?)?)
 }
 

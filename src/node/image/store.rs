@@ -57,11 +57,6 @@ impl Store {
         }
     }
 
-    /// Creates the empty directory if it is missing, so that it can be mounted.
-    pub fn create(&self) -> Result<()> {
-        create_readable(&self.dir)
-    }
-
     /// All images. Like containerd, skips those whose manifest or configuration is unreadable;
     /// pulling them again repairs them.
     pub fn list(&self) -> Result<Vec<Image>> {
@@ -279,8 +274,12 @@ impl Store {
 
     pub(crate) fn entries(&self) -> Result<Vec<Entry>> {
         let path = self.dir.join("index.json");
+        // It is written after the first index. If a lost index counted as empty, all blobs would be garbage.
+        let had_index = self.dir.join("oci-layout").exists();
         let mut file = match files::open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !had_index => {
+                return Ok(Vec::new());
+            }
             other => other.map_err(at("open", &path))?,
         };
         let entry = |item: &Value| {
@@ -325,11 +324,11 @@ impl Store {
             item["annotations"][oci::NAME] = entry.name.into();
             manifests.push(item);
         }
-        self.replace("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))?;
         self.replace(
             "index.json",
             &json!({"schemaVersion": 2, "manifests": manifests}),
-        )
+        )?;
+        self.replace("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))
     }
 
     fn replace(&self, name: &str, document: &Value) -> Result<()> {

@@ -1,6 +1,6 @@
 //! Tells this user and the users of their labs from the other accounts of the host.
 
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, lchown};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::LazyLock;
@@ -35,8 +35,8 @@ impl Peers {
 /// Makes the host user who is root on the nodes the owner of `path`. Only for root is that another user.
 pub fn give_to_lab_root(path: &Path) -> io::Result<()> {
     let (uid, gid) = LAB_IDS.root();
-    match fs::metadata(path)?.uid() == uid {
+    match fs::symlink_metadata(path)?.uid() == uid {
         true => Ok(()),
-        false => chown(path, Some(uid), Some(gid)),
+        false => lchown(path, Some(uid), Some(gid)),
     }
 }

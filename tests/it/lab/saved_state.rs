@@ -25,13 +25,13 @@ END
 echo "$work" | tee class/ada.sh class/bob.sh >late/cy.sh
 "#;
 
-/// What every script can use. `leave_exam COMMAND` begins the exam, runs a command on `base`, and
+/// What every script can use. `leave_exam COMMAND [FLAG…]` begins the exam, runs a command on `base`, and
 /// takes a break.
 const PRELUDE: &str = r#"
 work='echo precious >/root/work'
 kubedrill() { "$KUBEDRILL" "$@"; }
 leave_exam() {
-  coproc { exec "$KUBEDRILL" exam trial <<<"$1; echo worked; sleep inf"; }
+  coproc { exec "$KUBEDRILL" exam trial "${@:2}" <<<"$1; echo worked; sleep inf"; }
   local pid=$COPROC_PID
   grep -q worked <&${COPROC[0]}
   kill $pid
@@ -366,6 +366,27 @@ fn a_run_that_filled_the_disk_is_recovered() {
 }
 
 #[test]
+fn a_cluster_comes_back_after_a_full_disk() {
+    Account::after(&[r#"mkdir state; mount -t tmpfs -o size=300m tmpfs state
+        sed -i 's/control_planes = 0, spare = 1/workers = 0/' labs/note/lab.toml
+        kubedrill start note <<<'kubectl create configmap mine; cat /dev/zero >filler' || [ $? = 4 ]
+        kubedrill disk note --delete controlplane:/root/filler
+        kubedrill start note --resume <<<"eventually 'kubectl get configmap mine' && $work""#]);
+}
+
+#[test]
+fn an_exam_whose_host_cannot_resume_is_kept() {
+    let account = Account::after(&[
+        "cp /bin/true tool",
+        &format!("{LEAVE_EXAM} --etcdctl ./tool"),
+    ]);
+    account
+        .run("rm tool; kubedrill exam trial --resume")
+        .expect(2);
+    account.ok("cp /bin/true tool; kubedrill exam trial --resume");
+}
+
+#[test]
 fn a_late_student_is_added_to_the_class() {
     let shards = format!("{GRADE_CLASS} --shard 1/2; {GRADE_CLASS} --shard 2/2");
     for earlier in [GRADE_CLASS, &shards] {
@@ -390,6 +411,7 @@ fn a_late_student_is_added_to_the_class() {
             account.ok(line);
             assert_eq!(students(), "ada,bob,cy,", "{line}");
         }
+        account.run(&format!("{GRADE_CLASS} --seed 5")).expect(2);
         account.ok(&format!("rm results/note.cy.json; {GRADE_CLASS}"));
         assert_eq!(students(), "ada,bob,");
     }

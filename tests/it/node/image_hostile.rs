@@ -78,6 +78,10 @@ fn a_damaged_store_neither_hangs_nor_reaches_the_terminal() {
             "mkdir $store; mkfifo $store/index.json; image list",
             "not a regular file",
         ),
+        (
+            "good; rm $store/index.json; good",
+            "index.json: no such file",
+        ),
         ("mkfifo $store; image list", "not a directory"),
         (
             "mkdir $store; ln -s ../mine/kubedrill-canary $store/index.json; image list",

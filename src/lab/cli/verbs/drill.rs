@@ -63,8 +63,15 @@ pub fn run(args: &Drill) -> Result<u8, Error> {
         };
         let report = report.inspect_err(error::show).ok();
         let outcome = grade(&running_lab, report.as_ref(), next.is_some());
-        running_lab.sandbox.stop()?;
-        running_lab.session.remove()?;
+        if report.is_some() {
+            running_lab.sandbox.stop()?;
+            running_lab.session.remove()?;
+        } else {
+            eprintln!(
+                "Your files are kept; `kubedrill start {}` resumes the drill.",
+                outcome.name
+            );
+        }
         if next.is_some() {
             println!("\n{}: {}.\n", outcome.name, outcome.text);
         }
@@ -86,6 +93,7 @@ fn first_drill(domain: Option<Domain>) -> Result<PathBuf, Error> {
 /// Starts the drill in `dir`, which is this series' `number`, with new values.
 fn boot(dir: &Path, number: usize, args: &Drill) -> Result<RunningLab, Error> {
     let session = Session::at(&host::home()?, &Name::from_dir(dir)?);
+    super::keep_if_unreadable(&session)?;
     interrupt::install_handlers(&session, || None)?;
     let lab = grade::load(dir, seed_or_random(None)?)?;
     super::tools::offer(&lab.tools);

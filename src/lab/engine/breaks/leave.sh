@@ -6,7 +6,7 @@ names=()
 while read -r name _ state _; do
   [ -n "$name" ] || continue
   names+=("$name")
-  echo "$name" >>"$state.new"
+  echo "$name" >>"$state.new" || exit
 done <<<"$units"
 touch active.new activating.new
 mv activating.new activating

@@ -21,6 +21,7 @@ use crate::{
     Error, Event, OnEvent,
     bootstrap::{await_api, run_step},
     event::notify_if_slow,
+    host::Home,
     session::Session,
     startup::topology,
     state::{self, load, save},
@@ -59,6 +60,8 @@ impl Nodes<'_> {
         if !self.sandbox.is_running() || path.exists() {
             return Ok(());
         }
+        // What a full disk has stopped must come back, so the lab then resumes as after a kill.
+        Home::for_sessions()?.check_not_full()?;
         self.on_each_node(include_str!("leave.sh"), |_| Vec::new());
         let dir = self.session.grader_dir();
         let left = grade::runner::leave(self.sandbox, &dir, self.topology, baseline, lab)?;

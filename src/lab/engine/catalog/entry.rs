@@ -166,6 +166,11 @@ impl Entry {
         }
     }
 
+    /// Whether starting it again would delete a run that isn't solved yet.
+    pub fn has_work_to_lose(&self) -> bool {
+        self.is_unfinished() || self.state != State::None && !self.has_solved_run()
+    }
+
     /// Whether the run that still exists is solved, with or without aid.
     pub fn has_solved_run(&self) -> bool {
         self.grade.as_ref().is_some_and(|grade| grade.solved)

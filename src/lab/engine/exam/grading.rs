@@ -78,11 +78,17 @@ impl Exam {
                         (task.report, task.failure) = (Some(report), None);
                     }),
                     // The candidate can mend that, and resume the exam.
-                    Err(error @ (Error::Host(_) | Error::State(_) | Error::Session(_))) => {
+                    Err(
+                        error @ (Error::Host(_)
+                        | Error::State(_)
+                        | Error::Session(_)
+                        | Error::Usage(_)
+                        | Error::NoLabTool { .. }),
+                    ) => {
                         return Err(error);
                     }
                     Err(error) => {
-                        let failure = Some(error.to_string());
+                        let failure = Some(keep_ungraded(host, &error)?);
                         self.update(|state| state.tasks[host.index].failure = failure);
                     }
                 }
@@ -174,6 +180,20 @@ fn measured_competencies(report: &Report) -> Vec<CompetencyReport> {
         }
     }
     measured
+}
+
+/// Moves a host that could not be graded out of the exam, whose files are about to be deleted. Returns
+/// the explanation for the report.
+fn keep_ungraded(host: &Host, error: &Error) -> Result<String, Error> {
+    stop(host)?;
+    if !host.session.is_ours() {
+        return Ok(error.to_string());
+    }
+    let kept = host.session.move_aside()?;
+    Ok(format!(
+        "{error}; its files are kept in {}",
+        kept.dir().display()
+    ))
 }
 
 /// Switches a host off for good.

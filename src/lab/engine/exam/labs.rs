@@ -65,11 +65,13 @@ pub(super) fn draw_again(session: &Session, state: &ExamState) -> Result<Pack, E
     let mut is_same = pack.items.len() == state.tasks.len();
     for (index, item) in pack.items.iter().enumerate() {
         let record = session.lab(&host_name(index).parse()?).load().ok();
-        is_same &= record.is_none_or(|record| record.lab == item.lab);
+        is_same &= record.is_none_or(|record| {
+            record.lab == item.lab && record.tasks.iter().all(|id| item.tasks.contains(id))
+        });
     }
     is_same.then_some(pack).ok_or_else(|| {
         Error::Usage(format!(
-            "the exam `{}` had other labs when you started it ({}): restore that version of it, or \
+            "the exam `{}` had other tasks when you started it ({}): restore that version of it, or \
              start over with --again",
             session.name, state.provenance
         ))

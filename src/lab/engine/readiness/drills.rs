@@ -33,7 +33,9 @@ pub fn next_drill<'a>(
         i64::from(gain(drill, &results, now)) + drill.competencies.first().map_or(0, due)
     };
     let drills = catalog.of_kind(Kind::Drill).filter(|drill| {
-        drill.is_usable() && !drill.is_unfinished() && (domain.is_none() || drill.domain == domain)
+        drill.is_usable()
+            && !drill.has_work_to_lose()
+            && (domain.is_none() || drill.domain == domain)
     });
     drills.min_by_key(|drill| {
         (

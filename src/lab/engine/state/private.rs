@@ -62,9 +62,17 @@ pub(crate) fn create_in_home(home: &Path, dir: &Path) -> io::Result<()> {
 /// It can't be created.
 pub fn create_image_store(home: &Path) -> io::Result<image::Store> {
     let dir = home.join(IMAGES);
-    create_dirs(&dir)?;
-    restrict(&dir)?;
-    sandbox::give_to_lab_root(&dir)?;
+    create_in_home(home, home)?;
+    // What a link leads to is not kubedrill's to change.
+    if dir
+        .symlink_metadata()
+        .ok()
+        .is_none_or(|found| found.is_dir())
+    {
+        create_dirs(&dir)?;
+        restrict(&dir)?;
+        sandbox::give_to_lab_root(&dir)?;
+    }
     Ok(image::Store::new(dir))
 }
 

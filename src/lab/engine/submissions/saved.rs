@@ -22,23 +22,17 @@ use crate::{
 /// Leaves room for the lab's name, a hash and the extension within the usual 255 bytes.
 const MAX_ENCODED_BYTES: usize = 110;
 
-/// Creates the directory for the results of `assignment` and the submissions in the directory
-/// `class`, for when the user names none. Results can give answers away, so it is private.
+/// The directory for the results of `assignment` and the submissions in the directory `class`, for
+/// when the user names none. It need not exist.
 ///
 /// # Errors
-/// It can't be created.
+/// The environment names no home directory.
 pub fn default_results_dir(assignment: &str, class: &Path) -> Result<PathBuf, Error> {
-    let home = host::home()?;
     let class = class.canonicalize().unwrap_or_else(|_| class.to_owned());
     let hash = standard::sha256(class.as_os_str().as_bytes());
-    let dir = home.join("grades").join(format!("{assignment}-{hash:.8}"));
-    match private::create_in_home(&home, &dir) {
-        Ok(()) => Ok(dir),
-        Err(error) => Err(Error::Failed(format!(
-            "could not create {} for the results ({error}); name another directory with --results",
-            dir.display()
-        ))),
-    }
+    Ok(host::home()?
+        .join("grades")
+        .join(format!("{assignment}-{hash:.8}")))
 }
 
 /// The name of a result's file: `LAB.STUDENT.json`, with the student percent-encoded. Different
@@ -66,7 +60,12 @@ pub fn save_manifest(
     request: &BatchRequest,
     on_event: &dyn Fn(BatchEvent<'_>),
 ) -> Result<(), Error> {
-    create_private(dir, request).map_err(Error::io("create", dir))?;
+    create_private(dir, request).map_err(|error| {
+        Error::Failed(format!(
+            "could not create {} for the results ({error}); name another directory with --results",
+            dir.display()
+        ))
+    })?;
     // Two late students may be graded at once. Not every network file system can lock a directory.
     let _lock = File::open(dir).and_then(|dir| dir.lock().map(|()| dir));
     let mut earlier = Vec::new();
@@ -105,7 +104,10 @@ pub fn save_manifest(
 
 /// Creates the directory of results, or closes what an earlier version left open there.
 fn create_private(dir: &Path, request: &BatchRequest) -> std::io::Result<()> {
-    private::create_dirs(dir)?;
+    match host::home() {
+        Ok(home) if dir.starts_with(home.join("grades")) => private::create_in_home(&home, dir)?,
+        _ => private::create_dirs(dir)?,
+    }
     private::restrict_entries(dir, &|name| {
         let mut labs = request.assignment.parts.iter().map(|part| &part.lab.id);
         Shard::from_file_name(name).is_some()
@@ -114,7 +116,8 @@ fn create_private(dir: &Path, request: &BatchRequest) -> std::io::Result<()> {
 }
 
 /// Adds the students of the `earlier` manifests who are not in `roster`, and returns their number.
-/// Fails if they would be dropped although their submissions may still exist.
+/// Fails if that is impossible. A student has left the class if their submission is gone, and so are
+/// their results. A shard is always given the whole class, so it doesn't look for results.
 fn add_earlier_students(
     manifest: &mut Manifest,
     earlier: &[Manifest],
@@ -131,7 +134,7 @@ fn add_earlier_students(
         submission.with_file_name(".").exists() && submission.symlink_metadata().is_err()
     };
     let keeps_grade = |one: &StudentEntry| {
-        obstacle.is_none() && one.labs.iter().any(|lab| dir.join(&lab.result).exists())
+        manifest.shard == Shard::WHOLE && one.labs.iter().any(|lab| dir.join(&lab.result).exists())
     };
     others.retain(|name, one| !roster.has(name) && (keeps_grade(one) || !is_withdrawn(one)));
     let Some(first) = others.keys().next() else {
@@ -140,8 +143,8 @@ fn add_earlier_students(
     if let Some(obstacle) = obstacle {
         return Err(Error::Usage(format!(
             "{} also has the results of other students, such as `{first}`, and this run can't be \
-             added to them because {obstacle}: grade the whole class, or name another directory \
-             with --results",
+             added to them because {obstacle}: grade the whole class, name another directory with \
+             --results, or delete the submissions and results of those who have left",
             dir.display()
         )));
     }

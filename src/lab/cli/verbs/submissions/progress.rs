@@ -69,9 +69,12 @@ impl Progress {
                     self.line(graded, &summary(graded));
                 }
             }
-BatchEvent::KeptStudents(count) => self.warn(format!("the results also have {count} more of the class from earlier runs; `kubedrill report` shows everybody")),
-BatchEvent::MovedAside(moved) => self.warn(moved.to_string()),
-BatchEvent::Unsaved(error) => self.warn(format!("a result was not saved: {error}")),
+            BatchEvent::KeptStudents(count) => self.warn(format!(
+                "the results also have {count} more of the class from earlier runs; \
+                 `kubedrill report` shows everybody"
+            )),
+            BatchEvent::MovedAside(moved) => self.warn(moved.to_string()),
+            BatchEvent::Unsaved(error) => self.warn(format!("a result was not saved: {error}")),
         }
         if let Some(line) = &self.bar {
             line.set_step(&bar(self.done, self.total, self.time_left()));

@@ -86,7 +86,23 @@ fn request(args: &Grade, target: &Target) -> Result<BatchRequest, Error> {
     refuse_among_submissions(args)?;
     let is_quick = roster.students.len() == 1 && assignment.about.kind == AssignmentKind::Lab;
     let results = match (&args.results, is_quick) {
-        (None, false) => Some(default_results(args, &assignment)?),
+        (None, false) => {
+            let dir = default_results(args, &assignment)?;
+            eprintln!("Saving results in {}", shown(&dir));
+            Some(dir)
+        }
+        (None, true) => {
+            if let Some(dir) = default_results(args, &assignment)
+                .ok()
+                .filter(|dir| dir.exists())
+            {
+                eprintln!(
+                    "This grade is not saved; `--results {}` adds it to the class.",
+                    shown(&dir)
+                );
+            }
+            None
+        }
         (given, _) => given.clone(),
     };
     Ok(BatchRequest {
@@ -149,9 +165,7 @@ fn has_link(path: &Path) -> bool {
 fn default_results(args: &Grade, assignment: &LoadedAssignment) -> Result<PathBuf, Error> {
     let beside_first = || Some(args.submissions.first()?.with_file_name("."));
     let class = args.class.clone().or_else(beside_first).unwrap_or_default();
-    let dir = submissions::default_results_dir(&assignment.about.id, &class)?;
-    eprintln!("Saving results in {}", shown(&dir));
-    Ok(dir)
+    submissions::default_results_dir(&assignment.about.id, &class)
 }
 
 /// Exits on SIGINT and SIGTERM, also as a container's first process. The runs notice that their
