@@ -1,8 +1,6 @@
 //! Waits for a lab's cluster to come up, and runs its setup steps with timeouts.
 
 use std::{
-    fs::File,
-    io::{Seek, Write},
     iter::once,
     net::Ipv4Addr,
     thread,
@@ -16,10 +14,13 @@ use sandbox::{Exec, Sandbox};
 use crate::{
     Error, Event, OnEvent,
     event::notify_if_slow,
-    limits,
     provision::{self, Step, addons},
     session::Session,
 };
+
+use pipes::Output;
+
+mod pipes;
 
 const RETRY: &str = include_str!("bootstrap/retry.sh");
 
@@ -212,10 +213,10 @@ const MIN_PAUSE: Duration = Duration::from_millis(2);
 const MAX_PAUSE: Duration = Duration::from_millis(50);
 
 /// How much of a failed step's output is shown.
-const QUOTED_BYTES: u64 = 16 << 10;
+const QUOTED_BYTES: usize = 16 << 10;
 
 /// More than the JSON of all objects in a lab.
-const MAX_OUTPUT_BYTES: u64 = 64 << 20;
+const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
 /// Runs a setup command, and kills it after `seconds`.
 pub fn run_step(
@@ -245,14 +246,14 @@ pub fn output_within(
     seconds: u32,
 ) -> Result<String, Error> {
     let io_error = Error::io("run a command on", node);
-    let mut file = tempfile::tempfile().map_err(io_error)?;
-    run_into(Some(&file), sandbox, node, step, exec, input, seconds)?;
-    limits::tail(&mut file, MAX_OUTPUT_BYTES).map_err(io_error)
+    let stdout = Output::new(MAX_OUTPUT_BYTES).map_err(io_error)?;
+    run_into(Some(&stdout), sandbox, node, step, exec, input, seconds)?;
+    stdout.finish().map_err(io_error)
 }
 
-/// Without a file for `stdout`, an error quotes the standard output too.
+/// Without `stdout`, an error quotes the standard output too.
 fn run_into(
-    stdout: Option<&File>,
+    stdout: Option<&Output>,
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -261,18 +262,12 @@ fn run_into(
     seconds: u32,
 ) -> Result<(), Error> {
     let io_error = Error::io("run a command on", node);
-    // Use a file, because a background process could keep a pipe open forever.
-    let mut printed = tempfile::tempfile().map_err(io_error)?;
-    let mut stdin = tempfile::tempfile().map_err(io_error)?;
-    stdin
-        .write_all(input.as_ref())
-        .and_then(|()| stdin.rewind())
-        .map_err(io_error)?;
+    let printed = Output::new(QUOTED_BYTES).map_err(io_error)?;
     let mut child = sandbox
         .command(node, exec)?
-        .stdin(stdin)
-        .stdout(stdout.unwrap_or(&printed).try_clone().map_err(io_error)?)
-        .stderr(printed.try_clone().map_err(io_error)?)
+        .stdin(pipes::input(input.as_ref()).map_err(io_error)?)
+        .stdout(stdout.unwrap_or(&printed).writer().map_err(io_error)?)
+        .stderr(printed.writer().map_err(io_error)?)
         .spawn()
         .map_err(io_error)?;
     let begun = Instant::now();
@@ -293,7 +288,7 @@ fn run_into(
     if status.is_some_and(|status| status.success()) {
         return Ok(());
     }
-    let output = limits::tail(&mut printed, QUOTED_BYTES).map_err(io_error)?;
+    let output = printed.finish().map_err(io_error)?;
     let output = output.trim().to_owned();
     let (step, node) = (step.to_owned(), node.to_owned());
     Err(match status {
