@@ -3,8 +3,10 @@
 //! ```text
 //! kubedrill-PID.scope/    the root of the sandbox's cgroup namespace
 //!   sandbox/               the supervisor and the sandbox's PID 1
-//!   NODE-BOOT/            the node's /sys/fs/cgroup
-//!     init.scope/         its init and units; each container gets a sibling
+//!   nodes/                has the lab's memory limit, if there is one
+//!     script/             the script that runs under that limit
+//!     NODE-BOOT/          the node's /sys/fs/cgroup
+//!       init.scope/       its init and units; each container gets a sibling
 //! ```
 //!
 //! systemd removes the scope when its last process ends, so there is nothing to clean up.
@@ -20,12 +22,32 @@ use crate::sys;
 
 /// Where cgroup v2 is mounted, on hosts, on nodes and in containers.
 pub(crate) const ROOT: &str = "/sys/fs/cgroup";
-/// If this variable is `off`, no scope is requested.
+/// If this variable is `off`, labs get no cgroups.
 pub(crate) const SCOPE_VARIABLE: &str = "KUBEDRILL_CGROUPS";
+/// The parent of the nodes' cgroups, in the scope.
+pub(crate) const NODES: &str = "nodes";
+/// The cgroup of a script with a memory limit, beside those of the nodes.
+pub(crate) const SCRIPT: &str = "script";
 
-/// This process's cgroup, relative to the root of its namespace.
+pub(crate) fn is_off() -> bool {
+    std::env::var_os(SCOPE_VARIABLE).is_some_and(|value| value == "off")
+}
+
+/// The scope of the sandbox with this supervisor, if it has one.
+pub(crate) fn scope_of(supervisor: i32) -> Option<PathBuf> {
+    let scope = Path::new(ROOT).join(of_process(supervisor)?.parent()?);
+    scope
+        .ends_with(format!("kubedrill-{supervisor}.scope"))
+        .then_some(scope)
+}
+
 fn current() -> Option<PathBuf> {
-    let text = fs::read_to_string("/proc/self/cgroup").ok()?;
+    of_process("self")
+}
+
+/// A process's cgroup, relative to the root of our namespace.
+fn of_process(pid: impl std::fmt::Display) -> Option<PathBuf> {
+    let text = sys::read_proc(pid, "cgroup")?;
     let path = text.lines().find_map(|line| line.strip_prefix("0::/"));
     path.map(PathBuf::from)
 }
@@ -55,7 +77,7 @@ fn is_limited(cgroup: &Path) -> bool {
 /// the host can't do that, or if it would lift a limit that somebody has put on kubedrill.
 pub(crate) fn enter_scope() -> Option<PathBuf> {
     let root = Path::new(ROOT);
-    if std::env::var_os(SCOPE_VARIABLE).is_some_and(|value| value == "off")
+    if is_off()
         || !has_memory_controller(&root.join("cgroup.controllers"))
         // A systemd in another PID namespace would take our PID for another process.
         || fs::read("/proc/1/comm").ok()? != b"systemd\n"
@@ -76,6 +98,8 @@ pub(crate) fn enter_scope() -> Option<PathBuf> {
         .args(call.split(' '))
         .env("XDG_RUNTIME_DIR", format!("/run/user/{uid}"))
         .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
         .status()
         .ok()
         .filter(|status| status.success())?;
@@ -111,10 +135,18 @@ pub(crate) fn delegate(scope: &Path, child: i32, (uid, gid): (u32, u32)) -> Resu
     for name in ["", "cgroup.procs"] {
         std::os::unix::fs::chown(scope.join(name), Some(uid), Some(gid)).with_context(what)?;
     }
-    fs::write(scope.join("cgroup.max.depth"), "8")
+    fs::write(scope.join("cgroup.max.depth"), "9")
         .and_then(|()| fs::write(scope.join("cgroup.max.descendants"), "4096"))
         .and_then(|()| enable_controllers(scope, "sandbox", &[0, child]))
         .with_context(what)
+}
+
+/// Creates the parent of the nodes' cgroups.
+pub(crate) fn create_for_nodes(scope: &Path) -> Result<PathBuf> {
+    let dir = scope.join(NODES);
+    enable_controllers(&dir, SCRIPT, &[])
+        .with_context(|| format!("create the nodes' cgroup ({SCOPE_VARIABLE}=off does without)"))?;
+    Ok(dir)
 }
 
 /// Creates a node's cgroup and moves this process into it. Returns a detached mount of it.

@@ -29,6 +29,7 @@ mod window;
 pub mod container;
 pub mod disk;
 pub mod guest;
+pub mod meter;
 pub mod netlink;
 
 use std::ffi::OsString;
@@ -38,8 +39,8 @@ pub use cgroup::probe_cgroups;
 pub use error::{Error, Preflight, Result};
 pub use features::{check_kernel_features, print_missing_features};
 pub use lifecycle::{
-    Boot, Holder, NetworkView, NodeProcess, NodeState, Sandbox, copy_session, maps_users,
-    preflight, remove_as_owner, remove_session,
+    Boot, Holder, MemoryCgroup, NetworkView, NodeProcess, NodeState, Sandbox, copy_session,
+    descendants, maps_users, preflight, remove_as_owner, remove_session,
 };
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use node::EnableUnit;
@@ -76,6 +77,10 @@ fn run_enter(args: &[OsString]) -> ExitCode {
             return tree::run_as_root(|| tree::copy_tree(args[2].as_ref(), args[3].as_ref()));
         }
         Some("du") => return tree::run_as_root(|| tree::exec_du(&args[2..])),
+        Some("remove-cgroup") if args.len() == 3 => {
+            return lifecycle::run_cgroup_remover(args[2].as_ref());
+        }
+        Some("meter") if args.len() == 3 => meter::serve(&args[2]),
         Some("network") => enter::enter_network(&args[2..]),
         Some("exec") => enter::exec_request(),
         _ => {

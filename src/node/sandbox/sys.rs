@@ -384,3 +384,29 @@ fn set_mount_attribute(path: &Path, attribute: u64) -> io::Result<()> {
     })
     .map(drop)
 }
+
+/// Makes `command` join a cgroup before it executes.
+pub(crate) fn start_in_cgroup(command: &mut std::process::Command, dir: &Path) -> io::Result<()> {
+    use std::os::unix::process::CommandExt as _;
+    let procs = std::fs::File::create(dir.join("cgroup.procs"))?;
+    // SAFETY: the closure makes one system call, which is safe between fork and exec, and owns the
+    // descriptor.
+    unsafe { command.pre_exec(move || Ok(nix::unistd::write(&procs, b"0").map(drop)?)) };
+    Ok(())
+}
+
+/// The user namespace that owns a namespace.
+pub(crate) fn namespace_owner(namespace: BorrowedFd<'_>) -> io::Result<OwnedFd> {
+    nix::ioctl_none!(get_user_namespace, 0xb7, 1);
+    // SAFETY: the request takes no argument, and returns a new descriptor.
+    Ok(unsafe { OwnedFd::from_raw_fd(get_user_namespace(namespace.as_raw_fd())?) })
+}
+
+/// Whether two threads are known to share their descriptors and their root and working directories.
+pub(crate) fn share_files(one: i32, other: i32) -> bool {
+    const KCMP_FILES: i32 = 2;
+    const KCMP_FS: i32 = 3;
+    // SAFETY: plain values only.
+    let share = |kind: i32| unsafe { libc::syscall(libc::SYS_kcmp, one, other, kind, 0, 0) } == 0;
+    share(KCMP_FILES) && share(KCMP_FS)
+}

@@ -104,7 +104,7 @@ pub(super) fn run(
 }
 
 /// Returns `None` in the child, which dies with its parent, and the child's exit status in the parent.
-fn fork_and_wait(namespaces: CloneFlags) -> Result<Option<u8>> {
+pub(crate) fn fork_and_wait(namespaces: CloneFlags) -> Result<Option<u8>> {
     let Some(pid) = sys::fork_into(namespaces).context("fork")? else {
         sys::die_with_parent().context("set the parent-death signal")?;
         return Ok(None);

@@ -25,6 +25,7 @@ use crate::sys;
 use crate::terminal_filter::TerminalFilter;
 use crate::userns::become_root;
 
+pub(crate) use inspect::fork_and_wait;
 pub use relay::{RawMode, wait_status, window_size};
 pub(crate) use relay::{Terminal, resize};
 pub use user::User;
@@ -84,7 +85,7 @@ pub(crate) struct Request {
 }
 
 /// Opens a namespace of a process.
-fn namespace(process: Process, kind: &str) -> Result<OwnedFd> {
+pub(crate) fn namespace(process: Process, kind: &str) -> Result<OwnedFd> {
     fs::File::open(format!("/proc/{}/ns/{kind}", process.pid))
         .map(OwnedFd::from)
         .with_context(|| format!("open the {kind} namespace"))
@@ -94,7 +95,7 @@ fn enter(fd: &OwnedFd, kind: CloneFlags, name: &str) -> Result<()> {
     setns(fd.as_fd(), kind).with_context(|| format!("enter the {name} namespace"))
 }
 
-fn not_running_error() -> Error {
+pub(crate) fn not_running_error() -> Error {
     Error::Child("the node or container is no longer running".to_owned())
 }
 

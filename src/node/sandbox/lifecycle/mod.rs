@@ -2,6 +2,7 @@
 
 mod balancer;
 mod boot;
+mod limits;
 mod name_server;
 mod network;
 mod open_files;
@@ -32,10 +33,12 @@ use crate::spec::{Exec, File, SandboxSpec};
 use crate::{cgroup, sys};
 
 pub use boot::Boot;
+pub use limits::MemoryCgroup;
+pub(crate) use limits::run_cgroup_remover;
 pub use network::NetworkView;
 pub use open_files::Holder;
 pub(crate) use preflight::{mount_trial_file_systems, trial};
-pub use processes::NodeProcess;
+pub use processes::{NodeProcess, descendants};
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
 use supervisor::{Request, Response};

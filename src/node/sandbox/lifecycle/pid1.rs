@@ -47,7 +47,7 @@ struct Node {
 struct Pid1<'a> {
     spec: &'a SandboxSpec,
     ids: &'a IdMap,
-    /// Where the sandbox's cgroup is mounted, if it has one of its own.
+    /// The parent of the nodes' cgroups, if the sandbox has one.
     cgroup: Option<PathBuf>,
     link: Link,
     netlink: Netlink,
@@ -190,7 +190,7 @@ fn mount_cgroup() -> Result<PathBuf> {
     node::ensure_dir(&dir, 0o755)?;
     mount(kind, &dir, kind, MsFlags::empty(), None::<&str>)
         .context("mount the sandbox's cgroup")?;
-    Ok(dir)
+    cgroup::create_for_nodes(&dir)
 }
 
 /// Mounts the host paths that nodes need into the staging directory.

@@ -71,17 +71,7 @@ impl Sandbox {
             .filter(|init| init.is_alive())
             .ok_or_else(|| Error::NodeDown(node.to_owned()))?;
         let boot = boot_time().context("read the machine's uptime")?;
-        let mut known: HashMap<i32, (i32, u64)> = HashMap::new();
-        for entry in fs::read_dir("/proc").context("list processes")? {
-            let entry = entry.context("list processes")?;
-            let name = entry.file_name();
-            let Some(pid) = name.to_str().and_then(|name| name.parse().ok()) else {
-                continue;
-            };
-            if let Some(found) = stat(pid) {
-                known.insert(pid, found);
-            }
-        }
+        let known = all_processes().context("list processes")?;
         let mut found = Vec::new();
         for (pid, (_, ticks)) in &known {
             if !is_descendant(&known, *pid, init.pid) {
@@ -104,6 +94,26 @@ impl Sandbox {
         found.sort_by_key(|process| process.pid);
         Ok(found)
     }
+}
+
+/// The [`stat`] of every live process.
+fn all_processes() -> io::Result<HashMap<i32, (i32, u64)>> {
+    let mut known = HashMap::new();
+    for entry in fs::read_dir("/proc")? {
+        if let Ok(pid) = entry?.file_name().to_string_lossy().parse() {
+            known.extend(stat(pid).map(|found| (pid, found)));
+        }
+    }
+    Ok(known)
+}
+
+/// The live descendants of a process.
+pub fn descendants(ancestor: i32) -> io::Result<Vec<i32>> {
+    let known = all_processes()?;
+    let pids = known.keys().copied();
+    Ok(pids
+        .filter(|pid| is_descendant(&known, *pid, ancestor))
+        .collect())
 }
 
 /// Whether `pid` is a descendant of `ancestor`.
