@@ -19,6 +19,7 @@ mod hostile;
 mod interrupts;
 mod job;
 mod killercoda;
+mod limits;
 mod machines;
 mod many;
 mod mistakes;

@@ -17,6 +17,7 @@ mod eventually;
 pub mod exam;
 mod exam_state;
 mod faults;
+pub mod guard;
 pub mod host;
 pub mod host_access;
 pub mod inspect;

@@ -1,10 +1,8 @@
-//! Runs a script with limits on time, output, memory and disk usage.
+//! Runs a script with limits on time and output. Those on memory and disk usage are in `guard`.
 
 use std::{
     fmt, fs,
     io::{self, Read, Write},
-    os::unix::fs::MetadataExt,
-    path::Path,
     process::{Child, Command, ExitStatus, Stdio},
     sync::{
         Arc,
@@ -17,10 +15,6 @@ use std::{
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use memory::MemoryWatch;
-
-pub(crate) mod memory;
 
 /// Limits for a script. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -36,7 +30,7 @@ pub struct Limits {
 }
 
 /// Why a script was stopped early.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Exceeded {
     /// Seconds.
     Time(u64),
@@ -46,15 +40,10 @@ pub enum Exceeded {
     Memory(u64),
     /// MiB.
     Disk(u64),
+    /// The nodes kept this in use, and it could be of any size.
+    Unmeasured(String),
     /// Another terminal stopped the lab.
     Stopped,
-}
-
-impl Exceeded {
-    /// Whether the nodes must be stopped at once, without grading.
-    pub fn stops_nodes(self) -> bool {
-        matches!(self, Self::Memory(_) | Self::Disk(_) | Self::Stopped)
-    }
 }
 
 impl fmt::Display for Exceeded {
@@ -66,30 +55,28 @@ impl fmt::Display for Exceeded {
                 write!(f, "the lab's processes used more than {mib} MiB of memory")
             }
             Self::Disk(mib) => write!(f, "the nodes' files used more than {mib} MiB"),
+            Self::Unmeasured(what) => write!(f, "the limits could not be checked for {what}"),
             Self::Stopped => f.write_str("another terminal stopped the lab"),
         }
     }
 }
 
-/// How often the limits are polled. Memory and disk usage are slower to measure and have their own
-/// intervals.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the limits are polled.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long to wait for remaining output after the script exits. Its background processes may keep
 /// the pipe open forever.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Runs `command` within `limits`. With an output limit, both of its streams are copied to `out`;
-/// otherwise they stay as configured. The disk limit applies to the directory `files`. `is_stopped`
-/// is polled every 50 ms and cancels the run.
+/// Runs `command` within the time and output limits; a `Guard` sees to the others. With an output
+/// limit, both of its streams are copied to `out`; otherwise they stay as configured. `is_stopped` is
+/// polled every 50 ms and cancels the run.
 ///
 /// # Errors
 /// The command can't be spawned or waited for.
 pub fn run(
     command: &mut Command,
     limits: &Limits,
-    files: &Path,
     is_stopped: &dyn Fn() -> bool,
     mut out: impl Write + Send + 'static,
 ) -> io::Result<(ExitStatus, Option<Exceeded>)> {
@@ -109,13 +96,11 @@ pub fn run(
     let mut child = command.spawn()?;
     // Drop our write ends of the pipe, which would keep it open.
     command.stdout(Stdio::null()).stderr(Stdio::null());
-    let (status, exceeded) = watch(&mut child, limits, files, is_stopped, &printed)?;
+    let (status, exceeded) = watch(&mut child, limits, is_stopped, &printed)?;
     // Nothing is ever sent: the channel closes when the stream has ended.
     let _ = ended.recv_timeout(DRAIN_TIMEOUT);
     // A fast script can exceed a limit and exit between two polls.
-    let exceeded = exceeded
-        .or_else(|| disk_exceeded(limits, files))
-        .or_else(|| output_exceeded(limits, printed.load(Ordering::Relaxed)));
+    let exceeded = exceeded.or_else(|| output_exceeded(limits, printed.load(Ordering::Relaxed)));
     Ok((status, exceeded))
 }
 
@@ -123,25 +108,15 @@ pub fn run(
 fn watch(
     child: &mut Child,
     limits: &Limits,
-    files: &Path,
     is_stopped: &dyn Fn() -> bool,
     printed: &AtomicU64,
 ) -> io::Result<(ExitStatus, Option<Exceeded>)> {
     let begun = Instant::now();
-    let mut files_seen = begun;
-    let mut memory = MemoryWatch::new(mib(limits.memory_limit));
     loop {
         if let Some(status) = child.try_wait()? {
             return Ok((status, None));
         }
         let mut exceeded = exceeded_limit(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
-        if exceeded.is_none() && limits.memory_limit > 0 && memory.is_exceeded() {
-            exceeded = Some(Exceeded::Memory(limits.memory_limit));
-        }
-        if exceeded.is_none() && files_seen.elapsed() > DISK_POLL_INTERVAL {
-            exceeded = disk_exceeded(limits, files);
-            files_seen = Instant::now();
-        }
         if is_stopped() {
             exceeded = Some(Exceeded::Stopped);
         }
@@ -165,7 +140,7 @@ pub(crate) fn tail(file: &mut fs::File, max_bytes: u64) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn mib(limit: u64) -> u64 {
+pub(crate) fn mib(limit: u64) -> u64 {
     limit.saturating_mul(1 << 20)
 }
 
@@ -179,12 +154,6 @@ fn exceeded_limit(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceed
 fn output_exceeded(limits: &Limits, printed: u64) -> Option<Exceeded> {
     let limit = limits.output_limit;
     (limit > 0 && printed > mib(limit)).then_some(Exceeded::Output(limit))
-}
-
-fn disk_exceeded(limits: &Limits, files: &Path) -> Option<Exceeded> {
-    let limit = limits.disk_limit;
-    let is_over = limit > 0 && disk_bytes(files, mib(limit)) > mib(limit);
-    is_over.then_some(Exceeded::Disk(limit))
 }
 
 /// Copies `stream` to `out` until end of file. Output beyond the limit is counted but discarded.
@@ -206,36 +175,6 @@ fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit:
     }
 }
 
-/// The disk usage of `dir`. Stops counting once it exceeds `enough`. A tree that is too deep to
-/// measure could hide anything, so it exceeds every limit.
-fn disk_bytes(dir: &Path, enough: u64) -> u64 {
-    const BLOCK_BYTES: u64 = 512;
-    let mut sum = 0;
-    let mut rest = vec![dir.to_owned()];
-    while let Some(dir) = rest.pop() {
-        let entries = fs::read_dir(dir);
-        if entries
-            .as_ref()
-            .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
-        {
-            return u64::MAX;
-        }
-        for entry in entries.into_iter().flatten().flatten() {
-            let Ok(metadata) = entry.metadata() else {
-                continue;
-            };
-            sum += metadata.blocks() * BLOCK_BYTES;
-            if sum > enough {
-                return sum;
-            }
-            if metadata.is_dir() {
-                rest.push(entry.path());
-            }
-        }
-    }
-    sum
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Mutex;
@@ -255,12 +194,12 @@ mod tests {
         }
     }
 
-    fn shell(script: &str, limits: Limits, files: &Path) -> (String, bool, Option<Exceeded>) {
+    fn shell(script: &str, limits: Limits) -> (String, bool, Option<Exceeded>) {
         let screen = Screen::default();
         let mut command = Command::new("bash");
         command.args(["-c", script]);
         let (status, exceeded) =
-            run(&mut command, &limits, files, &|| false, screen.clone()).expect("bash runs");
+            run(&mut command, &limits, &|| false, screen.clone()).expect("bash runs");
         let text = String::from_utf8(screen.0.lock().expect("a screen").clone()).expect("text");
         (text, status.success(), exceeded)
     }
@@ -271,86 +210,44 @@ mod tests {
             output_limit: 100,
             ..Limits::default()
         };
-        let dir = tempfile::tempdir().expect("a directory");
-        let here = dir.path();
-        let (text, done, exceeded) = shell("echo out; echo err >&2", none, here);
+        let (text, done, exceeded) = shell("echo out; echo err >&2", none);
         assert!(text.contains("out\n") && text.contains("err\n"), "{text}");
         assert_eq!((done, exceeded), (true, None));
 
         // Background processes don't keep the run from finishing.
-        let (text, done, exceeded) = shell("sleep 5 & echo $!", none, here);
-        shell(&format!("kill {text}"), none, here);
+        let (text, done, exceeded) = shell("sleep 5 & echo $!", none);
+        shell(&format!("kill {text}"), none);
         assert_eq!((done, exceeded), (true, None));
 
         let limits = Limits {
             time_limit: 1,
             ..none
         };
-        let (_, done, exceeded) = shell("exec sleep 100", limits, here);
+        let (_, done, exceeded) = shell("exec sleep 100", limits);
         assert_eq!((done, exceeded), (false, Some(Exceeded::Time(1))));
 
         let limits = Limits {
             output_limit: 1,
             ..none
         };
-        let (text, done, exceeded) = shell("exec yes", limits, here);
+        let (text, done, exceeded) = shell("exec yes", limits);
         assert!(text.len() < 2 << 20, "{} bytes were kept", text.len());
         assert_eq!((done, exceeded), (false, Some(Exceeded::Output(1))));
-
-        let limits = Limits {
-            memory_limit: 200,
-            ..none
-        };
-        // A name that isn't UTF-8 doesn't hide a process.
-        let hungry =
-            "printf '\\377' >/proc/$$/comm; a=$(head -c 250M /dev/zero | tr '\\0' x); sleep 100";
-        let (_, done, exceeded) = shell(hungry, limits, here);
-        assert_eq!((done, exceeded), (false, Some(Exceeded::Memory(200))));
-
-        let limits = Limits {
-            disk_limit: 1,
-            ..none
-        };
-        let fill = format!(
-            "head -c 2M /dev/zero >{}; exec sleep 100",
-            here.join("f").display()
-        );
-        let (_, done, exceeded) = shell(&fill, limits, here);
-        assert_eq!((done, exceeded), (false, Some(Exceeded::Disk(1))));
 
         let stopped = run(
             Command::new("sleep").arg("100"),
             &none,
-            here,
             &|| true,
             io::sink(),
         );
         assert_eq!(stopped.expect("sleep runs").1, Some(Exceeded::Stopped));
 
-        // Scripts that exit before the first poll.
-        let quick = format!("head -c 2M /dev/zero >{}", here.join("g").display());
-        let (_, _, exceeded) = shell(&quick, limits, here);
-        assert_eq!(exceeded, Some(Exceeded::Disk(1)));
+        // A script that exits before the first poll.
         let limits = Limits {
             output_limit: 1,
             ..none
         };
-        let (_, _, exceeded) = shell("exec head -c 3M /dev/zero", limits, here);
+        let (_, _, exceeded) = shell("exec head -c 3M /dev/zero", limits);
         assert_eq!(exceeded, Some(Exceeded::Output(1)));
-    }
-
-    #[test]
-    fn a_tree_too_deep_to_measure_exceeds_the_disk_limit() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let deep = format!("{}/", "d".repeat(200)).repeat(25);
-        let script = format!("mkdir -p {}/{deep}", dir.path().display());
-        let limits = Limits {
-            disk_limit: 100,
-            ..Limits::default()
-        };
-        assert_eq!(
-            shell(&script, limits, dir.path()).2,
-            Some(Exceeded::Disk(100))
-        );
     }
 }

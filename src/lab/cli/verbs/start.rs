@@ -3,7 +3,7 @@
 use std::{
     io::{self, IsTerminal, Write},
     path::{Path, PathBuf},
-    process::Child,
+    process::{Child, Command},
     sync::atomic::Ordering,
     time::Duration,
 };
@@ -16,6 +16,7 @@ use engine::{
     RunningLab,
     control::{DrillSeries, LabControl, NextLab, serving},
     error::grade_status,
+    guard::Guard,
     host,
     limits::{self, Exceeded},
     mutation, reboot, recovery,
@@ -410,57 +411,21 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
-    let boots = reboot::boots(&running_lab.sandbox)?;
     let unsolved = args.mutate.then(|| mutation::State::read(running_lab));
-    let control = LabControl::script();
-    let is_stopped = || control.stop.load(Ordering::SeqCst);
-    let (ended, exceeded) = serving(running_lab, &control, || {
-        let files = running_lab.session.sandbox_dir();
-        let run = limits::run(
-            &mut command,
-            &args.limits.into(),
-            &files,
-            &is_stopped,
-            Filtered::new(io::stderr()),
-        );
-        run.map_err(failed)
-    })?;
+    let guard = Guard::new(running_lab, args.limits.into(), &mut command)?;
+    let graded = guard.watch(|| run_and_grade(running_lab, args, &mut command, &output));
     interrupt::yield_to_signal();
-    output.drain();
-    let report = match exceeded {
-        Some(Exceeded::Stopped) => {
+    let report = match graded?.and_then(|report| report.ok_or(Exceeded::Stopped)) {
+        Ok(report) => report,
+        Err(Exceeded::Stopped) => {
             running_lab.sandbox.stop()?;
             running_lab.session.remove()?;
             let message = "another terminal stopped the lab; nothing was graded";
             return Err(Error::Usage(message.into()));
         }
-        Some(exceeded) if exceeded.stops_nodes() => {
-            running_lab.sandbox.stop()?;
+        Err(exceeded) => {
             eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
             grade::limit_exceeded(&running_lab.lab, &exceeded.to_string())
-        }
-        Some(exceeded) => {
-            eprintln!("Limit exceeded: {exceeded}. Grading the current state.");
-            Report {
-                remark: format!("{exceeded}; the state at that point was graded"),
-                ..running_lab.check(&|_| ())?
-            }
-        }
-        None => {
-            if reboot::follow(
-                &running_lab.sandbox,
-                &boots,
-                running_lab.lab.home_node(),
-                &print_event,
-            )
-            .is_some()
-            {
-                eprintln!("That ended the script.");
-            } else if !ended.success() {
-                eprintln!("The script failed ({ended}).");
-            }
-            reboot::settle(running_lab, &boots, &print_event)?;
-            running_lab.check(&|_| ())?
         }
     };
     save_grade(running_lab, &report);
@@ -485,6 +450,45 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         running_lab.session.remove()?;
     }
     Ok(grade_status(&report))
+}
+
+/// Runs the script's shell, then the checks. Returns `None` if another terminal stopped the lab.
+fn run_and_grade(
+    running_lab: &RunningLab,
+    args: &Start,
+    shell: &mut Command,
+    output: &ScriptOutput,
+) -> Result<Option<Report>, Error> {
+    let node = running_lab.lab.home_node();
+    let boots = reboot::boots(&running_lab.sandbox)?;
+    let control = LabControl::script();
+    let is_stopped = || control.stop.load(Ordering::SeqCst);
+    let (ended, exceeded) = serving(running_lab, &control, || {
+        let out = Filtered::new(io::stderr());
+        limits::run(shell, &args.limits.into(), &is_stopped, out)
+            .map_err(Error::io("run the script on", node))
+    })?;
+    interrupt::yield_to_signal();
+    output.drain();
+    match exceeded {
+        Some(Exceeded::Stopped) => Ok(None),
+        Some(exceeded) => {
+            eprintln!("Limit exceeded: {exceeded}. Grading the current state.");
+            Ok(Some(Report {
+                remark: format!("{exceeded}; the state at that point was graded"),
+                ..running_lab.check(&|_| ())?
+            }))
+        }
+        None => {
+            if reboot::follow(&running_lab.sandbox, &boots, node, &print_event).is_some() {
+                eprintln!("That ended the script.");
+            } else if !ended.success() {
+                eprintln!("The script failed ({ended}).");
+            }
+            reboot::settle(running_lab, &boots, &print_event)?;
+            running_lab.check(&|_| ()).map(Some)
+        }
+    }
 }
 
 #[cfg(test)]

@@ -17,7 +17,6 @@ use super::host_name;
 use crate::{
     Error, Event, OnEvent,
     isolated_run::{self, TemporaryHome},
-    limits::memory::{descendants, read_lossy},
     session::BinaryOverrides,
 };
 
@@ -105,8 +104,8 @@ fn start_hosts(exam: &mut Child, most: usize) -> Result<usize, Error> {
 
 /// The CPU time of our descendants, including those that have exited and were waited for.
 fn cpu_ticks() -> u64 {
-    let ticks = |pid: &u32| {
-        let stat = read_lossy(&pid.to_string(), "stat");
+    let ticks = |pid: &i32| {
+        let stat = read_lossy(*pid, "stat");
         let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
         // utime, stime, cutime and cstime; see proc_pid_stat(5).
         let times = fields.skip(11).take(4);
@@ -117,10 +116,19 @@ fn cpu_ticks() -> u64 {
     descendants().iter().map(ticks).sum()
 }
 
+fn descendants() -> Vec<i32> {
+    sandbox::descendants(Pid::this().as_raw()).unwrap_or_default()
+}
+
+/// A file of a process; empty if the process has exited.
+fn read_lossy(pid: i32, file: &str) -> String {
+    sandbox::guest::read_proc(pid, file).unwrap_or_default()
+}
+
 /// A process's proportional set size, or if we may not look, its whole resident set.
-fn memory_bytes(pid: &u32) -> u64 {
+fn memory_bytes(pid: &i32) -> u64 {
     let kib = |file, name| {
-        let text = read_lossy(&pid.to_string(), file);
+        let text = read_lossy(*pid, file);
         let line = text.lines().find_map(|line| line.strip_prefix(name))?;
         line.split_whitespace().next()?.parse::<u64>().ok()
     };
