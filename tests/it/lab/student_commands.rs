@@ -3,7 +3,9 @@
 
 mod rows;
 
-use crate::support::{Home, run};
+use std::path::Path;
+
+use crate::support::{Ended, Home, LAB, run};
 use rows::{Row, STAYS};
 
 /// Shell functions that run the rows. Rows share their directory and variables, as in one terminal.
@@ -44,7 +46,7 @@ row() {
     cat /tmp/row-$number
     ;;
   *)
-    eval "$typed" </dev/null
+    eval "$typed"
     status=$?
     ;;
   esac
@@ -99,8 +101,12 @@ fn judge((note, typed, status, prints): &Row, printed: &str) -> Option<String> {
 fn hold(cluster: &str, rows: &[Row]) {
     let home = Home::new();
     let dir = home.bare_lab(&format!("etcd = '3.5'\n[cluster]\n{cluster}"));
+    type_in(&home, &dir, rows);
+}
+
+fn type_in(home: &Home, lab: &Path, rows: &[Row]) -> Ended {
     let mut start = home.kubedrill(["start", "--discard"]);
-    let ended = run(start.arg(&dir), &script(rows));
+    let ended = run(start.arg(lab), &script(rows));
     let printed: Vec<_> = ended.stdout.split("\n@@ row\n").skip(1).collect();
     assert_eq!(printed.len(), rows.len(), "{ended:?}");
     let wrong: Vec<_> = rows
@@ -109,11 +115,12 @@ fn hold(cluster: &str, rows: &[Row]) {
         .filter_map(|(row, printed)| judge(row, printed))
         .collect();
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
+    ended
 }
 
 #[test]
-fn on_one_control_plane_and_a_worker() {
-    hold("control_planes = 1\nworkers = 1", rows::ONE_CONTROL_PLANE);
+fn in_the_first_lab_to_full_marks() {
+    type_in(&Home::new(), LAB.as_ref(), rows::ONE_CONTROL_PLANE).expect(0);
 }
 
 #[test]

@@ -310,11 +310,14 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
     ),
     ("000", "sudo vi /etc/kubernetes/manifests/etcd.yaml", 0, &[]),
     ("-", "kubectl get deploy before", 0, &["before "]),
-    // Lists come from the API server's cache; it is restarted, as the note's caution has it.
+    // The note ends here. Lists come from the API server's cache, so the lab asks for a restart.
+    ("000", "kubectl get deploy", 0, &["after "]),
+    ("-", "check", 1, &["8 of 10"]),
+    ("-", "task outcome", 0, &["Restart the API server"]),
     (
         "-",
         "cd /etc/kubernetes/manifests && mv kube-apiserver.yaml /root/ && \
-         until_ok '! pgrep -x kube-apiserver' && mv /root/kube-apiserver.yaml . && \
+         until_ok '! crictl ps | grep apiserver' && mv /root/kube-apiserver.yaml . && \
          until_ok 'kubectl get --raw /readyz'; cd",
         0,
         &[],
