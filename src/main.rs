@@ -102,6 +102,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "busybox" => image_program,
         "forward-inside" => cli::run_forwarder,
         "grade-inside" => cli::run_grader,
+        "import-manifest" => |args| finish(cli::import_manifest(&words(&args[1..]))),
         "render-templates" => cli::run_template_worker,
         _ => return None,
     })

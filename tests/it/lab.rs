@@ -31,6 +31,7 @@ mod privacy;
 mod progress;
 mod restarts;
 mod saved_state;
+mod scripts;
 mod solution;
 mod standalone;
 mod statuses;

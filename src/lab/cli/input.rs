@@ -2,54 +2,44 @@
 
 use std::{
     fs::File,
-    io::{self, Read, Seek, Write},
-    os::fd::{AsFd, OwnedFd},
-    process::{Command, Stdio},
+    io::{self, BufRead, BufReader, PipeWriter, Read, Write},
+    os::fd::AsFd,
+    process::Command,
     thread,
 };
 
-/// A copy of standard input. A node must not hold the original, which it could reopen for writing.
-pub struct Script(OwnedFd);
+use engine::script_shell::Rewriter;
 
-impl Script {
-    /// Takes over standard input. If it is a file with Windows line endings, which bash would
-    /// misread, prints a note and converts them.
-    ///
-    /// # Errors
-    /// It can't be read or copied.
-    pub fn from_stdin() -> io::Result<Self> {
-        let mut stdin = File::from(io::stdin().as_fd().try_clone_to_owned()?);
-        if !stdin.metadata()?.is_file() {
-            let (reader, mut writer) = io::pipe()?;
-            thread::spawn(move || {
-                // Not `io::copy`: splicing would lock the pipe while it waits for more input.
-                let mut chunk = [0; 1 << 14];
-                while let Ok(count @ 1..) = stdin.read(&mut chunk)
-                    && writer.write_all(&chunk[..count]).is_ok()
-                {}
-            });
-            return Ok(Self(reader.into()));
-        }
-        let mut bytes = Vec::new();
-        stdin.read_to_end(&mut bytes)?;
-        if let Some(unix) = with_unix_line_endings(&bytes) {
-            eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
-            bytes = unix;
-        }
-        let mut file = tempfile::tempfile()?;
-        file.write_all(&bytes)?;
-        file.rewind()?;
-        Ok(Self(file.into()))
+/// Passes standard input to a script's `shell`, through a pipe: a node could reopen any file for
+/// writing. If it is a file with Windows line endings, prints a note and converts them.
+///
+/// # Errors
+/// It can't be read, or there are no descriptors left.
+pub fn connect(shell: &mut Command) -> io::Result<()> {
+    let mut stdin = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let (reader, writer) = io::pipe()?;
+    shell.stdin(reader);
+    if !stdin.metadata()?.is_file() {
+        thread::spawn(move || send(BufReader::new(stdin), writer));
+        return Ok(());
     }
+    let mut bytes = Vec::new();
+    stdin.read_to_end(&mut bytes)?;
+    if let Some(unix) = with_unix_line_endings(&bytes) {
+        eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
+        bytes = unix;
+    }
+    thread::spawn(move || send(bytes.as_slice(), writer));
+    Ok(())
+}
 
-    /// Makes it the input of a shell, which continues where the previous one stopped reading.
-    ///
-    /// # Errors
-    /// There are no descriptors left.
-    pub fn connect(&self, shell: &mut Command) -> io::Result<()> {
-        shell.stdin(Stdio::from(self.0.try_clone()?));
-        Ok(())
+/// Sends each line as it arrives. Fails if the shell ends before the script.
+fn send(script: impl BufRead, mut shell: PipeWriter) -> io::Result<()> {
+    let mut rewriter = Rewriter::default();
+    for line in script.split(b'\n') {
+        shell.write_all(&rewriter.line(&line?))?;
     }
+    shell.write_all(&rewriter.finish())
 }
 
 /// The text without its carriage returns if every line ends with one; else `None`.

@@ -34,6 +34,7 @@ pub mod reboot;
 pub mod recovery;
 mod running_lab;
 pub mod script;
+pub mod script_shell;
 pub mod session;
 mod socket;
 mod startup;

@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use crate::{
     Error, Event, OnEvent, StartStep,
     breaks::Nodes,
-    disk, eventually, faults,
+    disk, faults,
     host::{self, Home, PARENT},
     progress::{self, Attempt, Best, Kind},
     provision,
@@ -312,16 +312,13 @@ impl RunningLab {
         }
     }
 
-    /// A shell that reads a script from its standard input, with the variables that the lab's text
-    /// shows and the function `eventually`.
+    /// The shell for a script, with the variables that the lab's text shows.
     pub fn script_shell(&self) -> Exec {
         let mut env = environment(&self.lab);
         env.retain(|(name, _)| self.lab.shown.contains(name));
-        env.push(eventually::definition());
-        Exec {
-            env,
-            ..Exec::new(["bash", "-s"])
-        }
+        let mut exec = crate::script_shell::exec();
+        exec.env.extend(env);
+        exec
     }
 
     /// Starts over with the same values.

@@ -38,9 +38,9 @@ impl Step {
 /// Splits a script into steps. Each comment block starts a new one; blank lines are ignored.
 pub fn steps(script: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
-    let mut open = false;
+    let mut scan = Scan::default();
     for line in script.lines() {
-        let trimmed = line.trim();
+        let (trimmed, open) = (line.trim(), scan.is_open());
         if !open && trimmed.is_empty() {
             continue;
         }
@@ -69,7 +69,7 @@ pub fn steps(script: &str) -> Vec<Step> {
                 }
                 _ => step.commands.push(line.to_owned()),
             }
-            open = step.commands.last().is_some_and(|command| is_open(command));
+            scan.feed(line);
         }
     }
     steps
@@ -77,60 +77,67 @@ pub fn steps(script: &str) -> Vec<Step> {
 
 /// Whether `command` has a loop that sleeps, outside of quotes and here-documents.
 pub fn has_waiting_loop(command: &str) -> bool {
-    scan(command).is_some_and(|scan| scan.sleeps_in_loop)
-}
-
-/// Whether bash would ask for another line: after a backslash, within quotes, a compound
-/// command or a here-document.
-fn is_open(command: &str) -> bool {
-    scan(command)
-        .is_none_or(|scan| scan.continued || scan.joined || scan.quote.is_some() || scan.depth > 0)
-}
-
-/// The state at the end of `command`; `None` if it ends within a here-document.
-fn scan(command: &str) -> Option<Scan> {
     let mut scan = Scan::default();
-    let mut lines = command.split('\n');
-    while let Some(line) = lines.next() {
-        scan.line(line);
-        for (delimiter, tabs) in std::mem::take(&mut scan.documents) {
-            let ends = |line: &str| {
-                let line = if tabs {
-                    line.trim_start_matches('\t')
-                } else {
-                    line
-                };
-                line == delimiter
-            };
-            if !lines.by_ref().any(ends) {
-                return None;
-            }
-        }
-    }
-    Some(scan)
+    command.lines().for_each(|line| scan.feed(line));
+    scan.sleeps_in_loop
 }
 
+/// Follows a script line by line, to find where its commands end.
 #[derive(Default)]
-struct Scan {
+pub(crate) struct Scan {
+    /// The number of open parentheses.
+    parentheses: usize,
     /// The nesting depth of compound commands.
     depth: usize,
     /// How many of those are loops.
     loops: usize,
     sleeps_in_loop: bool,
-    /// The quote that is open.
+    /// The quote that is open; `$` for `$'`.
     quote: Option<char>,
     /// The last line ended with a backslash.
     continued: bool,
     /// The last line ended with `|`, `||` or `&&`.
     joined: bool,
-    /// Here-documents that start after this line: the delimiter, and whether leading tabs are
+    /// The here-documents so far: the delimiter, and whether leading tabs are
     /// stripped (`<<-`).
     documents: Vec<(String, bool)>,
+    /// How many of them have ended.
+    ended_documents: usize,
 }
 
 impl Scan {
+    pub fn feed(&mut self, line: &str) {
+        match self.documents().first().filter(|_| !self.continued) {
+            None => self.line(line),
+            Some((delimiter, tabs)) => {
+                let line = line.trim_start_matches(|letter| *tabs && letter == '\t');
+                self.ended_documents += usize::from(line == delimiter);
+            }
+        }
+    }
+
+    /// Whether bash would ask for another line.
+    pub fn is_open(&self) -> bool {
+        self.is_incomplete() || !self.documents().is_empty()
+    }
+
+    /// Like [`Self::is_open`], apart from here-documents.
+    pub fn is_incomplete(&self) -> bool {
+        self.continued || self.joined || self.quote.is_some() || self.depth + self.parentheses > 0
+    }
+
+    pub fn is_continued(&self) -> bool {
+        self.continued
+    }
+
+    /// The here-documents that haven't ended.
+    pub fn documents(&self) -> &[(String, bool)] {
+        &self.documents[self.ended_documents..]
+    }
+
     fn line(&mut self, line: &str) {
         let mut begins = !self.continued;
+        let defines_function = line.trim_start().starts_with("function ");
         self.continued = false;
         // The last two characters, ignoring whitespace and comments.
         let mut last = [' ', ' '];
@@ -142,7 +149,7 @@ impl Scan {
                 last = [last[1], letter];
             }
             match (self.quote, letter) {
-                (Some('\''), '\'') | (Some('"'), '"') => self.quote = None,
+                (Some('\'' | '$'), '\'') | (Some('"'), '"') => self.quote = None,
                 (Some('\''), _) => {}
                 (_, '\\') => {
                     self.continued = letters.next().is_none();
@@ -150,7 +157,8 @@ impl Scan {
                 }
                 (Some(_), _) => {}
                 (None, '\'' | '"') => {
-                    self.quote = Some(letter);
+                    let has_escapes = letter == '\'' && word.ends_with('$');
+                    self.quote = Some(if has_escapes { '$' } else { letter });
                     word.push(letter);
                 }
                 (None, '#') if word.is_empty() => break,
@@ -159,13 +167,17 @@ impl Scan {
                     self.document(&mut letters);
                 }
                 (None, ';' | '&' | '|' | '(' | ')') => {
+                    // A pattern of `case` has only the closing one.
+                    self.parentheses = (self.parentheses + usize::from(letter == '('))
+                        .saturating_sub(usize::from(letter == ')'));
                     self.word(&word, begins);
                     word.clear();
                     begins = true;
                 }
                 (None, letter) if letter.is_whitespace() => {
                     if !word.is_empty() {
-                        begins = self.word(&word, begins);
+                        begins = self.word(&word, begins)
+                            || (defines_function && letters.peek() == Some(&'{'));
                         word.clear();
                     }
                 }
@@ -173,7 +185,9 @@ impl Scan {
             }
         }
         self.word(&word, begins);
-        self.joined = self.quote.is_none() && (last[1] == '|' || last == ['&', '&']);
+        if last[1] != ' ' {
+            self.joined = self.quote.is_none() && (last[1] == '|' || last == ['&', '&']);
+        }
     }
 
     /// Updates the nesting depth for `word`. Returns whether a command can start after it.
@@ -212,7 +226,10 @@ impl Scan {
                 delimiter.push(letter);
             }
         }
-        self.documents.push((delimiter, tabs));
+        // Within `((`, it is a shift.
+        if self.parentheses < 2 {
+            self.documents.push((delimiter, tabs));
+        }
     }
 }
 

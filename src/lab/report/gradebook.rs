@@ -87,6 +87,8 @@ pub struct Student {
     pub score: Option<Score>,
     /// In the order of the pack.
     pub labs: Vec<LabGrade>,
+    /// The entries of the student's folder that belong to none of the labs; at most 20.
+    pub ignored_files: Vec<String>,
 }
 
 /// A complete grade.

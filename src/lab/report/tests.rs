@@ -95,6 +95,7 @@ fn files(class: &[(&str, u32)], count: usize) -> Files {
             students.push(StudentEntry {
                 student: (*name).into(),
                 submission: format!("{count}/{name}.sh"),
+                ignored_files: Vec::new(),
                 labs: vec![entry(name, "lab", 100)],
             });
         }

@@ -9,6 +9,7 @@ pub mod kernel;
 pub mod options;
 mod procps;
 mod relay;
+mod script;
 mod ssh;
 mod su;
 mod sudo;

@@ -21,6 +21,9 @@ struct Options {
 /// The entry point.
 pub fn run(words: &[String]) -> Outcome {
     let options = parse(words)?;
+    if options.command.is_none() && options.rest.is_empty() {
+        crate::script::stop_if_shell_has_no_input("su");
+    }
     let name = options.user.as_deref().unwrap_or("root");
     let user = User::find(name).map_err(|_| {
         format!("su: user {name} does not exist or the user entry does not contain all the required fields")

@@ -71,6 +71,10 @@ impl Caller {
 /// The entry point.
 pub fn run(words: &[String]) -> Outcome {
     let options = parse(words)?;
+    let mut command = options.command.iter().map(String::as_str);
+    if options.only.is_none() && command.all(|word| matches!(word, "bash" | "su" | "-")) {
+        crate::script::stop_if_shell_has_no_input("sudo");
+    }
     match options.only {
         Some('V') => {
             println!("Sudo for kubedrill nodes");

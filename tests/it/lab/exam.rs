@@ -120,9 +120,10 @@ fn a_scripted_exam_is_graded_by_weight_and_teaches() {
     pack(&home);
     let script = format!(
         "hostname; type kubectl; task all; flag 1; task\n\
-         ssh host01 'kubectl get namespace team -o name; sudo -i whoami; sleep 1000 &>/dev/null &'\n\
-         ssh host02 <<'END'\ntask; check; hint\n{SOLVE}END\n\
+         ssh host01 'k get namespace team -o name; sudo -i whoami; sleep 1000 &>/dev/null &'\n\
+         ssh host02 <<'END'\ncat\ntask; check; hint\n{SOLVE}END\n\
          ssh host01 pgrep -c -f '^sleep.1000'; ssh host01 exit 7; echo status $?\n\
+         ssh host01\nsudo -i\ncat\necho $USER@$HOSTNAME\nexit\nexit\nhostname\n\
          ssh host03; ssh ada@host01 true\n"
     );
     let values = ["--set", "one.owner=grace", "--set", "two.owner=ada"];
@@ -136,6 +137,7 @@ fn a_scripted_exam_is_graded_by_weight_and_teaches() {
         "Task 2 (30 %)  ssh host02\n",
         "not available in an exam",
         "created\n1\nstatus 7\n",
+        "root@controlplane\nbase\n",
         "Could not resolve hostname host03",
         "ada@host01: Permission denied",
         "exams/reports/trial.",

@@ -341,7 +341,7 @@ fn nodes_never_hold_redirected_files() {
     user.write("labs/packs/trial.toml", &pack("trial", "mine"));
     user.write(
         "script.sh",
-        "for fd in 0 1 2; do echo holds $(readlink /proc/$$/fd/$fd); done",
+        "for fd in 0 1 2 255; do echo holds $(readlink /proc/$$/fd/$fd); done",
     );
     for line in ["start mine --discard", "exam trial"] {
         let mut bash = Command::new("bash");
@@ -352,8 +352,7 @@ fn nodes_never_hold_redirected_files() {
         bash.arg(program()).current_dir(&user.home);
         run(&mut bash, "").expect(1);
         let log = fs::read_to_string(user.path("out.log")).expect("a log");
-        assert_eq!(log.matches("holds pipe:").count(), 2, "{log}");
-        assert_eq!(log.matches(" (deleted)").count(), 1, "{log}");
+        assert_eq!(log.matches("holds pipe:").count(), 4, "{log}");
     }
 }
 

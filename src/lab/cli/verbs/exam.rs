@@ -293,8 +293,7 @@ fn run_shell(session: &Session) -> Result<u8, Error> {
 fn run_script(session: &Session, only_stderr: bool) -> Result<u8, Error> {
     let failed = Error::io("run the script on", "base");
     let mut shell = exam::script_shell(session)?;
-    let script = input::Script::from_stdin().map_err(failed)?;
-    script.connect(&mut shell).map_err(failed)?;
+    input::connect(&mut shell).map_err(failed)?;
     let output = ScriptOutput::connect(&mut shell, only_stderr).map_err(failed)?;
     let ended = shell.status().map_err(failed)?;
     output.drain();

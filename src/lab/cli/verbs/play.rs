@@ -10,6 +10,7 @@ use engine::{
     RunningLab,
     error::grade_status,
     host,
+    script_shell::Rewriter,
     session::{Session, seed_or_random},
     view::{LabView, Progress},
     walkthrough::{Step, Walkthrough, matching_solution},
@@ -104,6 +105,7 @@ fn run_steps(
         return Err(io::Error::other("the shell has no pipes"));
     };
     input.write_all(b"exec 2>&1\n")?;
+    let mut rewriter = Rewriter::default();
     for step in steps {
         screen.pause(paint)?;
         for line in render::step_comments(step, page).lines() {
@@ -114,10 +116,17 @@ fn run_steps(
                 screen.show(format!("{}\n", paint.dim(render::REPEAT_NOTE)).as_bytes())?;
             }
             screen.type_out(&format!("root@{home}:~# "), &command.typed)?;
-            run_step(&mut input, &mut output, &command.source, screen)?;
+            for line in command.source.lines() {
+                input.write_all(&rewriter.line(line.as_bytes()))?;
+            }
+            if !rewriter.is_nested() {
+                show_output(&mut input, &mut output, screen)?;
+            }
         }
         screen.show(b"\n")?;
     }
+    input.write_all(&rewriter.finish())?;
+    show_output(&mut input, &mut output, screen)?;
     drop(input);
     shell.wait()?;
     screen.pause(paint)
@@ -207,15 +216,13 @@ impl Pager {
     }
 }
 
-/// Runs one command in the shell and copies what it prints until the mark.
-fn run_step(
+/// Copies what the shell prints until it has run all commands so far.
+fn show_output(
     input: &mut ChildStdin,
     output: &mut ChildStdout,
-    command: &str,
     screen: &mut Pager,
 ) -> io::Result<()> {
-    // The command must not eat the shell's own input.
-    writeln!(input, "{{ {command}\n}} </dev/null; printf '\\036'")?;
+    writeln!(input, "printf '\\036'")?;
     let mut buffer = [0; 4096];
     loop {
         let count = output.read(&mut buffer)?;

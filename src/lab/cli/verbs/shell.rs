@@ -2,16 +2,15 @@
 
 use std::io::{self, IsTerminal};
 
-use engine::{Event, NodeChange, reboot};
-use sandbox::{Exec, NodeState, Sandbox};
+use engine::{Event, NodeChange, reboot, script_shell};
+use sandbox::{NodeState, Sandbox};
 
 use super::which::{resolve, running};
 use crate::{
     args::Shell,
     error::{Error, status},
     events::print_event,
-    input::Script,
-    interrupt,
+    input, interrupt,
     page::Page,
     script_output::ScriptOutput,
 };
@@ -60,13 +59,12 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
         let mut shell = if interactive {
             sandbox.shell(node)?
         } else {
-            sandbox.command(node, &Exec::new(["bash", "-s"]))?
+            sandbox.command(node, &script_shell::exec())?
         };
         let failed = Error::io("open a shell on", node);
         let mut output = ScriptOutput::default();
         if !interactive {
-            let script = Script::from_stdin().map_err(failed)?;
-            script.connect(&mut shell).map_err(failed)?;
+            input::connect(&mut shell).map_err(failed)?;
             output = ScriptOutput::connect(&mut shell, false).map_err(failed)?;
         }
         let ended = shell.status().map_err(failed)?;

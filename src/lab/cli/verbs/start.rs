@@ -406,8 +406,7 @@ fn run_script(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         .sandbox
         .command(running_lab.lab.home_node(), &running_lab.script_shell())?;
     let failed = Error::io("run the script on", running_lab.lab.home_node());
-    let script = input::Script::from_stdin().map_err(failed)?;
-    script.connect(&mut command).map_err(failed)?;
+    input::connect(&mut command).map_err(failed)?;
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;

@@ -8,7 +8,6 @@ use super::minutes;
 use crate::{
     Error,
     bootstrap::run_step,
-    eventually,
     exam_state::work,
     node_program,
     provision::{self, BASE},
@@ -95,16 +94,12 @@ pub fn shell(session: &Session) -> Result<Command, Error> {
     command(session, exec)
 }
 
-/// Like [`shell`], for a script on standard input, which has the function `eventually`.
+/// Like [`shell`], for a script on standard input.
 ///
 /// # Errors
 /// As for [`shell`].
 pub fn script_shell(session: &Session) -> Result<Command, Error> {
-    let exec = Exec {
-        env: vec![eventually::definition()],
-        ..Exec::new(["bash", "-s"])
-    };
-    command(session, exec)
+    command(session, crate::script_shell::exec())
 }
 
 fn command(session: &Session, exec: Exec) -> Result<Command, Error> {

@@ -7,7 +7,7 @@ use lab_format::Lab;
 
 use super::result::{CaseResult, seconds, verdicts};
 use crate::{
-    Error, eventually,
+    Error,
     exam::{Report, host_name},
     isolated_run::{self, Run},
     lab_tools,
@@ -78,14 +78,13 @@ pub(super) fn prove(exam: &Exam, overrides: &BinaryOverrides) -> [CaseResult; 2]
 
 /// The command on `base` that runs `script` as root, the way a candidate gets there.
 fn on_host(index: usize, script: &str) -> String {
-    let (host, script) = (host_name(index), grade::quote(script));
-    format!("ssh {host} sudo -i bash -s <<<{script}\n")
+    let host = host_name(index);
+    format!("ssh {host} sudo -i <<'END_OF_SOLUTION'\n{script}\nEND_OF_SOLUTION\n")
 }
 
-/// Gives a script what it has in a lab: `eventually`, and the variables that the text shows.
+/// Gives a script the variables that the text shows, as in a lab.
 fn preamble(lab: &Lab) -> String {
-    let (_, body) = eventually::definition();
-    let mut text = format!("eventually{body}\nexport -f eventually\n");
+    let mut text = String::new();
     for (name, value) in lab
         .vars
         .iter()

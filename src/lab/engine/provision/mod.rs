@@ -10,6 +10,8 @@ mod network;
 mod runtime;
 pub(crate) mod spare_key;
 
+use std::path::Path;
+
 use kubeadm::config::Config;
 use kubeadm::phases::{self, objects};
 use lab_format::model::{Installed, Lab, Spare};
@@ -123,6 +125,10 @@ pub fn nodes(
     }
     for node in &mut sandbox.nodes {
         node.files.push(profile(lab));
+        node.files.extend(editors());
+        // For where the alias doesn't reach, as in `ssh host01 k get pods`.
+        node.files
+            .push(program("k", "#!/bin/sh\nexec kubectl \"$@\"\n"));
         node.files.push(File::new(
             etcd_version::NODE_FILE,
             format!("{}\n", lab.etcd.name()),
@@ -147,6 +153,7 @@ pub(crate) fn base(exam: &Session) -> SandboxSpec {
     node.programs = programs.map(String::from).into();
     node.hidden.extend(runtime::host_programs());
     node.binds.push(socket_bind(exam));
+    node.files.extend(editors());
     sandbox.nodes.push(node);
     sandbox
 }
@@ -270,6 +277,22 @@ pub fn rebind(spec: &mut SandboxSpec, session: &Session) {
         binds.retain(|bind| node.binds.iter().any(|saved| saved.node == bind.node));
         node.binds = binds;
     }
+}
+
+fn program(name: &str, script: &str) -> File {
+    File::new(format!("/usr/local/bin/{name}"), script).mode(0o755)
+}
+
+/// Wrappers for the host's editors. `vi` always gets one, since other programs fall back on it.
+fn editors() -> impl Iterator<Item = File> {
+    let is_in = |directory: &str, name: &str| Path::new(directory).join(name).exists();
+    [
+        "editor", "emacs", "micro", "nano", "pico", "vi", "view", "vim",
+    ]
+    .into_iter()
+    .filter(move |name| *name == "vi" || is_in("/usr/bin", name))
+    .filter(move |name| !is_in("/usr/local/bin", name))
+    .map(|name| program(name, include_str!("editor.sh")))
 }
 
 /// The login profile, including completion of task ids.

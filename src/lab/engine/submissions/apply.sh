@@ -1,7 +1,19 @@
-# Applies a student's manifest, which is in $file. A Pod may have to wait for the service account of
-# a new namespace, and a custom resource for its definition.
+# Applies a student's manifest, which is in $file.
+
+# An exported object is complete, so it replaces the lab's: `apply` would keep the fields that the
+# student has removed. If it differs in an immutable field, the student has recreated it.
+force=false exported=$file.exported
+kubedrill import-manifest "$file" "$exported"
+if [ -e "$exported" ]; then
+  force=true
+  # `apply` creates the rest, and reports any errors.
+  kubectl replace --save-config -f "$exported" 2>/dev/null
+fi
+
+# A Pod may have to wait for the service account of a new namespace, and a custom resource for its
+# definition.
 deadline=$((SECONDS + 10))
-until printed=$(kubectl apply -f "$file" 2>&1); status=$?; [ $status = 0 ]; do
+until printed=$(kubectl apply --force=$force --grace-period=1 -f "$file" 2>&1); status=$?; [ $status = 0 ]; do
   case $printed in
     *serviceaccount*'not found'* | *'no matches for kind'*) [ $SECONDS -lt $deadline ] ;;
     *) false ;;
@@ -22,5 +34,5 @@ kubectl get -f "$file" --ignore-not-found --no-headers -o custom-columns=$column
       Job) kubectl wait --for=condition=Complete "${object[@]}" ;;
     esac >/dev/null
   done
-rm -f "$file"
+rm -f "$file" "$exported"
 exit $status

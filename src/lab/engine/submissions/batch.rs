@@ -206,6 +206,7 @@ fn plan(request: &BatchRequest) -> (Manifest, Vec<Work<'_>>) {
         students.push(StudentEntry {
             student: student.name.clone(),
             submission: shown(&student.path),
+            ignored_files: student.ignored_files(&labs),
             labs,
         });
     }
@@ -417,13 +418,36 @@ impl Batch<'_> {
 const LAST_LINES: usize = 20;
 const MAX_LINE_CHARS: usize = 300;
 
-/// The end of a submission's output, with control characters escaped.
+/// How many earlier lines to keep if they have one of these texts.
+const EARLIER_ERRORS: usize = 10;
+const ERROR_TEXTS: [&str; 9] = [
+    ": line ",
+    "cannot",
+    "could not",
+    "denied",
+    "error",
+    "failed",
+    "invalid",
+    "no such",
+    "not found",
+];
+
+/// The end of a submission's output and the last errors before it, with control characters escaped.
 fn last_lines(transcript: &str) -> String {
     let own = |line: &&str| !line.starts_with("Ready after ");
     let lines: Vec<&str> = transcript.trim_end().lines().filter(own).collect();
     let last = lines.len().saturating_sub(LAST_LINES);
     let cut = |line: &&str| escape_controls(line.chars().take(MAX_LINE_CHARS).collect::<String>());
-    let lines: Vec<String> = lines[last..].iter().map(cut).collect();
+    let is_error = |line: &&&str| {
+        let line = line.to_lowercase();
+        ERROR_TEXTS.iter().any(|text| line.contains(text))
+    };
+    let errors = Vec::from_iter(lines[..last].iter().filter(is_error));
+    let gap = errors.first().map(|_| &"[…]");
+    let errors = errors[errors.len().saturating_sub(EARLIER_ERRORS)..]
+        .iter()
+        .copied();
+    let lines = Vec::from_iter(errors.chain(gap).chain(&lines[last..]).map(cut));
     lines.join("\n").trim().to_owned()
 }
 
@@ -437,5 +461,7 @@ mod tests {
         assert_eq!(output, "one\n\\u{1b}[2Jtwo");
         let long = last_lines(&"line\n".repeat(100));
         assert_eq!(long.lines().count(), LAST_LINES);
+        let failed = last_lines(&format!("Error: a\nfine\n{long}"));
+        assert_eq!(failed, format!("Error: a\n[…]\n{long}"));
     }
 }

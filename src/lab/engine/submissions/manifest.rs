@@ -65,6 +65,9 @@ pub struct StudentEntry {
     pub student: String,
     /// The path of the file or folder that was handed in. It may differ from machine to machine.
     pub submission: String,
+    /// The entries of the folder that belong to none of the labs; at most 20.
+    #[serde(default)]
+    pub ignored_files: Vec<String>,
     pub labs: Vec<LabEntry>,
 }
 

@@ -2,6 +2,7 @@
 
 mod assignment;
 mod batch;
+mod exported;
 mod manifest;
 mod overload;
 mod roster;
@@ -22,6 +23,7 @@ use crate::{
 
 pub use assignment::{LoadedAssignment, Part, Target};
 pub use batch::{BatchEvent, BatchRequest, BatchResult, run};
+pub use exported::import_manifest;
 pub use manifest::{Assignment, AssignmentKind, Class, LabEntry, Manifest, Shard, StudentEntry};
 pub use roster::{Roster, Student, shown};
 pub use saved::default_results_dir;
@@ -51,7 +53,8 @@ pub struct Graded {
     pub report: Option<Report>,
     /// Why there is no grade, which a person should look into; empty if there is one.
     pub error: String,
-    /// The last lines of its standard output and standard error; empty if it printed nothing.
+    /// The last lines of its standard output and standard error, after any earlier lines that look
+    /// like errors. Empty if it printed nothing.
     #[serde(default)]
     pub output: String,
 }

@@ -12,10 +12,11 @@ use std::{
 use grade::verdict::escape_controls;
 use lab_format::state_file;
 
-use super::{AssignmentKind, Class, Shard, script::EXTENSIONS};
+use super::{AssignmentKind, Class, LabEntry, Shard, script::EXTENSIONS};
 use crate::Error;
 
 const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
+const MAX_IGNORED_FILES: usize = 20;
 
 /// Why a file can't be run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -145,6 +146,18 @@ impl Student {
                 )),
             },
         }
+    }
+
+    /// The names in the student's folder that belong to none of `labs`.
+    pub(super) fn ignored_files(&self, labs: &[LabEntry]) -> Vec<String> {
+        if !self.is_folder {
+            return Vec::new();
+        }
+        let used = Vec::from_iter(labs.iter().flat_map(|one| lab_files(&self.path, &one.lab)));
+        let paths = entries(&self.path).unwrap_or_default();
+        let names = paths.iter().filter_map(|path| path.file_name().map(shown));
+        let ignored = names.filter(|name| !used.contains(name));
+        ignored.take(MAX_IGNORED_FILES).collect()
     }
 
     /// Whether this is a directory of several submissions, and not one for any of `labs`.

@@ -189,6 +189,7 @@ impl Merger<'_> {
             student: name.to_owned(),
             status: status.unwrap_or(Status::Missing),
             score: self.score(&labs),
+            ignored_files: entry.ignored_files.clone(),
             labs,
         }
     }
@@ -209,6 +210,7 @@ impl Merger<'_> {
             status,
             score: None,
             labs: Vec::new(),
+            ignored_files: Vec::new(),
         }
     }
 

@@ -3,7 +3,7 @@
 use engine::Error;
 use serde_json::{Value, json};
 
-use super::findings;
+use super::{findings, ignored_files};
 use crate::gradebook::{Gradebook, LabGrade, Part};
 
 /// One student's grade, with a test for each task of a lab, or for each lab of a pack. Without a
@@ -33,6 +33,7 @@ pub fn gradescope(book: &Gradebook) -> Result<String, Error> {
         return Ok(format!("{results:#}\n"));
     };
     let mut output = vec![book.title().to_owned(), book.origin()];
+    output.extend(ignored_files(student));
     let (mut tests, mut seconds) = (Vec::new(), 0.0);
     for lab in &student.labs {
         let remark = lab.report().map_or("", |report| &report.remark);

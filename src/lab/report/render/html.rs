@@ -44,6 +44,7 @@ struct StudentRow<'a> {
     score: Option<Score>,
     parts: Vec<Mark<'a>>,
     problems: Vec<&'a str>,
+    ignored_files: Option<String>,
     labs: Vec<LabRow<'a>>,
 }
 
@@ -142,6 +143,7 @@ fn student_row<'a>(book: &Gradebook, student: &'a Student) -> StudentRow<'a> {
         score: student.score,
         parts: book.parts(student).into_iter().map(Mark::from).collect(),
         problems: Vec::new(),
+        ignored_files: super::ignored_files(student),
         labs: student.labs.iter().filter_map(lab_row).collect(),
     }
 }

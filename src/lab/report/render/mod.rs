@@ -34,6 +34,12 @@ pub fn findings(task: &TaskReport) -> String {
     lines.join("\n")
 }
 
+/// A sentence about the student's files that weren't graded, if there are any.
+fn ignored_files(student: &Student) -> Option<String> {
+    let names = student.ignored_files.join(", ");
+    (!names.is_empty()).then(|| format!("Ignored files, which aren't named after a lab: {names}"))
+}
+
 /// How the class did, in one or two sentences.
 fn summary(scores: &Scores) -> String {
     let mut text = format!("Graded {} of {}.", scores.graded, students(scores.students));

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use grade::verdict::escape_controls;
 
-use super::{findings, score, summary, verdict};
+use super::{findings, ignored_files, score, summary, verdict};
 use crate::{
     failures,
     gradebook::{Gradebook, Hundredths, Student},
@@ -73,7 +73,13 @@ fn student_lines(book: &Gradebook, wrap: Wrap<'_>) -> String {
 
 fn details(student: &Student, wrap: Wrap<'_>) -> String {
     let mut text = String::new();
-    for report in student.labs.iter().filter_map(|lab| lab.report()) {
+    if let Some(note) = ignored_files(student) {
+        hang(&mut text, "", &note, wrap);
+    }
+    for lab in &student.labs {
+        let (Some(report), Some(result)) = (lab.report(), &lab.result) else {
+            continue;
+        };
         hang(&mut text, "", &format!("{}:", report.lab), wrap);
         if !report.remark.is_empty() {
             hang(&mut text, "  Note: ", &report.remark, wrap);
@@ -84,6 +90,12 @@ fn details(student: &Student, wrap: Wrap<'_>) -> String {
             hang(&mut text, "  ", &line, wrap);
             for finding in findings(task).lines() {
                 hang(&mut text, "    - ", finding, wrap);
+            }
+        }
+        if !report.solved() && !result.output.is_empty() {
+            text += "  Last lines of output:\n";
+            for line in result.output.lines() {
+                hang(&mut text, "    | ", line, wrap);
             }
         }
     }

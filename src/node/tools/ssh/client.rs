@@ -41,6 +41,9 @@ struct Options {
 /// The entry point.
 pub fn run(words: &[String]) -> ExitCode {
     let outcome = parse(words).and_then(configure).and_then(|options| {
+        if options.command.is_empty() && !options.no_input {
+            crate::script::stop_if_shell_has_no_input("ssh");
+        }
         match Path::new(gateway::SOCKET).exists() {
             true => run_through_gateway(&options),
             false => run_session(&options),

@@ -83,7 +83,7 @@ fn edit(path: &Path) -> Outcome {
 
 fn run_editor(draft: &Path) -> Result<(), String> {
     let named = ["SUDO_EDITOR", "VISUAL", "EDITOR"].map(env::var);
-    let usual = ["editor", "vi", "nano"].map(str::to_owned);
+    let usual = ["editor", "nano", "vi"].map(str::to_owned);
     for editor in named.into_iter().flatten().chain(usual) {
         let mut words = editor.split_whitespace();
         let mut command = Command::new(words.next().unwrap_or_default());
