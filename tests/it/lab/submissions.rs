@@ -250,7 +250,9 @@ fn a_saved_result_is_reused_only_for_what_was_graded() {
     expect("labs/small", 0, "");
     submit("touch /root/done");
     let results = expect("labs/small", 100, "the submission changed");
-    expect("labs/other", 0, "");
+    let mut other = home.kubedrill(["grade", "labs/other", "a.sh", "--results=res"]);
+    let refused = run(&mut other, "").expect(2);
+    assert!(refused.stderr.contains("its own --results"), "{refused:?}");
     expect("labs/small", 100, "reusing");
     expect("labs/small --seed=1", 100, "the seed changed");
     expect(
