@@ -4,7 +4,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 /// The PID of a script's shell, and the name of the empty pipe that is its commands' input.
-const VARIABLE: &str = "KUBEDRILL_SCRIPT";
+const VARIABLE: &str = "_SCRIPT_SHELL";
 
 /// Call before opening a shell. If a script hasn't handed it any lines, as within a function, the
 /// lines meant for it would run in the script's own shell. So this ends the script and this process.

@@ -30,13 +30,18 @@ _script_log_in() {
       break
     fi
   done
+  # With the alias, a script's own `k() { kubectl "$@"; }` would define a kubectl that calls itself.
+  if [ "${BASH_ALIASES[k]-}" = kubectl ]; then
+    unalias k
+    eval 'k() { kubectl "$@"; }'
+  fi
 }
 
 # The variable lets ssh, sudo and su notice that they would open a shell without commands.
 _script_close_input() {
   exec < <(:)
   BASH_ARGV0=bash
-  export KUBEDRILL_SCRIPT="$$ $(readlink /proc/$$/fd/0)"
+  export _SCRIPT_SHELL="$$ $(readlink /proc/$$/fd/0)"
 }
 
 # Prints the commands with which any shell on a node runs standard input as `_script_start $1` does.

@@ -30,6 +30,7 @@ read -r line
 [ -e /etc/kubernetes/admin.conf ] || echo in the container
 exit
 
+k() { kubectl "$@"; }
 k create configmap a --from-literal=b=old
 for editor in 'vi a' 'sudo vi a' 'ssh node01 vi a' 'k edit cm a' 'sudo systemctl edit kubelet'; do
   said=$($editor 2>&1) || echo "$said"
