@@ -72,7 +72,7 @@ impl ScriptOutput {
     }
 
     fn pipe_to(&mut self, file: File) -> io::Result<PipeWriter> {
-        let (from, writer) = io::pipe()?;
+        let (from, writer) = sandbox::pipe_for_node()?;
         let to: Mutex<Box<dyn Write + Send>> = Mutex::new(match file.metadata()?.is_file() {
             true => Box::new(file),
             false => Box::new(Filtered::new(file)),

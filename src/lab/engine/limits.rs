@@ -52,7 +52,7 @@ impl fmt::Display for Exceeded {
             Self::Time(seconds) => write!(f, "the script ran for more than {seconds} s"),
             Self::Output(mib) => write!(f, "the script printed more than {mib} MiB"),
             Self::Memory(mib) => {
-                write!(f, "the lab's processes used more than {mib} MiB of memory")
+                write!(f, "the nodes used more than {mib} MiB of memory")
             }
             Self::Disk(mib) => write!(f, "the nodes' files used more than {mib} MiB"),
             Self::Unmeasured(what) => write!(f, "the limits could not be checked for {what}"),
@@ -83,7 +83,7 @@ pub fn run(
     let printed = Arc::new(AtomicU64::new(0));
     let (end, ended) = mpsc::channel::<()>();
     if limits.output_limit > 0 {
-        let (reader, writer) = io::pipe()?;
+        let (reader, writer) = sandbox::pipe_for_node()?;
         command.stdout(writer.try_clone()?).stderr(writer);
         let (printed, limit) = (printed.clone(), mib(limits.output_limit));
         thread::spawn(move || {

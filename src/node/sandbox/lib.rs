@@ -44,7 +44,7 @@ pub use lifecycle::{
 };
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use node::EnableUnit;
-pub use owner::{Peers, give_to_lab_root};
+pub use owner::{Peers, give_to_lab_root, pipe_for_node};
 pub use spec::{
     Account, Balancer, Directory, Exec, File, HostBind, NodeSpec, SandboxSpec, Sites, Subnet,
 };

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use std::{fs, io};
 
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
+use nix::sys::stat::{Mode, fchmod};
 use nix::unistd::geteuid;
 
 use crate::ids::IdMap;
@@ -39,4 +40,12 @@ pub fn give_to_lab_root(path: &Path) -> io::Result<()> {
         true => Ok(()),
         false => lchown(path, Some(uid), Some(gid)),
     }
+}
+
+/// A pipe that a node's users can reopen, as `/dev/stderr` for example. It has no name, so other
+/// accounts can't.
+pub fn pipe_for_node() -> io::Result<(io::PipeReader, io::PipeWriter)> {
+    let (reader, writer) = io::pipe()?;
+    fchmod(&reader, Mode::from_bits_truncate(0o666))?;
+    Ok((reader, writer))
 }

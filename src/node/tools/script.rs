@@ -16,8 +16,8 @@ pub fn stop_if_shell_has_no_input(program: &str) {
     {
         eprintln!(
             "{program}: error: the script was stopped, because it is unclear which of its lines \
-             this shell should run. Within an alias, a function, a loop or an `if`, pass them as \
-             an argument or a here-document (<<EOF)."
+             this shell should run. If the command is in a variable, an alias, a function, a loop or a \
+             condition, pass them as an argument or a here-document (<<EOF)."
         );
         let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
         std::process::exit(1);

@@ -13,12 +13,14 @@ fn a_script_runs_as_if_it_were_typed() {
     let printed = "namespace/default\ncontrolplane:/root\nkept\nno input\n\
                    node01:/root\nnode01:/tmp\nstatus 3\ncontrolplane:/root\n\
                    NAMESPACE/DEFAULT\nCONTROLPLANE NODE01\nin the container\n\
-                   configmap/a created\n5\nconfigmap/a edited\n";
+                   configmap/a created\n5\nconfigmap/a edited\n\
+                   controlplane:/root\nnode01\ncontrolplane\n";
     assert!(ended.stdout.starts_with(printed), "{ended:?}");
     assert!(!ended.stdout.contains("wrong node"), "{ended:?}");
     for text in [
         "line 8: no-such-command",
         "line 14: no-such-command",
+        "the command before '&& exit'",
         "ssh: error: the script was stopped",
     ] {
         assert!(ended.stderr.contains(text), "{text}: {ended:?}");

@@ -11,22 +11,15 @@ use std::{
 use nix::{
     errno::Errno,
     poll::{PollFd, PollFlags, PollTimeout, poll},
-    sys::stat::{Mode, fchmod},
 };
+use sandbox::pipe_for_node;
 
 /// The most that a pipe can hold, by the kernel's default `pipe-max-size`.
 const MAX_PIPE_BYTES: usize = 1 << 20;
 
-/// A pipe that a node's users can reopen, as `/dev/stdin` for example.
-fn pipe() -> io::Result<(PipeReader, PipeWriter)> {
-    let (reader, writer) = io::pipe()?;
-    fchmod(&reader, Mode::from_bits_truncate(0o666))?;
-    Ok((reader, writer))
-}
-
 /// A pipe from which `bytes` can be read.
 pub(super) fn input(bytes: &[u8]) -> io::Result<PipeReader> {
-    let ((reader, mut writer), bytes) = (pipe()?, bytes.to_vec());
+    let ((reader, mut writer), bytes) = (pipe_for_node()?, bytes.to_vec());
     // The step need not read all of it.
     thread::spawn(move || writer.write_all(&bytes));
     Ok(reader)
@@ -42,7 +35,7 @@ pub(super) struct Output {
 
 impl Output {
     pub fn new(max_bytes: usize) -> io::Result<Self> {
-        let ((reader, writer), (done, collecting)) = (pipe()?, io::pipe()?);
+        let ((reader, writer), (done, collecting)) = (pipe_for_node()?, io::pipe()?);
         let collector = thread::spawn(move || collect(reader, &done, max_bytes));
         Ok(Self {
             writer,

@@ -24,8 +24,18 @@ pub struct Command {
     words: Vec<String>,
     /// From a pipe, a file or a here-string.
     has_input: bool,
-    /// It follows `&&` or `||`.
-    is_conditional: bool,
+    pub condition: Condition,
+}
+
+/// What decides whether a command runs.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+pub enum Condition {
+    #[default]
+    None,
+    /// It follows `&&` and a command that is meant to succeed.
+    Success,
+    /// It follows `||` or a test, so it is like the body of an `if`.
+    Test,
 }
 
 /// No command with more words opens a shell. This bounds the recursion.
@@ -39,12 +49,19 @@ pub fn split(line: &str) -> Option<Vec<Command>> {
         match &line[span.clone()] {
             "{" => return None,
             "if" | "for" | "while" | "until" | "case" if command.words.is_empty() => return None,
-            operator @ (";" | "&" | "&&" | "||" | "|" | "|&") => commands.push(Command {
-                start: span.end,
-                has_input: matches!(operator, "|" | "|&"),
-                is_conditional: matches!(operator, "&&" | "||"),
-                ..Command::default()
-            }),
+            operator @ (";" | "&" | "&&" | "||" | "|" | "|&") => {
+                let condition = match operator {
+                    "&&" if !command.is_test() => Condition::Success,
+                    "&&" | "||" => Condition::Test,
+                    _ => Condition::None,
+                };
+                commands.push(Command {
+                    start: span.end,
+                    has_input: matches!(operator, "|" | "|&"),
+                    condition,
+                    ..Command::default()
+                });
+            }
             "<<" | "<<-" => command.document = Some(span.start..tokens.next()?.end),
             redirection if redirection.starts_with(is_operator) => {
                 command.has_input |= redirection.starts_with('<');
@@ -86,16 +103,18 @@ fn tokens(line: &str) -> Vec<Range<usize>> {
 }
 
 fn word_length(text: &str) -> usize {
-    let (mut letters, mut quote, mut depth) = (text.char_indices(), None, 0);
+    // What closes each open quote and parenthesis, the innermost last.
+    let (mut letters, mut open) = (text.char_indices(), Vec::new());
     while let Some((at, letter)) = letters.next() {
-        match (quote, letter) {
-            (Some(open), _) if open == letter => quote = None,
-            (None | Some('"' | '`'), '\\') => _ = letters.next(),
-            (Some(_), _) => {}
-            (None, '\'' | '"' | '`') => quote = Some(letter),
-            (None, '(') => depth += 1,
-            (None, ')') => depth -= 1,
-            _ if depth == 0 && (letter.is_whitespace() || is_operator(letter)) => return at,
+        match (open.last(), letter) {
+            (Some(end), _) if *end == letter => _ = open.pop(),
+            (Some('\''), _) => {}
+            (_, '\\') => _ = letters.next(),
+            (Some('"'), '(') if text[..at].ends_with('$') => open.push(')'),
+            (Some('"' | '`'), _) => {}
+            (_, '\'' | '"' | '`') => open.push(letter),
+            (_, '(') => open.push(')'),
+            (None, _) if letter.is_whitespace() || is_operator(letter) => return at,
             _ => {}
         }
     }
@@ -106,21 +125,30 @@ impl Command {
     /// The shell that it opens, unless that has other input than a here-document.
     pub fn shell(&self) -> Option<Shell> {
         let words = Vec::from_iter(self.words.iter().map(String::as_str));
-        (!self.has_input && words.len() <= MAX_WORDS).then(|| shell(&words))?
+        let may_get_lines = self.condition != Condition::Test || self.document.is_some();
+        (may_get_lines && !self.has_input && words.len() <= MAX_WORDS).then(|| shell(&words))?
     }
 
     pub fn exits(&self) -> bool {
-        !self.is_conditional && matches!(self.words[0].as_str(), "exit" | "logout")
+        // `COMMAND && exit 1` handles an error.
+        let is_planned = self.condition == Condition::None || self.words.len() == 1;
+        is_planned && matches!(self.words[0].as_str(), "exit" | "logout")
+    }
+
+    fn is_test(&self) -> bool {
+        let is_test = |word: &String| {
+            word.starts_with(['[', '(']) || matches!(word.as_str(), "!" | "test" | "grep")
+        };
+        self.condition == Condition::Test || self.words.first().is_some_and(is_test)
     }
 
     pub fn shuts_down(&self) -> bool {
         let words = self.words.iter().map(String::as_str);
         let words = words.skip_while(|word| matches!(*word, "sudo" | "systemctl"));
-        let is_shutdown = matches!(
+        matches!(
             Vec::from_iter(words)[..],
             ["reboot" | "poweroff" | "halt", ..] | ["shutdown", .., "now"]
-        );
-        is_shutdown && !self.is_conditional
+        )
     }
 }
 

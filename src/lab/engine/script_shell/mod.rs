@@ -13,7 +13,7 @@ use std::mem;
 use sandbox::Exec;
 
 use crate::{eventually, script::Scan};
-use commands::{Command, Shell};
+use commands::{Command, Condition, Shell};
 
 /// Deeper shells are not recognised.
 const MAX_NESTED_SHELLS: usize = 16;
@@ -151,6 +151,22 @@ impl Rewriter {
         };
         if self.shells[depth..].iter().any(|shell| shell.is_explicit) {
             return None;
+        }
+        match last.condition {
+            Condition::None => {}
+            // A plain shell lacks these functions.
+            Condition::Success if self.shells.last()?.kind != Shell::Plain => {
+                let inner = format!("{line}_script_note_failure\n");
+                return Some(
+                    [
+                        inner.as_bytes(),
+                        &self.close_from(depth),
+                        b"_script_stop_if_noted\n",
+                    ]
+                    .concat(),
+                );
+            }
+            Condition::Success | Condition::Test => return None,
         }
         // Replacing the line keeps the line numbers in bash's messages right.
         let is_bare = matches!(line.trim(), "exit" | "logout");

@@ -40,6 +40,7 @@ fn other_lines_are_unchanged() {
         "k exec -it a -- sh -c id\nk exec a -- sh\nk run a -it --image=b --dry-run=client",
         "a=(\nbash\n)\necho 'a\nsu\n' \\\nsh\na |\nbash\nSHELL=/bin/bash",
         "function f {\nbash\n}\nf() { a; su; }\nif a; then b; su; fi",
+        "[ $EUID = 0 ] || sudo -i\n[[ $UID != 0 ]] && echo && su\nx=\"$(echo \"a; bash ; b\")\"",
         "a |\n# b\n\nbash",
         "bash <<END\nexit\nEND\nexit\nreboot",
     ] {
@@ -49,7 +50,11 @@ fn other_lines_are_unchanged() {
 
 #[test]
 fn a_shell_ends_where_it_would_on_a_terminal() {
-    let cases: [(&str, &[usize]); 6] = [
+    let cases: [(&str, &[usize]); 7] = [
+        (
+            "ssh a\ngrep b && exit\nb && exit 1\nb && exit",
+            &[1, 1, 1, 0],
+        ),
         ("ssh a\nsudo -i\nlogout\nb; exit 1", &[1, 2, 1, 0]),
         ("su\na || exit\nif a; then\nexit\nfi", &[1; 5]),
         ("su\ncat <<E\nexit\nE\nexit", &[1, 1, 1, 1, 0]),

@@ -92,6 +92,9 @@ fn details(student: &Student, wrap: Wrap<'_>) -> String {
                 hang(&mut text, "    - ", finding, wrap);
             }
         }
+        if !report.solved() && result.output.is_empty() && report.remark.is_empty() {
+            text += "  The submission printed nothing.\n";
+        }
         if !report.solved() && !result.output.is_empty() {
             text += "  Last lines of output:\n";
             for line in result.output.lines() {

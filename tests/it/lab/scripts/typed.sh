@@ -37,6 +37,17 @@ for editor in 'vi a' 'sudo vi a' 'ssh node01 vi a' 'k edit cm a' 'sudo systemctl
 done | grep -c 'needs a terminal'
 KUBE_EDITOR='sed -i s/old/new/' k edit configmap a
 
+[ $EUID = 0 ] || sudo -i
+[ "${BASH_SOURCE[0]}" = "$0" ] && cd "$(dirname "$0")" && where >/dev/stdout
+ssh node01
+hostname && exit
+ssh node01
+ssh controlplane
+false && exit
+echo on the wrong node
+exit
+hostname
+
 enter() { ssh node01; }
 enter
 echo on the wrong node
