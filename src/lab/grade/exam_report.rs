@@ -151,6 +151,7 @@ mod tests {
 
     fn item(lab: &str, weight: u32, competency: &str) -> Item {
         Item {
+            sha256: String::new(),
             lab: lab.parse().unwrap(),
             dir: PathBuf::new(),
             title: String::new(),
