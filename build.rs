@@ -3,6 +3,7 @@
 use std::{
     env, fs, io,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 fn main() -> io::Result<()> {
@@ -14,7 +15,27 @@ fn main() -> io::Result<()> {
         // default either.
         println!("cargo:rustc-link-arg-bins=-no-pie");
     }
+    // Unoptimised crates repeat many generic functions. Merging them makes the program a tenth
+    // smaller, and is safe because nothing compares their addresses. GNU ld doesn't have the flag.
+    if linker_accepts("-Wl,--icf=all")? {
+        println!("cargo:rustc-link-arg-bins=-Wl,--icf=all");
+    }
     write_labs()
+}
+
+/// Whether an empty program can be linked with `flag`.
+fn linker_accepts(flag: &str) -> io::Result<bool> {
+    let var = |name: &str| env::var(name).unwrap_or_default();
+    let source = Path::new(&var("OUT_DIR")).join("empty.rs");
+    fs::write(&source, "fn main() {}")?;
+    let output = Command::new(var("RUSTC"))
+        .arg(source)
+        .args(["--target", &var("TARGET"), "--out-dir", &var("OUT_DIR")])
+        .args(env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")))
+        .args(var("CARGO_ENCODED_RUSTFLAGS").split_terminator('\x1f'))
+        .arg(format!("-Clink-arg={flag}"))
+        .output()?;
+    Ok(output.status.success())
 }
 
 /// Packs all files in `labs` into one, sorted by path: each path and its contents, ended by NUL.

@@ -44,6 +44,7 @@ const NOBODY: u32 = 65_533;
 
 /// The program under test.
 pub fn program() -> PathBuf {
+    testkit::reset_signals_for_children();
     env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
 }
 

@@ -82,6 +82,7 @@ pub fn reference_for_benchmark(program: &str) -> PathBuf {
 
 #[track_caller]
 pub(crate) fn find(program: &str, script: &str) -> PathBuf {
+    crate::reset_signals_for_children();
     let in_cache = || {
         let home = || Path::new(&var("HOME").unwrap_or_default()).join(".cache");
         let cache = var("XDG_CACHE_HOME").map_or_else(home, PathBuf::from);

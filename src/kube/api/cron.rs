@@ -125,7 +125,7 @@ const FIELD_RANGES: [FieldRange; 5] = [
 ];
 
 /// Why `schedule` is invalid; `None` if it is valid.
-pub(crate) fn syntax_error(schedule: &str) -> Option<String> {
+pub fn syntax_error(schedule: &str) -> Option<String> {
     parse(schedule).err()
 }
 

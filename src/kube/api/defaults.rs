@@ -60,10 +60,7 @@ pub(crate) fn endpoint_slice(object: &mut Value) {
 }
 
 /// The items of the list at `path`, to be changed.
-pub(crate) fn items_mut<'a>(
-    object: &'a mut Value,
-    path: &str,
-) -> impl Iterator<Item = &'a mut Value> {
+pub fn items_mut<'a>(object: &'a mut Value, path: &str) -> impl Iterator<Item = &'a mut Value> {
     field(object, path)
         .and_then(Value::as_array_mut)
         .into_iter()

@@ -1,4 +1,4 @@
-//! Kubernetes objects without IO: the table of kinds, selectors, patches, validation,
+//! Kubernetes objects without IO: the table of kinds, selectors, patches,
 //! defaults, table columns, schemas, JSONPath, request building.
 //!
 //! An object is a [`serde_json::Value`] whose maps are sorted by key.
@@ -31,14 +31,13 @@ pub mod rbac;
 pub mod request;
 pub mod resources;
 pub mod schema;
+pub mod security_profile;
 pub mod selector;
 pub mod storage;
 mod strategy;
 pub mod struct_order;
 pub mod table;
-mod tags;
-pub mod threeway;
+pub mod tags;
 pub mod time;
-pub mod validate;
 pub mod version;
 pub mod volumes;

@@ -19,21 +19,20 @@ const PATCH_TYPES: [&str; 4] = [
 /// Definitions of the resources' kinds with references below `base`
 /// (`#/components/schemas/` or `#/definitions/`).
 pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
-    let mut generator = schemars::SchemaGenerator::default();
+    let mut definitions = Map::new();
     let (mut roots, mut custom) = (Map::new(), Map::new());
     for resource in resources {
         if let Some(schema) = &resource.schema {
-            let mut definition = schema.generate(&mut generator);
+            let mut definition = schema.publish(&mut definitions);
             definition["x-kubernetes-group-version-kind"] = json!([kind_of(resource)]);
             if resource.is_builtin() {
-                roots.insert(schema.name().into_owned(), definition);
+                roots.insert(schema.name().to_owned(), definition);
             } else {
                 rewrite_custom_refs(resource, &mut definition, base);
-                custom.insert(schema.name().into_owned(), definition);
+                custom.insert(schema.name().to_owned(), definition);
             }
         }
     }
-    let mut definitions = generator.take_definitions(true);
     definitions.append(&mut roots);
     for (name, definition) in &mut definitions {
         rewrite_refs(definition, base);
@@ -230,7 +229,7 @@ pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
     let mut paths = Map::new();
     for resource in resources {
         if let Some(schema) = &resource.schema {
-            paths_v3(resource, &schema.name(), &mut paths);
+            paths_v3(resource, schema.name(), &mut paths);
         }
     }
     Some(

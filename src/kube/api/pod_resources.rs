@@ -105,7 +105,7 @@ pub fn read(object: &Value, path: &str) -> Amounts {
 
 /// The larger of the containers' sum and the peak of any init container plus the sidecars started
 /// before it.
-pub(crate) fn container_total(spec: &Value, kind: &str) -> Amounts {
+pub fn container_total(spec: &Value, kind: &str) -> Amounts {
     let path = format!("resources.{kind}");
     total_by(spec, &|container| read(container, &path))
 }

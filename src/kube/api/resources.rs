@@ -14,7 +14,6 @@ use crate::object::set;
 pub use crate::object::split_api_version;
 use crate::schema::{self, DecodeError, Schema, Struct, structural};
 use crate::table::Printer;
-use crate::validate::Validation;
 
 mod admission;
 mod builder;
@@ -71,7 +70,6 @@ pub struct Resource {
     pub(crate) schema: Option<Schema>,
     defaults: fn(&mut Value),
     strategy: crate::strategy::Strategy,
-    validation: Validation,
     conversion: Option<Conversion>,
 }
 
@@ -151,7 +149,6 @@ impl Resource {
             printer: Printer::default(),
             defaults: |_| {},
             strategy: |_, _| {},
-            validation: Validation::DEFAULT,
             create_on_update: false,
             needs_resource_version: false,
             conversion: None,

@@ -1,4 +1,4 @@
-//! Compact schemas (names and types only) of the served kinds, built once from k8s-openapi. They
+//! Compact schemas (names and types only) of the served kinds, built on first use. They
 //! drive decoding as in the API server, which reports unknown fields, drops nulls and canonicalises
 //! quantities. They also provide the merge rules of list fields.
 
@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 mod nested;
 mod rules;
 mod source;
-pub(crate) mod structural;
+pub mod structural;
 
 pub use rules::{ListRule, apply_keys, is_atomic, is_replaced, list_rule, retains_keys};
 pub(crate) use source::Schema;
@@ -65,21 +65,38 @@ impl Struct {
 
 /// Why an object couldn't be decoded, with Kubernetes' message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct DecodeError(pub String);
+pub enum DecodeError {
+    /// A value doesn't fit the type of its field.
+    #[error("json: cannot unmarshal {found}{} into Go {place} of type {wanted}",
+        number.as_ref().map(|number| format!(" {number}")).unwrap_or_default())]
+    WrongType {
+        /// The value's type in JSON, such as `array`.
+        found: &'static str,
+        /// The value, if it is a fraction or too large for an integer field.
+        number: Option<serde_json::Number>,
+        /// `value` for the whole object, or `struct field OWNER.PATH`.
+        place: String,
+        /// The field's type in Go, such as `[]string`.
+        wanted: String,
+    },
+    /// A field of bytes isn't valid base64.
+    #[error("{0}")]
+    Base64(String),
+    /// A time or a quantity can't be parsed.
+    #[error("{0}")]
+    Malformed(String),
+}
 
 /// The fields of `DeleteOptions`, which is the body of deletions in any group.
 pub fn delete_options() -> Arc<Struct> {
-    static SCHEMA: Schema =
-        Schema::from_type::<k8s_openapi::apimachinery::pkg::apis::meta::v1::DeleteOptions>();
+    static SCHEMA: Schema = Schema::builtin("io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions");
     SCHEMA.root()
 }
 
 /// The fields of `metadata`.
 pub(crate) fn object_meta() -> &'static Struct {
-    use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
     static SHAPE: LazyLock<Arc<Struct>> =
-        LazyLock::new(|| Schema::from_type::<ObjectMeta>().root());
+        LazyLock::new(|| Schema::builtin(source::OBJECT_META).root());
     &SHAPE
 }
 
@@ -88,11 +105,12 @@ pub(crate) fn object_meta() -> &'static Struct {
 pub fn decode_as(root: &Struct, object: &mut Value) -> Result<Vec<String>, DecodeError> {
     let mut unknown = Vec::new();
     let Value::Object(map) = object else {
-        return Err(DecodeError(format!(
-            "json: cannot unmarshal {} into Go value of type {}",
-            json_name(object),
-            go_name(&root.name)
-        )));
+        return Err(DecodeError::WrongType {
+            found: json_name(object),
+            number: None,
+            place: "value".to_owned(),
+            wanted: go_name(&root.name),
+        });
     };
     decode_struct(root, map, "", &mut unknown)?;
     Ok(unknown)
@@ -147,13 +165,16 @@ fn decode_value(
     unknown: &mut Vec<String>,
 ) -> Result<(), DecodeError> {
     let wrong = |value: &Value, kind: &Type| {
-        // Go names the path without the indexes of lists.
-        let plain: String = strip_indexes(path);
-        Err(DecodeError(format!(
-            "json: cannot unmarshal {} into Go struct field {owner}.{plain} of type {}",
-            json_name(value),
-            go_type(kind)
-        )))
+        let number = value
+            .as_number()
+            .filter(|_| matches!(kind, Type::Integer(_)));
+        Err(DecodeError::WrongType {
+            found: json_name(value),
+            number: number.cloned(),
+            // Go names the path without the indexes of lists.
+            place: format!("struct field {owner}.{}", strip_indexes(path)),
+            wanted: go_type(kind),
+        })
     };
     match (kind, &mut *value) {
         (Type::Any, _) | (Type::Text, Value::String(_)) | (Type::Boolean, Value::Bool(_)) => Ok(()),
@@ -172,18 +193,12 @@ fn decode_value(
             }
             match value.as_i64() {
                 Some(n) if *bits == 64 || i32::try_from(n).is_ok() => Ok(()),
-                _ => {
-                    let plain = strip_indexes(path);
-                    Err(DecodeError(format!(
-                        "json: cannot unmarshal number {value} into Go struct field {owner}.{plain} of type {}",
-                        go_type(kind)
-                    )))
-                }
+                _ => wrong(value, kind),
             }
         }
         (Type::Bytes, Value::String(text)) => {
             let compact: String = text.chars().filter(|c| !matches!(c, '\n' | '\r')).collect();
-            go::base64::decode(&compact).map_err(DecodeError)?;
+            go::base64::decode(&compact).map_err(DecodeError::Base64)?;
             *value = Value::from(compact);
             Ok(())
         }
@@ -191,7 +206,7 @@ fn decode_value(
             if crate::time::parse(text).is_some() {
                 Ok(())
             } else {
-                Err(DecodeError(format!(
+                Err(DecodeError::Malformed(format!(
                     "parsing time \"{text}\" as \"2006-01-02T15:04:05Z07:00\": cannot parse \"{text}\" as \"2006\""
                 )))
             }
@@ -206,7 +221,7 @@ fn decode_value(
                     *value = Value::from(canonical);
                     Ok(())
                 }
-                None => Err(DecodeError(
+                None => Err(DecodeError::Malformed(
                     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'".to_string(),
                 )),
             }
@@ -267,7 +282,7 @@ fn strip_indexes(path: &str) -> String {
 }
 
 /// The Go type of a value that was decoded without a schema.
-pub(crate) fn dynamic_type(value: &Value) -> &'static str {
+pub fn dynamic_type(value: &Value) -> &'static str {
     match value {
         Value::Number(number) if number.is_f64() => "float64",
         Value::Number(_) => "int64",

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// One field of a Go struct.
-pub(crate) struct Tag {
+pub struct Tag {
     /// Its name in JSON.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// Its protobuf field number.
     pub(crate) number: u64,
     /// Its protobuf type; empty for an embedded struct.
@@ -55,7 +55,7 @@ pub(crate) fn all() -> impl Iterator<Item = (&'static str, &'static [Tag])> {
 
 /// The fields of a definition such as `io.k8s.api.core.v1.Pod` or `core.v1.Pod`, in Go's order;
 /// empty if it isn't built in.
-pub(crate) fn for_definition(definition: &str) -> &'static [Tag] {
+pub fn for_definition(definition: &str) -> &'static [Tag] {
     let name = (definition.strip_prefix("io.k8s.api."))
         .or_else(|| definition.strip_prefix("io.k8s.apiextensions-apiserver.pkg.apis."))
         .or_else(|| definition.strip_prefix("io.k8s.apimachinery.pkg.apis."))

@@ -2,10 +2,10 @@
 //! definitions, policies and webhook configurations.
 
 use kube_api::resources::{self, Resource};
-use kube_api::validate::FieldError;
 use kube_cel::{admission, rules};
 use serde_json::Value;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use validation::FieldError;
 
 use crate::notes::Notes;
 

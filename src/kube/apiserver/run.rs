@@ -166,7 +166,7 @@ fn network(text: &str) -> Result<Ipv4Net, String> {
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
-    kube_api::validate::allow_privileged(flags.switch("allow-privileged", false));
+    validation::allow_privileged(flags.switch("allow-privileged", false));
     let port = flags.number("secure-port", 6443);
     let address = flags
         .get("advertise-address")

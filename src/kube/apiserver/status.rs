@@ -3,8 +3,8 @@
 
 use kube_api::object::set_nonempty;
 use kube_api::resources::Resource;
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 /// An API error.
 #[derive(Debug, Clone, thiserror::Error)]

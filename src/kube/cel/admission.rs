@@ -6,8 +6,8 @@ use std::sync::{Arc, LazyLock};
 use kube_api::object::{at, list, text};
 use kube_api::resources::Resource;
 use kube_api::schema;
-use kube_api::validate::FieldError;
 use serde_json::{Value as Json, json};
+use validation::FieldError;
 
 use crate::check::{Declarations, check};
 use crate::types::{BOOL, INT, STRING, Type};
@@ -75,7 +75,7 @@ pub fn type_warnings(policy: &Json, kinds: &[&Resource], params: Option<&Resourc
         compiler.problems.clear();
         compiler.validations(spec);
         for Problem { path, why, .. } in compiler.problems {
-            let Some(why) = why.strip_prefix("compilation failed: ") else {
+            let Cause::Compilation(why) = why else {
                 continue;
             };
             let warning = format!(
@@ -181,7 +181,15 @@ static NAMESPACE: LazyLock<Type> = LazyLock::new(|| {
 struct Problem {
     path: String,
     source: String,
-    why: String,
+    why: Cause,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Cause {
+    #[error("compilation failed: {0}")]
+    Compilation(String),
+    #[error("must evaluate to {0} but got {1}")]
+    ResultType(String, String),
 }
 
 struct Compiler {
@@ -210,8 +218,9 @@ impl Compiler {
     }
 
     fn into_errors(self) -> Vec<FieldError> {
-        let error =
-            |found: Problem| FieldError::invalid(found.path, &found.source.into(), &found.why);
+        let error = |found: Problem| {
+            FieldError::invalid(found.path, &found.source.into(), &found.why.to_string())
+        };
         self.problems.into_iter().map(error).collect()
     }
 
@@ -225,12 +234,14 @@ impl Compiler {
             check(source, &self.scope).map(|checked| checked.result),
             wanted,
         ) {
-            (Err(why), _) => format!("compilation failed: {why}"),
+            (Err(why), _) => Cause::Compilation(why),
             (Ok(found), _) if wanted.is_empty() || wanted.iter().any(|own| own.is_same(&found)) => {
                 return found;
             }
-            (Ok(found), [only]) => format!("must evaluate to {only} but got {found}"),
-            (Ok(found), _) => format!("must evaluate to one of [string null_type] but got {found}"),
+            (Ok(found), [only]) => Cause::ResultType(only.to_string(), found.to_string()),
+            (Ok(found), _) => {
+                Cause::ResultType("one of [string null_type]".to_owned(), found.to_string())
+            }
         };
         let source = source.to_owned();
         self.problems.push(Problem { path, source, why });

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use kube_api::object::{entries, flag, list, strings, text};
-use kube_api::validate::FieldError;
 use serde_json::Value as Json;
+use validation::FieldError;
 
 use crate::error::Error;
 use crate::eval::Evaluator;

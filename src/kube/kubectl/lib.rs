@@ -20,6 +20,7 @@ mod mapping;
 mod print;
 mod record;
 mod source;
+mod threeway;
 mod verbs;
 mod wrap;
 

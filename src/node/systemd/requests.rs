@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::sys::socket::{getsockopt, sockopt};
 
 use super::Init;
-use super::manager::Outcome;
+use super::manager::{Outcome, Refusal};
 use super::protocol::{Request, Response, UnitInfo};
 use super::service::{self, Phase};
 
@@ -107,7 +107,7 @@ impl Init {
                 Outcome::Done => Outcome::Done,
                 _ => self.manager.restart(name),
             },
-            other => Outcome::Refused(format!("Unknown job {other}.")),
+            other => Outcome::Refused(Refusal::Other(format!("Unknown job {other}."))),
         }
     }
 

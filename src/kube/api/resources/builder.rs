@@ -1,6 +1,5 @@
-//! Builds a kind: start with `from_type` or [`Resource::custom`], then add its special rules.
+//! Builds a kind: start with `from_schema` or [`Resource::custom`], then add its special rules.
 
-use std::any::TypeId;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -9,7 +8,6 @@ use super::{Conversion, Resource, Subresource, split_api_version};
 use crate::schema::Schema;
 use crate::strategy::Strategy;
 use crate::table::{Cells, Column, Printer};
-use crate::validate::{self, NameFormat, Rules};
 
 const ALL_VERBS: &[&str] = &[
     "create",
@@ -26,18 +24,18 @@ fn strings(words: &[&str]) -> Vec<String> {
     words.iter().map(|&word| word.to_owned()).collect()
 }
 
-/// A built-in kind with the names, scope and schema of its type in `k8s-openapi`. It supports
-/// all verbs and is stored under its plural.
-pub(super) fn from_type<T: k8s_openapi::Resource<Scope: 'static> + schemars::JsonSchema>()
--> Resource {
-    let namespaced = TypeId::of::<T::Scope>() != TypeId::of::<k8s_openapi::ClusterResourceScope>();
-    Resource::with_schema(
-        T::API_VERSION,
-        T::KIND,
-        T::URL_PATH_SEGMENT,
-        namespaced,
-        Schema::from_type::<T>(),
-    )
+/// The built-in kind with a name such as `apps.v1.Deployment`. It supports all verbs and is stored
+/// under its plural. After adding a call, run `.ci/api-schemas`, which generates the kind's data.
+pub(super) fn from_schema(name: &str) -> Resource {
+    let row = include_str!("../generated/kinds.txt")
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+    let columns: Vec<&str> = row.unwrap_or_default().split(' ').collect();
+    let [api_version, kind, plural, scope, definition] = columns[..] else {
+        panic!("{name} has no schema; run .ci/api-schemas");
+    };
+    let schema = Schema::builtin(definition);
+    Resource::with_schema(api_version, kind, plural, scope == "Namespaced", schema)
 }
 
 impl Resource {
@@ -82,8 +80,6 @@ impl Resource {
             .stored_at(&format!("{group}/{plural}"))
             .generation()
             .conditional_updates()
-            .any_finalizers()
-            .warning_rules(validate::custom::warnings)
     }
 
     /// Sets the short names.
@@ -134,35 +130,6 @@ impl Resource {
         self
     }
 
-    /// Sets the validation rules. Metadata is validated for every kind.
-    pub(super) fn rules(mut self, rules: Rules) -> Resource {
-        self.validation.rules = rules;
-        self
-    }
-
-    /// Sets the rules for updates through subresources other than `scale`.
-    pub(super) fn subresource_rules(mut self, name: &'static str, rules: Rules) -> Resource {
-        self.validation.subresources.push((name, rules));
-        self
-    }
-
-    /// Sets the rules for updates through `status`.
-    pub(super) fn status_rules(self, rules: Rules) -> Resource {
-        self.subresource_rules("status", rules)
-    }
-
-    /// Sets what finds the things in a valid object that deserve a warning.
-    pub(super) fn warning_rules(mut self, rules: Rules) -> Resource {
-        self.validation.warnings = rules;
-        self
-    }
-
-    /// Allows finalizers without a domain, as Kubernetes does for a few kinds.
-    pub(super) fn any_finalizers(mut self) -> Resource {
-        self.validation.any_finalizers = true;
-        self
-    }
-
     /// Sets what the server changes in an object before it validates it.
     pub(super) fn strategy(mut self, strategy: Strategy) -> Resource {
         self.strategy = strategy;
@@ -176,12 +143,6 @@ impl Resource {
 
     pub(super) fn conditional_updates(mut self) -> Resource {
         self.needs_resource_version = true;
-        self
-    }
-
-    /// Sets the format of object names, if it isn't a DNS subdomain.
-    pub(super) fn name_format(mut self, format: NameFormat) -> Resource {
-        self.validation.name_format = format;
         self
     }
 

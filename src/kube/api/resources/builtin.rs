@@ -6,14 +6,9 @@
 
 use std::sync::{Arc, LazyLock};
 
-use k8s_openapi::api;
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions;
-use k8s_openapi::kube_aggregator::pkg::apis::apiregistration;
-
-use super::builder::from_type;
+use super::builder::from_schema;
 use super::{Resource, Subresource, admission, custom};
 use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
-use crate::validate::{self, dns_label, path_segment, status, warnings};
 use crate::{autoscaling, defaults, events, strategy};
 
 /// Defines a static for each kind, and the list of them all.
@@ -28,82 +23,63 @@ macro_rules! kinds {
 }
 
 kinds! {
-    BINDINGS = from_type::<api::core::v1::Binding>().not_stored(CREATE);
-    COMPONENT_STATUSES = from_type::<api::core::v1::ComponentStatus>()
+    BINDINGS = from_schema("core.v1.Binding").not_stored(CREATE);
+    COMPONENT_STATUSES = from_schema("core.v1.ComponentStatus")
         .short_names(&["cs"])
         .not_stored(&["get", "list"])
         .table(rows::component, &[string("Status"), string("Message"), string("Error")]);
-    CONFIG_MAPS = from_type::<api::core::v1::ConfigMap>()
+    CONFIG_MAPS = from_schema("core.v1.ConfigMap")
         .short_names(&["cm"])
-        .rules(validate::config::config_map)
         .table(rows::config_map, &[string("Data"), AGE]);
-    ENDPOINTS = from_type::<api::core::v1::Endpoints>()
+    ENDPOINTS = from_schema("core.v1.Endpoints")
         .short_names(&["ep"])
         .stored_at("services/endpoints")
-        .rules(validate::endpoints::endpoints)
         .create_on_update()
-        .warning_rules(warnings::endpoints)
         .table(rows::endpoints, &[string("Endpoints"), AGE]);
-    EVENTS = event(from_type::<api::core::v1::Event>())
-        .rules(|event| validate::event::event(event, false))
-        .name_format(path_segment)
-        .any_finalizers();
-    LIMIT_RANGES = from_type::<api::core::v1::LimitRange>()
+    EVENTS = event(from_schema("core.v1.Event"));
+    LIMIT_RANGES = from_schema("core.v1.LimitRange")
         .short_names(&["limits"])
         .defaults(defaults::limit_range)
-        .rules(validate::quota::limit_range)
         .create_on_update();
-    NAMESPACES = from_type::<api::core::v1::Namespace>()
+    NAMESPACES = from_schema("core.v1.Namespace")
         .short_names(&["ns"])
         .without_verb("deletecollection")
         .subresources(&[Subresource::new("finalize", &["update"]), STATUS])
         .selectable(&["status.phase"])
-        .name_format(dns_label)
         .defaults(defaults::namespace)
         .strategy(strategy::namespace)
-        .rules(validate::namespace::namespace)
-        .status_rules(status::namespace)
-        .subresource_rules("finalize", validate::namespace::finalize)
         .columns(&[string("Status").at(".status.phase"), AGE]);
-    NODES = from_type::<api::core::v1::Node>()
+    NODES = from_schema("core.v1.Node")
         .short_names(&["no"])
         .stored_at("minions")
         .subresources(&[PROXY.body("", "NodeProxyOptions"), STATUS])
         .initial_status()
         .selectable(&["spec.unschedulable"])
         .defaults(defaults::node)
-        .rules(validate::node::node)
-        .status_rules(validate::node::update)
-        .warning_rules(warnings::node)
         .table(rows::node, &[
             string("Status"), string("Roles"), AGE, string("Version"), wide("Internal-IP"),
             wide("External-IP"), wide("OS-Image"), wide("Kernel-Version"),
             wide("Container-Runtime"),
         ]);
-    PERSISTENT_VOLUME_CLAIMS = from_type::<api::core::v1::PersistentVolumeClaim>()
+    PERSISTENT_VOLUME_CLAIMS = from_schema("core.v1.PersistentVolumeClaim")
         .short_names(&["pvc"])
         .subresources(&[STATUS])
-        .rules(validate::claim::claim)
         .strategy(strategy::claim)
-        .status_rules(status::claim)
-        .warning_rules(warnings::claim)
         .table(table::storage::claim, &[
             string("Status"), string("Volume"), string("Capacity"), string("Access Modes"),
             string("StorageClass"), string("VolumeAttributesClass"), AGE, wide("VolumeMode"),
         ]);
-    PERSISTENT_VOLUMES = from_type::<api::core::v1::PersistentVolume>()
+    PERSISTENT_VOLUMES = from_schema("core.v1.PersistentVolume")
         .short_names(&["pv"])
         .subresources(&[STATUS])
         .defaults(defaults::persistent_volume)
-        .rules(validate::persistent_volume::volume)
         .strategy(strategy::persistent_volume)
-        .warning_rules(warnings::persistent_volume)
         .table(table::storage::volume, &[
             string("Capacity"), string("Access Modes"), string("Reclaim Policy"), string("Status"),
             string("Claim"), string("StorageClass"), string("VolumeAttributesClass"),
             string("Reason"), AGE, wide("VolumeMode"),
         ]);
-    PODS = from_type::<api::core::v1::Pod>()
+    PODS = from_schema("core.v1.Pod")
         .short_names(&["po"])
         .category("all")
         .subresources(&[
@@ -124,283 +100,210 @@ kinds! {
             "status.nominatedNodeName",
         ])
         .defaults(defaults::pod)
-        .rules(validate::pod::pod)
         .generation()
         .strategy(strategy::pod::pod)
-        .status_rules(validate::pod_status::status)
-        .subresource_rules("ephemeralcontainers", validate::pod_update::ephemeral_containers)
-        .subresource_rules("resize", validate::pod_update::resize)
-        .warning_rules(warnings::pod)
         .table(table::pod::cells, &[
             string("Ready"), string("Status"), string("Restarts"), AGE, wide("IP"), wide("Node"),
             wide("Nominated Node"), wide("Readiness Gates"),
         ])
         .row_conditions(table::pod::row_conditions);
-    POD_TEMPLATES = from_type::<api::core::v1::PodTemplate>()
-        .rules(validate::workload::pod_template)
+    POD_TEMPLATES = from_schema("core.v1.PodTemplate")
         .generation()
-        .warning_rules(warnings::pod_template)
         .table(workload::template, &[string("Containers"), string("Images"), string("Pod Labels")]);
-    REPLICATION_CONTROLLERS = replica_set(from_type::<api::core::v1::ReplicationController>())
+    REPLICATION_CONTROLLERS = replica_set(from_schema("core.v1.ReplicationController"))
         .short_names(&["rc"])
         .stored_at("controllers")
-        .defaults(defaults::replication_controller)
-        .rules(validate::workload::replication_controller);
-    RESOURCE_QUOTAS = from_type::<api::core::v1::ResourceQuota>()
+        .defaults(defaults::replication_controller);
+    RESOURCE_QUOTAS = from_schema("core.v1.ResourceQuota")
         .short_names(&["quota"])
         .subresources(&[STATUS])
-        .rules(validate::quota::quota)
-        .status_rules(validate::quota::status)
-        .warning_rules(warnings::quota)
         .table(rows::quota, &[string("Request"), string("Limit"), AGE]);
-    SECRETS = from_type::<api::core::v1::Secret>()
+    SECRETS = from_schema("core.v1.Secret")
         .selectable(&["type"])
         .defaults(defaults::secret)
-        .rules(validate::config::secret)
-        .warning_rules(warnings::secret)
         .table(rows::secret, &[string("Type"), string("Data"), AGE]);
-    SERVICE_ACCOUNTS = from_type::<api::core::v1::ServiceAccount>()
+    SERVICE_ACCOUNTS = from_schema("core.v1.ServiceAccount")
         .short_names(&["sa"])
         .subresources(&[
             Subresource::new("token", CREATE).body("authentication.k8s.io", "TokenRequest"),
         ])
         .defaults(defaults::service_account)
-        .warning_rules(warnings::service_account)
         .columns(&[AGE]);
-    SERVICES = from_type::<api::core::v1::Service>()
+    SERVICES = from_schema("core.v1.Service")
         .short_names(&["svc"])
         .category("all")
         .stored_at("services/specs")
         .subresources(&[PROXY.body("", "ServiceProxyOptions"), STATUS])
         .selectable(&["spec.clusterIP", "spec.type"])
-        .name_format(dns_label)
         .defaults(defaults::service)
-        .rules(validate::service::service)
         .create_on_update()
         .strategy(strategy::service)
-        .status_rules(status::service)
-        .warning_rules(warnings::service)
         .table(rows::service, &[
             string("Type"), string("Cluster-IP"), string("External-IP"), string("Port(s)"), AGE,
             SELECTOR,
         ]);
 
-    API_SERVICES = from_type::<apiregistration::v1::APIService>()
+    API_SERVICES = from_schema("apiregistration.v1.APIService")
         .category("api-extensions")
         .stored_at("apiregistration.k8s.io/apiservices")
         .subresources(&[STATUS])
-        .name_format(path_segment)
         .conditional_updates()
-        .any_finalizers()
         .strategy(strategy::api_service)
-        .rules(validate::api_service::api_service)
-        .status_rules(validate::api_service::status)
         .table(rows::api_service, &[string("Service"), string("Available"), AGE]);
 
-    CONTROLLER_REVISIONS = from_type::<api::apps::v1::ControllerRevision>()
-        .rules(validate::workload::revision)
+    CONTROLLER_REVISIONS = from_schema("apps.v1.ControllerRevision")
         .table(workload::revision, &[string("Controller"), string("Revision"), AGE]);
-    DAEMON_SETS = from_type::<api::apps::v1::DaemonSet>()
+    DAEMON_SETS = from_schema("apps.v1.DaemonSet")
         .short_names(&["ds"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
         .defaults(defaults::daemon_set)
-        .rules(validate::workload::daemon_set)
         .strategy(strategy::daemon_set)
-        .status_rules(status::daemon_set)
-        .warning_rules(warnings::daemon_set)
         .table(workload::daemon_set, &[
             integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
             integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
-    DEPLOYMENTS = from_type::<api::apps::v1::Deployment>()
+    DEPLOYMENTS = from_schema("apps.v1.Deployment")
         .short_names(&["deploy"])
         .category("all")
         .subresources(&[SCALE, STATUS])
         .generation()
         .defaults(defaults::deployment)
-        .rules(validate::workload::deployment)
         .strategy(strategy::deployment)
-        .status_rules(status::deployment)
-        .warning_rules(warnings::workload)
         .table(workload::deployment, &[
             string("Ready"), string("Up-to-date"), string("Available"), AGE, CONTAINERS, IMAGES,
             SELECTOR,
         ]);
-    REPLICA_SETS = replica_set(from_type::<api::apps::v1::ReplicaSet>())
-        .short_names(&["rs"])
-        .rules(validate::workload::replica_set);
-    STATEFUL_SETS = from_type::<api::apps::v1::StatefulSet>()
+    REPLICA_SETS = replica_set(from_schema("apps.v1.ReplicaSet"))
+        .short_names(&["rs"]);
+    STATEFUL_SETS = from_schema("apps.v1.StatefulSet")
         .short_names(&["sts"])
         .category("all")
         .subresources(&[SCALE, STATUS])
         .generation()
-        .name_format(dns_label)
         .defaults(defaults::stateful_set)
-        .rules(validate::workload::stateful_set)
-        .status_rules(status::stateful_set)
-        .warning_rules(warnings::stateful_set)
         .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
 
-    EVENTS_V1 = event(from_type::<api::events::v1::Event>())
-        .converted(&EVENTS, events::to_events_v1, events::to_core)
-        .rules(|event| validate::event::event(event, true));
+    EVENTS_V1 = event(from_schema("events.v1.Event"))
+        .converted(&EVENTS, events::to_events_v1, events::to_core);
 
-    SELF_SUBJECT_REVIEWS = from_type::<api::authentication::v1::SelfSubjectReview>().not_stored(CREATE);
-    TOKEN_REVIEWS = from_type::<api::authentication::v1::TokenReview>().not_stored(CREATE);
+    SELF_SUBJECT_REVIEWS = from_schema("authentication.v1.SelfSubjectReview").not_stored(CREATE);
+    TOKEN_REVIEWS = from_schema("authentication.v1.TokenReview").not_stored(CREATE);
 
-    LOCAL_SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::LocalSubjectAccessReview>()
+    LOCAL_SUBJECT_ACCESS_REVIEWS = from_schema("authorization.v1.LocalSubjectAccessReview")
         .not_stored(CREATE);
-    SELF_SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::SelfSubjectAccessReview>()
+    SELF_SUBJECT_ACCESS_REVIEWS = from_schema("authorization.v1.SelfSubjectAccessReview")
         .not_stored(CREATE);
-    SELF_SUBJECT_RULES_REVIEWS = from_type::<api::authorization::v1::SelfSubjectRulesReview>()
+    SELF_SUBJECT_RULES_REVIEWS = from_schema("authorization.v1.SelfSubjectRulesReview")
         .not_stored(CREATE);
-    SUBJECT_ACCESS_REVIEWS = from_type::<api::authorization::v1::SubjectAccessReview>().not_stored(CREATE);
+    SUBJECT_ACCESS_REVIEWS = from_schema("authorization.v1.SubjectAccessReview").not_stored(CREATE);
 
     HORIZONTAL_POD_AUTOSCALERS =
-        autoscaler(from_type::<api::autoscaling::v2::HorizontalPodAutoscaler>(), table::autoscaler::cells);
+        autoscaler(from_schema("autoscaling.v2.HorizontalPodAutoscaler"), table::autoscaler::cells);
     HORIZONTAL_POD_AUTOSCALERS_V1 =
-        autoscaler(from_type::<api::autoscaling::v1::HorizontalPodAutoscaler>(), table::autoscaler::cells_v1)
+        autoscaler(from_schema("autoscaling.v1.HorizontalPodAutoscaler"), table::autoscaler::cells_v1)
             .converted(&HORIZONTAL_POD_AUTOSCALERS, autoscaling::to_v1, autoscaling::to_v2);
 
-    CRON_JOBS = from_type::<api::batch::v1::CronJob>()
+    CRON_JOBS = from_schema("batch.v1.CronJob")
         .short_names(&["cj"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::job::cron_job)
-        .warning_rules(warnings::cron_job)
         .table(workload::cron_job, &[
             string("Schedule"), string("Timezone"), boolean("Suspend"), integer("Active"),
             string("Last Schedule"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
-    JOBS = from_type::<api::batch::v1::Job>()
+    JOBS = from_schema("batch.v1.Job")
         .category("all")
         .subresources(&[STATUS])
         .generation()
         .selectable(&["status.successful"])
         .defaults(defaults::job)
-        .rules(validate::job::job)
         .strategy(strategy::job)
-        .status_rules(validate::job_status::status)
-        .warning_rules(warnings::job)
         .table(workload::job, &[
             string("Status"), string("Completions"), string("Duration"), AGE, CONTAINERS, IMAGES,
             SELECTOR,
         ]);
 
-    CERTIFICATE_SIGNING_REQUESTS = from_type::<api::certificates::v1::CertificateSigningRequest>()
+    CERTIFICATE_SIGNING_REQUESTS = from_schema("certificates.v1.CertificateSigningRequest")
         .short_names(&["csr"])
         .subresources(&[Subresource::part("approval"), STATUS])
         .selectable(&["spec.signerName"])
-        .name_format(path_segment)
-        .rules(validate::signing::request)
         .strategy(strategy::signing_request)
-        .status_rules(validate::signing::status)
-        .subresource_rules("approval", validate::signing::approval)
         .table(rows::csr, &[
             AGE, string("SignerName"), string("Requestor"), string("RequestedDuration"),
             string("Condition"),
         ]);
 
-    INGRESS_CLASSES = from_type::<api::networking::v1::IngressClass>()
+    INGRESS_CLASSES = from_schema("networking.v1.IngressClass")
         .generation()
-        .rules(validate::ingress::class)
         .table(rows::ingress_class, &[string("Controller"), string("Parameters"), AGE]);
-    INGRESSES = from_type::<api::networking::v1::Ingress>()
+    INGRESSES = from_schema("networking.v1.Ingress")
         .short_names(&["ing"])
         .stored_at("ingress")
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::ingress::ingress)
-        .status_rules(status::ingress)
-        .warning_rules(warnings::ingress)
         .table(rows::ingress, &[
             string("Class"), string("Hosts"), string("Address"), string("Ports"), AGE,
         ]);
-    IP_ADDRESSES = from_type::<api::networking::v1::IPAddress>()
+    IP_ADDRESSES = from_schema("networking.v1.IPAddress")
         .short_names(&["ip"])
-        .name_format(validate::service_cidr::address_name)
-        .rules(validate::service_cidr::address)
         .table(rows::ip_address, &[string("ParentRef"), AGE]);
-    NETWORK_POLICIES = from_type::<api::networking::v1::NetworkPolicy>()
+    NETWORK_POLICIES = from_schema("networking.v1.NetworkPolicy")
         .short_names(&["netpol"])
         .generation()
         .defaults(defaults::network_policy)
-        .rules(validate::network_policy::policy)
-        .warning_rules(warnings::network_policy)
         .table(rows::network_policy, &[string("Pod-Selector"), AGE]);
-    SERVICE_CIDRS = from_type::<api::networking::v1::ServiceCIDR>()
+    SERVICE_CIDRS = from_schema("networking.v1.ServiceCIDR")
         .subresources(&[STATUS])
-        .rules(validate::service_cidr::range)
         .table(rows::service_cidr, &[string("CIDRs"), AGE]);
 
-    POD_DISRUPTION_BUDGETS = from_type::<api::policy::v1::PodDisruptionBudget>()
+    POD_DISRUPTION_BUDGETS = from_schema("policy.v1.PodDisruptionBudget")
         .short_names(&["pdb"])
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::budget::budget)
         .conditional_updates()
-        .name_format(path_segment)
-        .any_finalizers()
-        .status_rules(status::budget)
         .table(rows::budget, &[
             string("Min Available"), string("Max Unavailable"), integer("Allowed Disruptions"), AGE,
         ]);
 
-    CLUSTER_ROLE_BINDINGS = role_binding(from_type::<api::rbac::v1::ClusterRoleBinding>())
-        .rules(|binding| validate::rbac::binding(binding, false));
-    CLUSTER_ROLES = from_type::<api::rbac::v1::ClusterRole>()
-        .name_format(path_segment)
-        .rules(|role| validate::rbac::role(role, false))
+    CLUSTER_ROLE_BINDINGS = role_binding(from_schema("rbac.v1.ClusterRoleBinding"));
+    CLUSTER_ROLES = from_schema("rbac.v1.ClusterRole")
         .create_on_update();
-    ROLE_BINDINGS = role_binding(from_type::<api::rbac::v1::RoleBinding>())
-        .rules(|binding| validate::rbac::binding(binding, true));
-    ROLES = from_type::<api::rbac::v1::Role>()
-        .name_format(path_segment)
-        .rules(|role| validate::rbac::role(role, true))
+    ROLE_BINDINGS = role_binding(from_schema("rbac.v1.RoleBinding"));
+    ROLES = from_schema("rbac.v1.Role")
         .create_on_update();
 
-    CSI_DRIVERS = from_type::<api::storage::v1::CSIDriver>()
-        .rules(validate::storage::driver)
+    CSI_DRIVERS = from_schema("storage.v1.CSIDriver")
         .conditional_updates()
         .strategy(|new, write| strategy::bump_generation_on_change(new, write, "spec"))
-        .warning_rules(warnings::driver)
         .table(table::storage::driver, &[
             boolean("AttachRequired"), boolean("PodInfoOnMount"), boolean("StorageCapacity"),
             string("TokenRequests"), boolean("RequiresRepublish"), string("Modes"), AGE,
         ]);
-    CSI_NODES = from_type::<api::storage::v1::CSINode>()
+    CSI_NODES = from_schema("storage.v1.CSINode")
         .subresources(&[STATUS])
         .strategy(strategy::status_only)
-        .rules(validate::storage::node)
         .conditional_updates()
         .table(table::storage::node, &[integer("Drivers"), AGE]);
-    CSI_STORAGE_CAPACITIES = from_type::<api::storage::v1::CSIStorageCapacity>()
-        .rules(validate::storage::capacity)
-        .conditional_updates()
-        .warning_rules(warnings::capacity);
-    STORAGE_CLASSES = from_type::<api::storage::v1::StorageClass>()
+    CSI_STORAGE_CAPACITIES = from_schema("storage.v1.CSIStorageCapacity")
+        .conditional_updates();
+    STORAGE_CLASSES = from_schema("storage.v1.StorageClass")
         .short_names(&["sc"])
-        .rules(validate::storage::class)
-        .warning_rules(warnings::storage_class)
         .table(table::storage::class, &[
             string("Provisioner"), string("ReclaimPolicy"), string("VolumeBindingMode"),
             string("AllowVolumeExpansion"), AGE,
         ]);
-    VOLUME_ATTACHMENTS = from_type::<api::storage::v1::VolumeAttachment>()
+    VOLUME_ATTACHMENTS = from_schema("storage.v1.VolumeAttachment")
         .subresources(&[STATUS])
-        .rules(validate::storage::attachment)
         .conditional_updates()
         .strategy(strategy::status_only)
-        .status_rules(status::attachment)
         .table(table::storage::attachment, &[
             string("Attacher"), string("PV"), string("Node"), boolean("Attached"), AGE,
         ]);
-    VOLUME_ATTRIBUTES_CLASSES = from_type::<api::storage::v1::VolumeAttributesClass>()
+    VOLUME_ATTRIBUTES_CLASSES = from_schema("storage.v1.VolumeAttributesClass")
         .short_names(&["vac"])
-        .rules(validate::storage::attributes_class)
         .columns(&[string("DriverName").at(".driverName"), AGE]);
 
     MUTATING_ADMISSION_POLICIES = admission::mutating_policies();
@@ -410,71 +313,55 @@ kinds! {
     VALIDATING_ADMISSION_POLICY_BINDINGS = admission::validating_bindings();
     VALIDATING_WEBHOOK_CONFIGURATIONS = admission::validating_webhooks();
 
-    CUSTOM_RESOURCE_DEFINITIONS = from_type::<apiextensions::v1::CustomResourceDefinition>()
+    CUSTOM_RESOURCE_DEFINITIONS = from_schema("apiextensions.v1.CustomResourceDefinition")
         .short_names(&["crd", "crds"])
         .category("api-extensions")
         .stored_at("apiextensions.k8s.io/customresourcedefinitions")
         .subresources(&[STATUS])
         .generation()
         .conditional_updates()
-        .any_finalizers()
         .defaults(custom::definition::defaults)
         .strategy(custom::definition::strategy)
-        .rules(validate::custom::definition::definition)
-        .status_rules(validate::custom::definition::status)
-        .warning_rules(validate::custom::definition::warnings)
         .table(custom::definition::cells, &[
             string("Scope"), string("Versions"), Column::new("Created At", "date"), wide("Group"),
             wide("Kind"), wide("ShortNames"), boolean("Established").wide(),
         ]);
 
-    PRIORITY_CLASSES = from_type::<api::scheduling::v1::PriorityClass>()
+    PRIORITY_CLASSES = from_schema("scheduling.v1.PriorityClass")
         .short_names(&["pc"])
-        .rules(validate::class::priority)
         .strategy(strategy::priority_class)
         .table(rows::priority_class, &[
             integer("Value"), boolean("Global-Default"), AGE, string("PreemptionPolicy"),
         ]);
 
-    LEASES = from_type::<api::coordination::v1::Lease>()
-        .rules(validate::event::lease)
+    LEASES = from_schema("coordination.v1.Lease")
         .create_on_update()
         .conditional_updates()
-        .any_finalizers()
         .table(rows::lease, &[string("Holder"), AGE]);
 
-    RUNTIME_CLASSES = from_type::<api::node::v1::RuntimeClass>()
-        .rules(validate::class::runtime)
+    RUNTIME_CLASSES = from_schema("node.v1.RuntimeClass")
         .create_on_update()
         .conditional_updates()
-        .any_finalizers()
-        .warning_rules(warnings::runtime_class)
         .columns(&[string("Handler").at(".handler"), AGE]);
 
-    ENDPOINT_SLICES = from_type::<api::discovery::v1::EndpointSlice>()
+    ENDPOINT_SLICES = from_schema("discovery.v1.EndpointSlice")
         .generation()
         .defaults(defaults::endpoint_slice)
-        .rules(validate::endpoints::slice)
         .strategy(|new, write| strategy::bump_generation_on_change(new, write, "metadata.labels"))
-        .warning_rules(warnings::endpoint_slice)
         .table(rows::slice, &[string("AddressType"), string("Ports"), string("Endpoints"), AGE]);
 
-    FLOW_SCHEMAS = from_type::<api::flowcontrol::v1::FlowSchema>()
+    FLOW_SCHEMAS = from_schema("flowcontrol.v1.FlowSchema")
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::flow_control::flow_schema)
         .strategy(strategy::status_only)
-        .status_rules(status::flow)
         .table(table::flow_control::flow_schema, &[
             string("PriorityLevel"), string("MatchingPrecedence"), string("DistinguisherMethod"),
             AGE, string("MissingPL"),
         ]);
-    PRIORITY_LEVEL_CONFIGURATIONS = from_type::<api::flowcontrol::v1::PriorityLevelConfiguration>()
+    PRIORITY_LEVEL_CONFIGURATIONS = from_schema("flowcontrol.v1.PriorityLevelConfiguration")
         .subresources(&[STATUS])
         .generation()
-        .rules(validate::flow_control::priority_level)
         .strategy(strategy::status_only)
-        .status_rules(status::flow)
         .table(table::flow_control::priority_level, &[
             string("Type"), string("NominalConcurrencyShares"), string("Queues"),
             string("HandSize"), string("QueueLengthLimit"), AGE,
@@ -484,15 +371,15 @@ kinds! {
 /// The body of the `scale` subresource. It is in no registry, because it has no path of its own.
 pub static SCALES: LazyLock<Resource> = LazyLock::new(|| {
     let columns = [integer("Desired"), integer("Available"), AGE];
-    from_type::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
+    from_schema("autoscaling.v1.Scale").table(workload::scale, &columns)
 });
 
 /// The body of the `eviction` subresource.
-pub static EVICTIONS: LazyLock<Resource> = LazyLock::new(from_type::<api::policy::v1::Eviction>);
+pub static EVICTIONS: LazyLock<Resource> = LazyLock::new(|| from_schema("policy.v1.Eviction"));
 
 /// The body of the `token` subresource.
 pub static TOKEN_REQUESTS: LazyLock<Resource> =
-    LazyLock::new(from_type::<api::authentication::v1::TokenRequest>);
+    LazyLock::new(|| from_schema("authentication.v1.TokenRequest"));
 
 // What several kinds have in common.
 
@@ -549,8 +436,6 @@ fn replica_set(kind: Resource) -> Resource {
         .subresources(&[SCALE, STATUS])
         .generation()
         .selectable(&["status.replicas"])
-        .status_rules(status::replica_set)
-        .warning_rules(warnings::workload)
         .table(workload::replica_set, &columns)
 }
 
@@ -568,8 +453,6 @@ fn autoscaler(kind: Resource, cells: table::Cells) -> Resource {
         .subresources(&[STATUS])
         .generation()
         .defaults(autoscaling::defaults)
-        .rules(validate::autoscaler::autoscaler)
-        .status_rules(status::autoscaler)
         .table(cells, &columns)
 }
 
@@ -581,8 +464,7 @@ fn role_binding(kind: Resource) -> Resource {
         wide("Groups"),
         wide("ServiceAccounts"),
     ];
-    kind.name_format(path_segment)
-        .defaults(defaults::binding)
+    kind.defaults(defaults::binding)
         .create_on_update()
         .table(rows::binding, &columns)
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use super::{Resource, builtin, split_api_version};
-use crate::validate::{dns_1035_label, dns_subdomain};
+use crate::names::{dns_1035_label, dns_subdomain};
 
 /// Kinds in discovery order. If a name is ambiguous, the first kind that has it wins.
 #[derive(Clone, Default)]

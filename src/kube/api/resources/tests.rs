@@ -156,11 +156,9 @@ fn both_forms_of_discovery_round_trip() {
 #[test]
 fn one_entry_makes_a_builtin_kind() {
     use crate::table::{AGE, cells, string};
-    use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicyBinding;
-    let kind = builder::from_type::<ValidatingAdmissionPolicyBinding>()
+    let kind = builder::from_schema("admissionregistration.v1.ValidatingAdmissionPolicyBinding")
         .category("api-extensions")
         .generation()
-        .rules(|binding| _ = binding.at("spec.policyName").required(""))
         .columns(&[string("PolicyName").at(".spec.policyName"), AGE]);
     assert_eq!(
         kind.key("", "a"),
@@ -168,10 +166,6 @@ fn one_entry_makes_a_builtin_kind() {
     );
     let mut object = json!({"metadata": {"name": "a"}, "spec": {"policy": "p"}});
     assert_eq!(kind.decode(&mut object).unwrap(), ["spec.policy"]);
-    assert_eq!(
-        kind.validate(&object, None, "")[0].to_string(),
-        "spec.policyName: Required value"
-    );
     object["spec"]["policyName"] = json!("p");
     assert_eq!(cells(&kind.printer, &object, 0)[..2], ["a", "p"]);
 }

@@ -1,11 +1,10 @@
-//! The steps of a write that follow defaulting: the kind's strategy, validation and warnings.
+//! What the server sets in an object between defaulting and validation.
 
 use serde_json::{Value, json};
 
 use super::Resource;
 use crate::object::{self, copy, remove, set};
 use crate::strategy::{WriteContext, desired_state, inherit, keep_metadata, next_generation};
-use crate::validate::{FieldError, check, custom, metadata};
 
 impl Resource {
     /// Sets what the server owns and undoes what the request may not change. Call it after mutating
@@ -99,46 +98,5 @@ impl Resource {
         } else if self.has_subresource("status") {
             copy(old, new, "status");
         }
-    }
-
-    /// Lists what is wrong with an object that went through [`Resource::prepare`]. `old` is `None` on
-    /// creation, and `subresource` is empty for the object itself.
-    pub fn validate(
-        &self,
-        object: &Value,
-        old: Option<&Value>,
-        subresource: &str,
-    ) -> Vec<FieldError> {
-        let validation = &self.validation;
-        check(object, old, &|object| {
-            metadata(validation, object, subresource);
-            if let (Some(kind), Some(schema)) = (&self.custom, self.structural()) {
-                return custom::object(kind.replica_paths(), schema, object, subresource);
-            }
-            match validation
-                .subresources
-                .iter()
-                .find(|(name, _)| *name == subresource)
-            {
-                Some((_, rules)) => rules(object),
-                None if subresource == "status" => {}
-                None => (validation.rules)(object),
-            }
-        })
-    }
-
-    /// The texts of the `Warning` headers for writing a valid object.
-    pub fn warnings(&self, object: &Value, old: Option<&Value>, subresource: &str) -> Vec<String> {
-        if !subresource.is_empty() {
-            return Vec::new();
-        }
-        let found = check(object, old, &self.validation.warnings);
-        let mut warnings: Vec<String> = found.into_iter().map(|one| one.message).collect();
-        let kind = match self.is_builtin() {
-            true => self.kind.to_string(),
-            false => format!("{}.{}", self.kind, self.group),
-        };
-        warnings.extend(crate::ignored::object_warnings(&kind, object, old));
-        warnings
     }
 }

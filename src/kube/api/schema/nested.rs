@@ -55,10 +55,11 @@ fn decode_schema(
     }
     match value {
         Value::Object(schema) => decode_struct(shape, schema, path, unknown),
-        other => Err(DecodeError(format!(
-            "json: cannot unmarshal {} into Go struct field JSONSchemaProps.{} of type v1.JSONSchemaProps",
-            json_name(other),
-            strip_indexes(path)
-        ))),
+        other => Err(DecodeError::WrongType {
+            found: json_name(other),
+            number: None,
+            place: format!("struct field JSONSchemaProps.{}", strip_indexes(path)),
+            wanted: "v1.JSONSchemaProps".to_owned(),
+        }),
     }
 }

@@ -1,45 +1,65 @@
 //! Where a kind's schema comes from, and how it is reduced to a [`Struct`].
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use schemars::{JsonSchema, SchemaGenerator};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::{Struct, Type};
 use crate::object::{entries, flag, text};
 use crate::schema::structural::{self, INT_OR_STRING, PRESERVE_UNKNOWN};
 
-/// The schema of a kind. Nothing is generated before it is needed.
+pub(super) const OBJECT_META: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
+
+/// The built-in JSON Schema of that name, or null if there is none.
+pub(super) fn definition(name: &str) -> Value {
+    static TEXTS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
+        let lines = include_str!("../generated/definitions.txt").lines();
+        lines.filter_map(|line| line.split_once('\t')).collect()
+    });
+    let parsed = TEXTS
+        .get(name)
+        .and_then(|json| serde_json::from_str(json).ok());
+    parsed.unwrap_or_default()
+}
+
+/// Adds the built-in definitions that `schema` refers to, directly or not, to `found`.
+fn add_referenced(schema: &Value, found: &mut Map<String, Value>) {
+    if let Some((_, name)) = text(schema, "$ref").rsplit_once('/')
+        && !found.contains_key(name)
+    {
+        // The placeholder ends the search in a recursive definition.
+        found.insert(name.to_owned(), Value::Null);
+        let target = definition(name);
+        add_referenced(&target, found);
+        found[name] = target;
+    }
+    let properties = entries(schema, "properties").map(|(_, property)| property);
+    let elements = ["items", "additionalProperties"].map(|keyword| schema.get(keyword));
+    for inner in properties.chain(elements.into_iter().flatten()) {
+        add_referenced(inner, found);
+    }
+}
+
+/// The schema of a kind. Nothing is parsed before it is needed.
 pub(crate) struct Schema {
     source: Source,
     root: OnceLock<Arc<Struct>>,
 }
 
 enum Source {
-    Builtin {
-        name: fn() -> Cow<'static, str>,
-        generate: fn(&mut SchemaGenerator) -> schemars::Schema,
-    },
-    Custom {
-        name: String,
-        schema: Arc<Value>,
-    },
+    Builtin { name: &'static str },
+    Custom { name: String, schema: Arc<Value> },
 }
 
 /// Converted definitions by name.
 type Structs = BTreeMap<String, Arc<Struct>>;
 
 impl Schema {
-    /// The schema of a type in `k8s-openapi`.
-    pub(crate) const fn from_type<T: JsonSchema>() -> Schema {
+    /// The built-in definition of that name.
+    pub(crate) const fn builtin(name: &'static str) -> Schema {
         Schema {
-            source: Source::Builtin {
-                name: T::schema_name,
-                generate: T::json_schema,
-            },
+            source: Source::Builtin { name },
             root: OnceLock::new(),
         }
     }
@@ -65,20 +85,26 @@ impl Schema {
     }
 
     /// The name of its definition, e.g. `io.k8s.api.core.v1.Pod`.
-    pub(crate) fn name(&self) -> Cow<'_, str> {
+    pub(crate) fn name(&self) -> &str {
         match &self.source {
-            Source::Builtin { name, .. } => name(),
-            Source::Custom { name, .. } => Cow::Borrowed(name),
+            Source::Builtin { name } => name,
+            Source::Custom { name, .. } => name,
         }
     }
 
-    /// Returns its definition, and adds those that it refers to to `generator`.
-    pub(crate) fn generate(&self, generator: &mut SchemaGenerator) -> Value {
+    /// Returns its definition, and adds those that it refers to to `referenced`.
+    pub(crate) fn publish(&self, referenced: &mut Map<String, Value>) -> Value {
+        let schema = self.definition();
+        add_referenced(&schema, referenced);
+        schema
+    }
+
+    fn definition(&self) -> Value {
         match &self.source {
-            Source::Builtin { generate, .. } => generate(generator).to_value(),
+            Source::Builtin { name } => definition(name),
             Source::Custom { schema, .. } => {
                 let mut schema = Value::clone(schema);
-                let metadata = generator.subschema_for::<ObjectMeta>().to_value();
+                let metadata = json!({"$ref": format!("#/$defs/{OBJECT_META}")});
                 structural::add_implicit_fields(&mut schema, &metadata);
                 schema
             }
@@ -90,19 +116,18 @@ impl Schema {
         /// Kinds share built-in definitions such as `PodSpec`.
         static SHARED: Mutex<Structs> = Mutex::new(Structs::new());
         Arc::clone(self.root.get_or_init(|| {
-            let mut generator = SchemaGenerator::default();
-            let schema = self.generate(&mut generator);
             let mut converter = Converter {
-                definitions: generator.take_definitions(true),
+                in_progress: Vec::new(),
                 converted: &mut SHARED.lock().unwrap_or_else(PoisonError::into_inner),
             };
-            converter.structure(&self.name(), &schema)
+            converter.structure(self.name(), &self.definition())
         }))
     }
 }
 
 struct Converter<'a> {
-    definitions: Map<String, Value>,
+    /// The definitions being converted. One that refers to itself ends in [`Type::Any`].
+    in_progress: Vec<String>,
     converted: &'a mut Structs,
 }
 
@@ -126,12 +151,12 @@ impl Converter<'_> {
         if let Some(known) = self.converted.get(name) {
             return Type::Struct(Arc::clone(known));
         }
-        // Taken out during the conversion, so that a recursive definition ends in `Any`.
-        let Some(definition) = self.definitions.remove(name) else {
+        if self.in_progress.iter().any(|outer| outer == name) {
             return Type::Any;
-        };
-        let found = self.type_of(name, &definition);
-        self.definitions.insert(name.to_owned(), definition);
+        }
+        self.in_progress.push(name.to_owned());
+        let found = self.type_of(name, &definition(name));
+        self.in_progress.pop();
         if let Type::Struct(new) = &found {
             self.converted.insert(name.to_owned(), Arc::clone(new));
         }

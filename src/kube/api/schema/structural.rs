@@ -2,33 +2,38 @@
 
 use std::sync::LazyLock;
 
-use k8s_openapi::api::core::v1::ConfigMap;
-use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use super::{DecodeError, decode_as, object_meta};
 use crate::object::{self, entries, flag, set, strings, text};
 
-pub(crate) const EMBEDDED: &str = "x-kubernetes-embedded-resource";
-pub(crate) const INT_OR_STRING: &str = "x-kubernetes-int-or-string";
-pub(crate) const LIST_KEYS: &str = "x-kubernetes-list-map-keys";
-pub(crate) const LIST_TYPE: &str = "x-kubernetes-list-type";
-pub(crate) const MAP_TYPE: &str = "x-kubernetes-map-type";
-pub(crate) const PRESERVE_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields";
-pub(crate) const RULES: &str = "x-kubernetes-validations";
+/// Marks an object that has its own `apiVersion`, `kind` and `metadata`.
+pub const EMBEDDED: &str = "x-kubernetes-embedded-resource";
+/// Marks a field that takes an integer or a string.
+pub const INT_OR_STRING: &str = "x-kubernetes-int-or-string";
+/// Names the fields that identify an item in a list of type `map`.
+pub const LIST_KEYS: &str = "x-kubernetes-list-map-keys";
+/// Says how a list merges: `atomic` (the default), `set` or `map`.
+pub const LIST_TYPE: &str = "x-kubernetes-list-type";
+/// Says how an object merges: `granular` (the default) or `atomic`.
+pub const MAP_TYPE: &str = "x-kubernetes-map-type";
+/// Marks an object whose unknown fields are kept instead of pruned.
+pub const PRESERVE_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields";
+/// Lists the CEL rules of a field.
+pub const RULES: &str = "x-kubernetes-validations";
 
 /// The fields that every API object has, whatever its schema says.
-pub(crate) const IMPLICIT_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];
+pub const IMPLICIT_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 /// The schema of an object's field; null if it has none.
-pub(crate) fn field<'a>(schema: &'a Value, name: &str) -> &'a Value {
+pub fn field<'a>(schema: &'a Value, name: &str) -> &'a Value {
     schema["properties"]
         .get(name)
         .unwrap_or(&schema["additionalProperties"])
 }
 
 /// What identifies an item of a list of type `set` or `map`; `None` if the list is atomic.
-pub(crate) fn item_key(list: &Value, item: &Value) -> Option<Value> {
+pub fn item_key(list: &Value, item: &Value) -> Option<Value> {
     let part = |name| {
         let default = field(&list["items"], name).get("default");
         Some((name, item.get(name).or(default)?.clone()))
@@ -54,7 +59,7 @@ pub(crate) fn prune(schema: &Value, object: &mut Value) {
 }
 
 /// Whether a part of an object has fields that `schema` would prune.
-pub(crate) fn has_unknown_fields(schema: &Value, value: &Value) -> bool {
+pub fn has_unknown_fields(schema: &Value, value: &Value) -> bool {
     let mut pruner = Pruner::default();
     pruner.value(schema, &mut value.clone(), ".", false);
     !pruner.unknown.is_empty()
@@ -172,7 +177,7 @@ pub(crate) fn rewrite(schema: &mut Value, change: &dyn Fn(&mut Value)) {
 pub(crate) fn add_implicit_fields(schema: &mut Value, metadata: &Value) {
     /// A built-in kind, which has the usual descriptions of these fields.
     static MODEL: LazyLock<Value> =
-        LazyLock::new(|| ConfigMap::json_schema(&mut SchemaGenerator::default()).to_value());
+        LazyLock::new(|| super::source::definition("io.k8s.api.core.v1.ConfigMap"));
     let add_implied = |schema: &mut Value| {
         for name in IMPLICIT_FIELDS {
             let mut property = match name {
@@ -198,7 +203,7 @@ pub(crate) fn add_implicit_fields(schema: &mut Value, metadata: &Value) {
 }
 
 /// The only `anyOf` that may name types.
-pub(crate) fn int_or_string() -> Value {
+pub fn int_or_string() -> Value {
     json!([{"type": "integer"}, {"type": "string"}])
 }
 

@@ -6,7 +6,7 @@ use super::{WriteContext, add_entry, inherit, keep_metadata, push};
 use crate::defaults::{field, items_mut};
 use crate::object::{at, condition, copy, list, set, set_default, text};
 use crate::pod_resources::{container_total, qos_class, read};
-use crate::validate::annotation::{APP_ARMOR, profile};
+use crate::security_profile::{APP_ARMOR, profile};
 
 const GROUPS: [&str; 2] = ["spec.containers", "spec.initContainers"];
 

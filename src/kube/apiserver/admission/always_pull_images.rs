@@ -1,8 +1,8 @@
 //! AlwaysPullImages: a Pod can't use an image just because the node has it.
 
 use kube_api::object::{list, set, text};
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::{Request, Verdict, spec_items};
 use crate::references::{CONTAINER_FIELDS, containers};

@@ -52,7 +52,7 @@ pub async fn provision(request: &Request<'_>) -> Verdict {
         &NAMESPACES,
         json!({"metadata": {"name": request.namespace}}),
     );
-    let errors = NAMESPACES.validate(&namespace, None, "");
+    let errors = validation::validate(&NAMESPACES, &namespace, None, "");
     if !errors.is_empty() {
         return Err(
             request.forbidden(Failure::invalid(&NAMESPACES, request.namespace, &errors).message)

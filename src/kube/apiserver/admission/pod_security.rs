@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use kube_api::object::{self, at, strings, text};
 use kube_api::resources::{NAMESPACES, PODS};
-use kube_api::validate::FieldError;
 use serde_json::Value;
+use validation::FieldError;
 
 use super::{Request, Verdict};
 use crate::config_file::{self, aggregate};

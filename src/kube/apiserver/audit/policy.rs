@@ -2,8 +2,8 @@
 
 use go::quote;
 use kube_api::object::{flag, list, set_default, strings, text};
-use kube_api::validate::{FieldError, dns_subdomain};
 use serde_json::{Value, json};
+use validation::{FieldError, dns_subdomain};
 
 use crate::authz::{Attributes, path_covers};
 use crate::config_file::{self, aggregate};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use go::quote;
 use kube_api::flags::Flags;
 use kube_api::object::{list, text};
-use kube_api::validate::FieldError;
 use serde_json::Value;
+use validation::FieldError;
 
 use super::abac::Policies;
 use super::webhook::Remote;

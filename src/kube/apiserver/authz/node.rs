@@ -151,13 +151,12 @@ async fn is_related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
         .await
         .unwrap_or_default();
     volumes.iter().any(|volume| {
-        claimed(
-            text(volume, "spec.claimRef.namespace"),
-            text(volume, "spec.claimRef.name"),
-        ) && match resource {
+        let is_wanted = match resource {
             "secrets" => needs_secret(volume, &wanted.namespace, name),
             _ => object::name(volume) == name,
-        }
+        };
+        let claim = object::at(volume, "spec.claimRef");
+        is_wanted && claimed(text(claim, "namespace"), text(claim, "name"))
     })
 }
 

@@ -4,8 +4,9 @@ use data_encoding::HEXLOWER;
 use go::json::type_name;
 use kube_api::object::{self, text};
 use kube_api::resources::{EVICTIONS, Registry, Resource};
-use kube_api::validate::FieldError;
+use kube_api::schema::DecodeError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::Context;
 use crate::limits::{MAX_VALUES, check_size};
@@ -163,7 +164,7 @@ pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Va
     };
     check_kind(resource, &value).map_err(refuse)?;
     check_version(resource, &given)?;
-    let unknown = decode(resource, &mut value).map_err(refuse)?;
+    let unknown = decode(resource, &mut value).map_err(|why| refuse(why.to_string()))?;
     if !unknown.is_empty() {
         match Document::json(bytes, &unknown) {
             Ok(in_order) if resource.is_builtin() => field_errors = in_order.field_errors,
@@ -201,12 +202,12 @@ pub fn check_custom_type(resource: &Resource, value: &Value) -> Result<(), Failu
 }
 
 /// Decodes a JSON object in place, and returns the paths of its first unknown fields.
-pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, String> {
+pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, DecodeError> {
     // Both forms clear the record, but decoding drops empty lists.
     if *object::at(value, "metadata.managedFields") == json!([]) {
         object::set(value, "metadata.managedFields", json!([{}]));
     }
-    let mut unknown = resource.decode(value).map_err(|error| error.0)?;
+    let mut unknown = resource.decode(value)?;
     unknown.truncate(MAX_FIELD_ERRORS);
     object::set(value, "apiVersion", resource.api_version().into());
     object::set(value, "kind", resource.kind.as_str().into());

@@ -143,7 +143,7 @@ pub fn check(
 ) -> Result<(), Failure> {
     let subresource = &context.info.subresource;
     resource.prepare(new, old, subresource, &kube_api::time::rfc3339(now()));
-    let mut errors = resource.validate(new, old, subresource);
+    let mut errors = validation::validate(resource, new, old, subresource);
     crate::rules::validate(resource, new, old, &mut errors, &context.notes);
     if !errors.is_empty() {
         return Err(Failure::invalid(
@@ -152,7 +152,7 @@ pub fn check(
             &errors,
         ));
     }
-    for warning in resource.warnings(new, old, subresource) {
+    for warning in validation::warnings(resource, new, old, subresource) {
         context.notes.warn(warning);
     }
     Ok(())

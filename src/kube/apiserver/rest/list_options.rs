@@ -4,7 +4,7 @@
 
 use kube_api::resources::Resource;
 use kube_api::selector::{FieldSelector, LabelSelector};
-use kube_api::validate::FieldError;
+use validation::FieldError;
 
 use super::{Context, options};
 use crate::cached::Cached;

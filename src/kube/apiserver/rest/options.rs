@@ -4,8 +4,8 @@
 //! Source: apimachinery `apis/meta/v1/validation` (0.37).
 
 use kube_api::object::{self, list, set, text};
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::Context;
 use super::codec::{not_registered, parse};

@@ -4,8 +4,9 @@ use kube_api::apply::Conflicts;
 use kube_api::object::{self, text};
 use kube_api::patch::{PatchError, json_patch_limited, merge_patch, strategic_merge};
 use kube_api::resources::Resource;
-use kube_api::validate::FieldError;
+use kube_api::schema::DecodeError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::codec::{self, Document, cannot_unmarshal};
 use super::update::read_modify_write;
@@ -155,7 +156,7 @@ fn patched(
         invalid(if strategic.is_some() {
             conversion_error(why)
         } else {
-            why
+            why.to_string()
         })
     })?;
     let mut field_errors = patch.field_errors.clone();
@@ -170,15 +171,11 @@ fn patched(
 
 /// Rewords a decoding error. After a strategic merge or an apply, Kubernetes converts maps into
 /// structs directly, not through JSON.
-fn conversion_error(why: String) -> String {
-    if why.starts_with("illegal base64") {
-        return format!("error decoding from json: {why}");
-    }
-    let Some((found, wanted)) = why
-        .strip_prefix("json: cannot unmarshal ")
-        .and_then(|rest| Some((rest.split_once(' ')?.0, rest.rsplit_once(" of type ")?.1)))
-    else {
-        return why;
+fn conversion_error(error: DecodeError) -> String {
+    let (found, wanted) = match error {
+        DecodeError::WrongType { found, wanted, .. } => (found, wanted),
+        DecodeError::Base64(why) => return format!("error decoding from json: {why}"),
+        DecodeError::Malformed(why) => return why,
     };
     let found = match found {
         "array" => "slice",
@@ -186,7 +183,7 @@ fn conversion_error(why: String) -> String {
         "number" => "int64",
         other => other,
     };
-    match wanted {
+    match wanted.as_str() {
         "string" if found == "int64" => "cannot convert int64 to string".to_owned(),
         _ if wanted.starts_with("[]") => format!("cannot restore slice from {found}"),
         _ if wanted.starts_with("map[") || wanted == "v1.ResourceList" => {

@@ -3,8 +3,8 @@
 
 use kube_api::object::{self, at, text};
 use kube_api::resources::{self, Resource};
-use kube_api::validate::FieldError;
 use serde_json::Value;
+use validation::FieldError;
 
 use super::Context;
 use crate::authz::Attributes;

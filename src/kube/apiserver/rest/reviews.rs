@@ -2,8 +2,8 @@
 
 use kube_api::object::{at, set, set_default, strings, text};
 use kube_api::resources::Resource;
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::{Context, HandlerResult, formatted_response};
 use crate::authz::{Attributes, non_empty};

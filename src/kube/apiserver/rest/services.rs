@@ -8,8 +8,8 @@ use std::net::Ipv4Addr;
 use ipnet::{IpAdd as _, Ipv4Net};
 use kube_api::object::{self, at, list, set, text};
 use kube_api::resources::{self, Resource};
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::Context;
 use crate::bootstrap::addresses;
@@ -220,7 +220,7 @@ fn choose_families(service: &mut Value) -> Result<(), Vec<FieldError>> {
             "SingleStack"
         }),
     );
-    fail_on(kube_api::validate::cluster_ips(service))?;
+    fail_on(validation::cluster_ips(service))?;
     let (policy, mut families) = (at(service, POLICY), list(service, FAMILIES).to_vec());
     let addresses = list(service, "spec.clusterIPs");
     let mut errors = Vec::new();

@@ -14,7 +14,7 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Handl
     let node = text(&binding, "target.name").to_string();
 
     check_name(context, &binding, "Binding")?;
-    let errors: Vec<String> = kube_api::validate::binding(&binding)
+    let errors: Vec<String> = validation::binding(&binding)
         .iter()
         .map(ToString::to_string)
         .collect();

@@ -5,8 +5,8 @@
 use kube_api::object::{self, at, int, list, set, set_default, text};
 use kube_api::resources::{NODES, PODS, Resource, SECRETS, TOKEN_REQUESTS};
 use kube_api::time::rfc3339;
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::{Context, HandlerResult, admission, formatted_response};
 use crate::status::{Failure, kind_details};

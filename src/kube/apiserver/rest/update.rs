@@ -3,8 +3,8 @@
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::{Context, HandlerResult, admission, codec, escalation, view};
 use crate::admission::Operation;

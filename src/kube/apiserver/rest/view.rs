@@ -7,8 +7,8 @@ use kube_api::apply::Writer;
 use kube_api::object::{self, at, int, set, set_nonempty};
 use kube_api::resources::{Resource, SCALES};
 use kube_api::selector::selector_text;
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
+use validation::FieldError;
 
 use super::Context;
 use crate::status::Failure;

@@ -1,8 +1,8 @@
 //! Checks the rules of a CustomResourceDefinition when it is written.
 
 use kube_api::object::{at, entries, flag, list, text};
-use kube_api::validate::FieldError;
 use serde_json::Value as Json;
+use validation::FieldError;
 
 use super::{MAX_ERRORS, RULES, field_path, has_rules, is_map_list, validate_at};
 use crate::check::{Declarations, check};

@@ -4,8 +4,8 @@ mod networking;
 
 use std::net::IpAddr;
 
-use kube_api::validate::{FieldError, dns_subdomain};
 use serde_json::{Value, json};
+use validation::{FieldError, dns_subdomain};
 
 use super::*;
 use crate::error::{Result, aggregate, go_list};

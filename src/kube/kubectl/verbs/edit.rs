@@ -57,7 +57,7 @@ async fn run(cx: &Cx) -> Outcome {
     }
     edit_until_saved(cx, &items, EDIT_HEADER, |item, edited| {
         let shape = item.res.shape();
-        let patch = kube_api::threeway::patch(&item.object, edited, &item.object, shape.as_deref());
+        let patch = crate::threeway::patch(&item.object, edited, &item.object, shape.as_deref());
         (patch, shape.map_or(MERGE_PATCH, |_| STRATEGIC_PATCH))
     })
     .await

@@ -37,17 +37,23 @@ pub(super) enum Outcome {
     NotFound,
     /// It requires this unit, which doesn't exist.
     Missing(String),
-    Refused(String),
+    Refused(Refusal),
 }
 
-/// The error for reloading an inactive service. It follows the service's name.
-pub(super) const NOT_ACTIVE: &str = "is not active, cannot reload.";
-
-/// How the refusal of a unit with a bad setting ends.
-pub(super) const BAD_SETTING: &str = "has a bad unit file setting.";
-
-/// How the refusal to reload a unit without ExecReload= begins.
-pub(super) const CANNOT_RELOAD: &str = "Job type reload is not applicable";
+/// Why a job wasn't queued. Each variant but `Other` holds the unit's name.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
+pub(super) enum Refusal {
+    #[error("{0} is not active, cannot reload.")]
+    NotActive(String),
+    #[error("Job type reload is not applicable for unit {0}.")]
+    NoReloadCommand(String),
+    #[error("Unit {0} has a bad unit file setting.")]
+    BadSetting(String),
+    #[error("Unit name {0} is missing the instance name.")]
+    NoInstance(String),
+    #[error("{0}")]
+    Other(String),
+}
 
 /// All services of a node.
 pub(super) struct Manager {
@@ -113,10 +119,12 @@ impl Manager {
     fn check_startable(&mut self, name: &str) -> std::result::Result<(), Outcome> {
         let problem = match self.load(name) {
             Ok(false) => return Err(Outcome::NotFound),
-            Err(error) => error.to_string(),
-            _ if name.contains("@.") => format!("Unit name {name} is missing the instance name."),
-            _ if self.services[name].unit.masked => format!("Unit {name} is masked."),
-            _ if self.services[name].unit.refused.is_some() => format!("Unit {name} {BAD_SETTING}"),
+            Err(error) => Refusal::Other(error.to_string()),
+            _ if name.contains("@.") => Refusal::NoInstance(name.to_owned()),
+            _ if self.services[name].unit.masked => {
+                Refusal::Other(format!("Unit {name} is masked."))
+            }
+            _ if self.services[name].unit.refused.is_some() => Refusal::BadSetting(name.to_owned()),
             Ok(true) => return Ok(()),
         };
         Err(Outcome::Refused(problem))

@@ -3,14 +3,16 @@
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
 
 use super::super::service::{Phase, Service};
-use super::{Manager, Outcome};
+use super::{Manager, Outcome, Refusal};
 
 impl Manager {
     /// Activates a socket.
     pub(super) fn start_socket(&mut self, name: &str) -> Outcome {
         let target = self.services[name].triggers();
         if !matches!(self.load(&target), Ok(true)) {
-            return Outcome::Refused(format!("Socket service {target} not loaded, refusing."));
+            return Outcome::Refused(Refusal::Other(format!(
+                "Socket service {target} not loaded, refusing."
+            )));
         }
         let Some(socket) = self.services.get_mut(name) else {
             return Outcome::NotFound;

@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 
 use super::super::service::{Exit, Phase, members};
 use super::super::unit::{KillMode, Restart, Type, Unit};
-use super::{CANNOT_RELOAD, Manager, NOT_ACTIVE, Outcome};
+use super::{Manager, Outcome, Refusal};
 
 impl Manager {
     /// Begins to stop a service. Its phase shows when it has stopped.
@@ -15,7 +15,7 @@ impl Manager {
         match self.load(name) {
             Ok(true) => {}
             Ok(false) => return Outcome::NotFound,
-            Err(error) => return Outcome::Refused(error.to_string()),
+            Err(error) => return Outcome::Refused(Refusal::Other(error.to_string())),
         }
         let Some(service) = self.services.get_mut(name) else {
             return Outcome::NotFound;
@@ -91,13 +91,13 @@ impl Manager {
             return Outcome::NotFound;
         };
         if service.unit.reload.is_empty() {
-            return Outcome::Refused(format!("{CANNOT_RELOAD} for unit {name}."));
+            return Outcome::Refused(Refusal::NoReloadCommand(name.to_owned()));
         }
         if matches!(service.phase, Phase::Reload(_)) {
             return Outcome::Done;
         }
         if service.phase != Phase::Running {
-            return Outcome::Refused(NOT_ACTIVE.to_owned());
+            return Outcome::Refused(Refusal::NotActive(name.to_owned()));
         }
         service.reload_result = "success";
         service.deadline = service

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use jiff::{Timestamp, Zoned};
 
 use super::super::service::{Phase, Service};
-use super::{Manager, Outcome};
+use super::{Manager, Outcome, Refusal};
 
 impl Manager {
     /// Activates a timer.
@@ -15,7 +15,9 @@ impl Manager {
         };
         let (target, title) = (service.triggers(), service.unit.title());
         if !matches!(self.load(&target), Ok(true)) {
-            return Outcome::Refused(format!("Unit {target} to trigger not loaded."));
+            return Outcome::Refused(Refusal::Other(format!(
+                "Unit {target} to trigger not loaded."
+            )));
         }
         if let Some(service) = self.services.get_mut(name) {
             service.result = "success";

@@ -14,7 +14,7 @@ use posix::getopt::Parser;
 use posix::glob::{is_pattern, matches};
 use sandbox::{Error, Result};
 
-use super::manager::{BAD_SETTING, CANNOT_RELOAD, NOT_ACTIVE, Outcome};
+use super::manager::{Outcome, Refusal};
 use super::protocol::{Request, Response, UnitInfo, send_request};
 use super::unit::full_name;
 
@@ -321,9 +321,9 @@ fn report(verb: &str, name: &str, outcome: &Outcome) -> u8 {
             format!("{failed} Unit {name} not {}.", missing_state(verb)),
         ),
         Outcome::Missing(other) => (5, format!("{failed} Unit {other} not found.")),
-        Outcome::Refused(why) if why == NOT_ACTIVE => (1, format!("{name} {why}")),
-        Outcome::Refused(why) if why.starts_with(CANNOT_RELOAD) => (3, format!("{failed} {why}")),
-        Outcome::Refused(why) if why.ends_with(BAD_SETTING) || name.contains("@.") => {
+        Outcome::Refused(why @ Refusal::NotActive(_)) => (1, why.to_string()),
+        Outcome::Refused(why @ Refusal::NoReloadCommand(_)) => (3, format!("{failed} {why}")),
+        Outcome::Refused(why @ (Refusal::BadSetting(_) | Refusal::NoInstance(_))) => {
             let hint = format!("See system logs and 'systemctl status {name}' for details.");
             (1, format!("{failed} {why}\n{hint}"))
         }

@@ -8,7 +8,7 @@ use sandbox::Result;
 
 use super::super::journal::format_time;
 use super::super::journalctl::bytes;
-use super::super::manager::BAD_SETTING;
+use super::super::manager::Refusal;
 use super::files::enablement;
 use super::width::{self, last_lines, shorten};
 use super::{Options, UnitInfo, all_units, infos, system, uses_colours, warn_outdated};
@@ -195,7 +195,7 @@ fn labelled(label: &'static str, lines: impl IntoIterator<Item = String>) -> Row
 fn file_rows(name: &str, info: &UnitInfo) -> Rows {
     let details = match (info.load.as_str(), enablement(name).unwrap_or("static")) {
         ("masked", _) => format!("Reason: Unit {name} is masked."),
-        ("bad-setting", _) => format!("Reason: Unit {name} {BAD_SETTING}"),
+        ("bad-setting", _) => format!("Reason: {}", Refusal::BadSetting(name.to_string())),
         (_, "static") => format!("{}; static", info.path),
         (_, state) => format!("{}; {state}; preset: enabled", info.path),
     };

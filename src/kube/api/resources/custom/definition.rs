@@ -8,7 +8,34 @@ use crate::object::{
 };
 use crate::schema::structural::{PRESERVE_UNKNOWN, rewrite};
 use crate::strategy::{WriteContext, status_only};
-use crate::validate::custom::definition::approval;
+
+/// The annotation that a definition in one of Kubernetes' own groups needs.
+pub const APPROVAL: &str = "api-approved.kubernetes.io";
+
+/// The reason and message of the approval condition; `None` if the group needs no approval.
+pub fn approval(definition: &Value) -> Option<(&'static str, String)> {
+    let group = format!(".{}", text(definition, "spec.group"));
+    if !group.ends_with(".k8s.io") && !group.ends_with(".kubernetes.io") {
+        return None;
+    }
+    let demand = |detail| {
+        format!(
+            "protected groups must have approval annotation \"{APPROVAL}\"{detail}, see https://github.com/kubernetes/enhancements/pull/1111"
+        )
+    };
+    Some(match object::annotation(definition, APPROVAL) {
+        "" => ("MissingAnnotation", demand("")),
+        why if why.starts_with("unapproved") => (
+            "UnapprovedAnnotation",
+            format!("not approved: {}", go::quote(why)),
+        ),
+        url if url.contains("://") => ("ApprovedAnnotation", format!("approved in {url}")),
+        _ => (
+            "InvalidAnnotation",
+            demand(" with either a URL or a reason starting with \"unapproved\""),
+        ),
+    })
+}
 
 /// Holds a definition until its objects are gone.
 pub const FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.io";

@@ -1,7 +1,7 @@
 //! `kubeadm upgrade diff`.
 
 use go::pflag::{Flag, Kind};
-use kube_api::validate::unified_diff;
+use validation::unified_diff;
 
 use super::version::Semantic;
 use super::{chosen_version, connect, load_options};

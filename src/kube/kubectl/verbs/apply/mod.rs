@@ -207,7 +207,7 @@ pub async fn preview(cx: &Cx, item: &Item, live: &Value) -> Outcome<Value> {
 fn three_way(item: &Item, modified: &Value, current: &Value) -> (Value, &'static str) {
     let original = serde_json::from_str(annotation(current, LAST_APPLIED)).unwrap_or_default();
     let shape = item.res.shape();
-    let patch = kube_api::threeway::patch(&original, modified, current, shape.as_deref());
+    let patch = crate::threeway::patch(&original, modified, current, shape.as_deref());
     (
         patch,
         if shape.is_some() {

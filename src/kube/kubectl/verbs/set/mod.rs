@@ -121,8 +121,7 @@ async fn send(cx: &Cx, item: &Item, object: Value, dry_run: DryRun) -> Outcome<O
         return Ok(Some(object));
     }
     let shape = item.res.shape();
-    let mut patch =
-        kube_api::threeway::patch(&item.object, &object, &item.object, shape.as_deref());
+    let mut patch = crate::threeway::patch(&item.object, &object, &item.object, shape.as_deref());
     if cx.flags.has("resource-version") && !cx.text("resource-version").is_empty() {
         patch["metadata"]["resourceVersion"] = json!(cx.text("resource-version"));
     }
