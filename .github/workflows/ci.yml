@@ -28,7 +28,8 @@ jobs:
       matrix:
         command: >-
           ${{ fromJSON(github.event_name == 'schedule'
-            && '[".ci/full labs user references dist", ".ci/full class", ".ci/full upstream built"]' || '[".ci/run"]') }}
+            && '[".ci/full tests user references", ".ci/full labs", ".ci/full mutate",
+            ".ci/full dist class", ".ci/full upstream built"]' || '[".ci/run"]') }}
     env:
       # Warnings are errors, so a new release of clippy must not reach the gate by itself.
       RUSTUP_TOOLCHAIN: 1.95.0
@@ -39,13 +40,17 @@ jobs:
           apt-get install --yes --no-install-recommends build-essential bzip2 ca-certificates curl git valgrind
       - uses: actions/checkout@v4
         with:
-          # The gate compares with an earlier commit to find the labs that changed.
+          # The gate compares with an earlier commit to choose its tests and proofs.
           fetch-depth: 0
       - name: Install Rust
         run: |
           curl -fsS https://sh.rustup.rs | sh -s -- -y --profile minimal --component clippy,rustfmt \
             --default-toolchain "$RUSTUP_TOOLCHAIN"
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+      # Keeps the compiled dependencies. Only main writes the cache, so pull requests can't evict it.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          save-if: ${{ github.event_name == 'push' }}
       - if: endsWith(matrix.command, 'built')
         uses: actions/setup-go@v5
         with:
