@@ -1,5 +1,5 @@
 name: Set up kubedrill
-description: Puts kubedrill on the PATH, and checks that the runner can run labs. See book/src/ci.md.
+description: Puts kubedrill on the PATH, and checks that the runner can run labs. See book/src/class.md.
 
 inputs:
   release-url:
