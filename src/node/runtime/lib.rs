@@ -1,4 +1,5 @@
-//! `containerd`: a node's container runtime, which serves CRI v1. See `book/src/runtime.md`.
+//! `containerd`: a node's container runtime, which serves CRI v1.
+//! See `book/src/architecture.md`.
 //!
 //! Names and error messages follow containerd 2.2. Handlers are blocking functions on tokio's
 //! blocking pool; only exec, streams and waiting for exits are asynchronous.

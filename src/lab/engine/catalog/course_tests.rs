@@ -279,9 +279,9 @@ fn labs_page(catalog: &Catalog) -> String {
     page
 }
 
-fn competencies_page(catalog: &Catalog) -> String {
+fn competencies_section(catalog: &Catalog) -> String {
     let mut page = format!(
-        "# Competencies\n\n{GENERATED}\n\n\
+        "\n## Competencies\n\n\
          The CKA curriculum has 27 competencies in five domains. The track `cka` trains each with \
          at least two\nlabs or drills, and a domain's share of its time is within \
          {TOLERANCE_PERCENT} points of its weight in the exam. An\nexercise's minutes count for the \
@@ -295,7 +295,7 @@ fn competencies_page(catalog: &Catalog) -> String {
     }
     for domain in Domain::ALL {
         page += &format!(
-            "\n## {}\n\n| competency | labs | drills |\n|---|---|---|\n",
+            "\n### {}\n\n| competency | labs | drills |\n|---|---|---|\n",
             domain.title()
         );
         for competency in domain.competencies() {
@@ -313,17 +313,14 @@ fn competencies_page(catalog: &Catalog) -> String {
 #[test]
 fn the_book_lists_the_course() {
     let catalog = catalog();
-    for (name, made) in [
-        ("book/src/labs.md", labs_page(&catalog)),
-        ("book/src/competencies.md", competencies_page(&catalog)),
-    ] {
-        if env::var_os("KUBEDRILL_BLESS").is_some() {
-            fs::write(in_repository(name), &made).unwrap();
-        }
-        assert!(
-            fs::read_to_string(in_repository(name)).is_ok_and(|there| there == made),
-            "{name} is out of date; run \
-             KUBEDRILL_BLESS=1 cargo test --release -p kubedrill-engine --lib course_tests"
-        );
+    let name = "book/src/labs.md";
+    let made = labs_page(&catalog) + &competencies_section(&catalog);
+    if env::var_os("KUBEDRILL_BLESS").is_some() {
+        fs::write(in_repository(name), &made).unwrap();
     }
+    assert!(
+        fs::read_to_string(in_repository(name)).is_ok_and(|there| there == made),
+        "{name} is out of date; run \
+         KUBEDRILL_BLESS=1 cargo test --release -p kubedrill-engine --lib course_tests"
+    );
 }

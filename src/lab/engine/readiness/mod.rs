@@ -1,6 +1,6 @@
 //! How well a learner has recently done in each domain of the exam, and what to do next.
 //!
-//! Everything here is a function of a [`Catalog`] and the time. `book/src/readiness.md` explains
+//! Everything here is a function of a [`Catalog`] and the time. `book/src/study-plan.md` explains
 //! the formula.
 
 mod drills;

@@ -1,4 +1,4 @@
-//! The real crictl and critest as clients. `book/src/runtime.md` discusses the results.
+//! The real crictl and critest as clients. `book/src/architecture.md` discusses the results.
 
 use sandbox::{File, HostBind};
 use testkit::built::reference;

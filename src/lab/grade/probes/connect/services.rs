@@ -69,7 +69,7 @@ async fn sync_all(context: &ProbeContext<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Returns when kube-proxy begins its answer. See `book/src/services.md`.
+/// Returns when kube-proxy begins its answer. See `book/src/network.md`.
 fn request_sync() -> io::Result<()> {
     let mut stream = TcpStream::connect_timeout(&KUBE_PROXY_METRICS.into(), TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;

@@ -1,4 +1,4 @@
-//! Deterministic simulation of whole clusters (book/src/etcd-guarantees.md).
+//! Deterministic simulation of whole clusters (book/src/etcd.md).
 //!
 //! `KUBEDRILL_SIM_SEEDS` is a range of seeds (`0..10000`), or one seed to replay with a trace.
 

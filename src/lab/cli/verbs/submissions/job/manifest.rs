@@ -1,4 +1,4 @@
-//! The Job's manifest. `book/src/job.md` explains its settings.
+//! The Job's manifest. `book/src/class.md` explains its settings.
 
 use engine::host::SECRET;
 use serde_json::{Value, json};
