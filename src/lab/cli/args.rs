@@ -19,7 +19,7 @@ use clap::{
     Args as Group, CommandFactory, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use engine::{session, submissions::Code};
+use engine::{class::Code, state::session};
 
 pub use self::codes::{Codes, CodesFormat};
 pub use self::course::{Drill, List, ListState};
@@ -242,7 +242,7 @@ pub struct Limits {
     pub disk_limit: u64,
 }
 
-impl From<Limits> for engine::limits::Limits {
+impl From<Limits> for engine::run::limits::Limits {
     fn from(limits: Limits) -> Self {
         Self {
             time_limit: limits.time_limit,

@@ -9,10 +9,12 @@ use std::{
 };
 
 use engine::{
-    control::{self, LeaveCommand, Request, Response},
     exam,
-    provision::LAB_DIR,
-    session::Session,
+    run::{
+        control::{self, LeaveCommand, Request, Response},
+        provision::LAB_DIR,
+    },
+    state::session::Session,
 };
 
 use crate::{

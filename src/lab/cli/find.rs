@@ -6,9 +6,9 @@ use std::{
 };
 
 use engine::{
-    catalog::{Catalog, Entry, Filter, Kind, LABS, SearchPath},
+    class::Target,
+    course::catalog::{Catalog, Entry, Filter, Kind, LABS, SearchPath},
     host,
-    submissions::Target,
 };
 use lab_format::{
     Name,

@@ -8,7 +8,7 @@ use std::{
     process::ExitCode,
 };
 
-use engine::host_access::forward;
+use engine::run::host_access::forward;
 
 /// The entry point; see [`forward::SUBCOMMAND`].
 pub fn run(args: Vec<OsString>) -> ExitCode {

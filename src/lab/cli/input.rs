@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use engine::script_shell::Rewriter;
+use engine::script::shell::Rewriter;
 
 /// Passes standard input to a script's `shell`, through a pipe: a node could reopen any file for
 /// writing. If it is a file with Windows line endings, prints a note and converts them.

@@ -21,10 +21,10 @@ use std::{
 };
 
 use engine::{
-    breaks,
     exam::RESTORE_TERMINAL,
     host::{self, PARENT},
-    session::Session,
+    run::suspend,
+    state::session::Session,
 };
 use lab_format::Name;
 use nix::{
@@ -93,7 +93,7 @@ pub fn install_handlers(
         if let Some(signal) = signals.forever().next()
             && let Some((session, kept)) = &*watched()
         {
-            breaks::INTERRUPTED.store(true, Ordering::SeqCst);
+            suspend::INTERRUPTED.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
                 // In a background job, `tcsetattr` would otherwise suspend us.
                 let _ = SigSet::from(Signal::SIGTTOU).thread_block();
@@ -104,7 +104,7 @@ pub fn install_handlers(
                 // An exam's labs have sessions of their own.
                 let labs = session.labs().unwrap_or_default();
                 for lab in labs.iter().chain([session]) {
-                    breaks::before_interruption(lab);
+                    suspend::before_interruption(lab);
                 }
             }
             if HAS_SHELL.load(Ordering::SeqCst) {
@@ -140,7 +140,7 @@ pub fn ending_signals() -> Result<Signals, Error> {
     let ending = [SIGHUP, SIGINT, SIGTERM];
     let signals = Signals::new(ending).map_err(failed)?;
     for signal in ending {
-        signal_hook::flag::register(signal, Arc::clone(&breaks::INTERRUPTED)).map_err(failed)?;
+        signal_hook::flag::register(signal, Arc::clone(&suspend::INTERRUPTED)).map_err(failed)?;
     }
     Ok(signals)
 }
@@ -180,7 +180,7 @@ pub fn restore_screen() {
 /// Blocks if the handlers are ending the program, so that errors caused by the shutdown aren't
 /// reported. The desk doesn't install them: it waits for a signal, and then returns.
 pub fn yield_to_signal() {
-    while breaks::is_interrupted() && watched().is_some() {
+    while suspend::is_interrupted() && watched().is_some() {
         thread::sleep(Duration::from_millis(100));
     }
 }

@@ -36,7 +36,7 @@ use engine::{host, state::private};
 use crate::page::Page;
 
 pub use client::{is_lab_command, is_on_a_node, run_lab_command, run_on_node};
-pub use engine::submissions::import_manifest;
+pub use engine::class::import_manifest;
 pub use forwarder::run as run_forwarder;
 pub use grade::run_worker as run_grader;
 pub use template_worker::run as run_template_worker;

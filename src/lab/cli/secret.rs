@@ -2,7 +2,7 @@
 
 use std::{env, fs::File, io::Read, os::unix::ffi::OsStringExt, path::Path};
 
-use engine::{host::SECRET, submissions::Secret};
+use engine::{class::Secret, host::SECRET};
 
 use crate::error::Error;
 

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use engine::{Error, isolated_run::TemporaryHome};
+use engine::{Error, run::isolated::TemporaryHome};
 use lab_format::Name;
 use nix::{
     sys::signal::{Signal, kill},

@@ -16,11 +16,13 @@
 //! and gets the contents again, so it only ever has to write what arrives.
 
 use engine::{
-    catalog::{Catalog, Domain},
+    course::{
+        catalog::{Catalog, Domain},
+        readiness::Readiness,
+        view::HintStatus,
+    },
     exam,
-    inspect::{Cluster, History, HistoryQuery, Keys, KeysQuery},
-    readiness::Readiness,
-    view::HintStatus,
+    run::inspect::{Cluster, History, HistoryQuery, Keys, KeysQuery},
 };
 use lab_format::Name;
 use serde::{Deserialize, Serialize};
@@ -290,7 +292,7 @@ pub struct Step {
     /// The ids of the tasks whose part starts here.
     pub starts: Vec<String>,
     pub reason: Text,
-    pub commands: Vec<engine::walkthrough::Command>,
+    pub commands: Vec<engine::course::walkthrough::Command>,
 }
 
 /// A running exam. It is sent every second, for the clock.

@@ -14,9 +14,11 @@ use serde::Serialize;
 
 use crate::{
     Error, Event, OnEvent, RunningLab,
-    bootstrap::{output_within, run_step},
-    isolated_run::TemporaryHome,
-    session::{BinaryOverrides, Session},
+    run::{
+        isolated::TemporaryHome,
+        setup::{output_within, run_step},
+    },
+    state::session::{BinaryOverrides, Session},
 };
 
 /// The programs that a directory of upstream programs must have.
@@ -59,7 +61,7 @@ pub fn measure(
     let lab = start(&home, cluster, overrides, on_event)?;
     let prepare = Exec {
         env: vec![("IS_UPSTREAM".into(), upstream.is_some().to_string())],
-        ..Exec::bash(include_str!("bootstrap/bench.sh"))
+        ..Exec::bash(include_str!("run/setup/bench.sh"))
     };
     let step = "preparing the benchmark";
     run_step(&lab.sandbox, NODE, step, &prepare, "", STEP_SECONDS)?;
@@ -105,11 +107,11 @@ pub fn measure_life_cycle(on_event: OnEvent<'_>) -> Result<LifeCycle, Error> {
     };
     let install = time(
         "installing the cluster",
-        include_str!("bootstrap/bench-install.sh"),
+        include_str!("run/setup/bench-install.sh"),
     )?;
     let upgrade = time(
         "upgrading the cluster",
-        include_str!("bootstrap/bench-upgrade.sh"),
+        include_str!("run/setup/bench-upgrade.sh"),
     )?;
     lab.sandbox.stop()?;
     Ok(LifeCycle { install, upgrade })

@@ -9,11 +9,11 @@ use grade::Report;
 use lab_format::{InvalidName, LoadError};
 
 use crate::{
-    host::HostError,
-    provision,
-    session::{self, Session},
-    state,
-    tools::Missing,
+    host::{HostError, prerequisites::Missing, tools::ToolError},
+    state::{
+        self,
+        session::{self, Session},
+    },
 };
 
 /// The exit statuses.
@@ -60,8 +60,8 @@ pub enum Error {
         cause: state::Error,
         to: Box<Session>,
     },
-    #[error(transparent)]
-    Provision(#[from] provision::Error),
+    #[error("could not create the cluster's certificates: {0}")]
+    Certificates(String),
     #[error(transparent)]
     Sandbox(#[from] sandbox::Error),
     #[error(transparent)]
@@ -97,13 +97,10 @@ pub enum Error {
     /// A lab's scripts use programs that aren't installed.
     #[error("{what} requires programs that are not installed: {}", missing.advice())]
     NoTools { what: String, missing: Missing },
-    /// A program in a lab's `tools` is missing.
-    #[error(
-        "the lab {lab} requires {tool}: put the program in your PATH, or download it with \
-         `kubedrill tools fetch {tool}`"
-    )]
-    NoLabTool { lab: String, tool: &'static str },
-    /// The same in an exam that must be the one that is graded.
+    /// A program in a lab's `tools` is missing, or can't be downloaded.
+    #[error(transparent)]
+    Tool(#[from] ToolError),
+    /// A lab's tool is missing in an exam that must have the labs that `grade` uses.
     #[error(
         "the lab {lab} requires {tool}, and an assignment is graded with all its labs: put the \
          program in your PATH, or download it with `kubedrill tools fetch {tool}`. To practise \
@@ -141,13 +138,15 @@ impl Error {
 
     pub fn status(&self) -> u8 {
         match self {
-            Self::Usage(_) | Self::Name(_) | Self::Load(_) => status::USAGE,
+            Self::Usage(_) | Self::Name(_) | Self::Load(_) | Self::Tool(ToolError::NoCache) => {
+                status::USAGE
+            }
             Self::Session(session::Error::Missing(_) | session::Error::Busy(_)) => status::USAGE,
             Self::Sandbox(sandbox::Error::Preflight(_))
             | Self::NoUsers(_)
             | Self::Host(_)
             | Self::Session(session::Error::Closed { .. })
-            | Self::NoLabTool { .. }
+            | Self::Tool(ToolError::Missing { .. })
             | Self::NoAssignmentTool { .. }
             | Self::NoTools { .. } => status::HOST,
             Self::Grade(_) => status::COULD_NOT_CHECK,

@@ -7,8 +7,9 @@ use std::{
 };
 
 use engine::{
-    Error, state,
-    submissions::{Graded, Manifest, Shard},
+    Error,
+    class::{Graded, Manifest, Shard},
+    state,
 };
 use grade::Report;
 

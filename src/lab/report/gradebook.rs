@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use engine::submissions::{Assignment, AssignmentKind, Graded};
+use engine::class::{Assignment, AssignmentKind, Graded};
 use grade::{Report, TaskReport};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};

@@ -1,10 +1,8 @@
 use std::{collections::BTreeMap, fs, os::unix::fs::symlink};
 
 use engine::{
-    limits::Limits,
-    submissions::{
-        Assignment, AssignmentKind, Class, Graded, LabEntry, Manifest, Shard, StudentEntry,
-    },
+    class::{Assignment, AssignmentKind, Class, Graded, LabEntry, Manifest, Shard, StudentEntry},
+    run::limits::Limits,
 };
 use grade::{Outcome, Provenance, Report, TaskReport, verdict::CheckReport};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! The arguments of `list` and `drill`.
 
 use clap::{Args, ValueEnum, builder::TypedValueParser as _};
-use engine::catalog::{Difficulty, Domain, Kind};
+use engine::course::catalog::{Difficulty, Domain, Kind};
 use lab_format::Name;
 
 use super::{BinaryOverrides, Format};

@@ -1,7 +1,7 @@
 //! The arguments of `exam`.
 
 use clap::Args as Group;
-use engine::submissions::Code;
+use engine::class::Code;
 
 use super::{BinaryOverrides, Format, name_and_value};
 

@@ -3,7 +3,7 @@
 use std::{num::NonZeroUsize, path::PathBuf};
 
 use clap::{Args as Group, ValueEnum};
-use engine::{limits::Limits, submissions::Shard};
+use engine::{class::Shard, run::limits::Limits};
 
 use super::{BinaryOverrides, Job, name_and_value};
 

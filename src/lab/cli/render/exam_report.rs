@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use engine::{
-    catalog::Domain,
+    course::catalog::Domain,
     exam::{Ending, Report, TaskReport},
 };
 use grade::{exam_report::ItemReport, verdict::points};

@@ -3,7 +3,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use engine::view::{LabView, Progress, TaskView};
+use engine::course::view::{LabView, Progress, TaskView};
 use grade::{Outcome, Report, TaskReport, verdict::CheckReport, verdict::points};
 
 use super::{par::against_par, tasks::time_left};
@@ -452,7 +452,7 @@ mod tests {
     #[test]
     fn every_labs_result_fits_the_screen() {
         let labs_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        for dir in engine::catalog::SearchPath::new([labs_dir]).labs() {
+        for dir in engine::course::catalog::SearchPath::new([labs_dir]).labs() {
             let lab = grade::load(&dir, 1).expect("a lab");
             for solved in 0..=lab.tasks.len() {
                 let report = grade(&lab, solved);

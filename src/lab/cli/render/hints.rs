@@ -1,6 +1,6 @@
 //! Hints, and what they cost.
 
-use engine::view::{HintStatus, HintView};
+use engine::course::view::{HintStatus, HintView};
 
 use crate::page::Page;
 

@@ -1,8 +1,8 @@
 //! Renders what a running lab answers to a command.
 
 use engine::{
-    control::{Response, Selection},
     error::{Error, grade_status, status},
+    run::control::{Response, Selection},
 };
 use grade::TaskReport;
 

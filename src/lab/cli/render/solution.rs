@@ -1,6 +1,6 @@
 //! Renders a solution. All but its commands are comments, so any part of it can be pasted.
 
-use engine::walkthrough::{Command, Step, Walkthrough};
+use engine::course::walkthrough::{Command, Step, Walkthrough};
 
 use crate::page::Page;
 

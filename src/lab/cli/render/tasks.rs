@@ -3,7 +3,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use engine::view::{LabView, Progress, TaskView};
+use engine::course::view::{LabView, Progress, TaskView};
 use grade::verdict::points;
 use unicode_width::UnicodeWidthStr as _;
 
@@ -224,7 +224,7 @@ pub fn time_left(lab: &LabView, worked: Duration) -> String {
 mod tests {
     use std::path::{Path, PathBuf};
 
-    use engine::catalog::SearchPath;
+    use engine::course::catalog::SearchPath;
 
     use super::*;
     use crate::{fit::rows, paint::Paint};

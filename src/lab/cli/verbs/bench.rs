@@ -13,8 +13,8 @@ use std::{
 
 use engine::{
     RunningLab,
-    isolated_run::TemporaryHome,
-    session::{BinaryOverrides, Session},
+    run::isolated::TemporaryHome,
+    state::session::{BinaryOverrides, Session},
 };
 
 use crate::{

@@ -1,6 +1,6 @@
 //! `check`, `task`, `hint`, `solution` and `reset`: forwarded to the process that runs the lab.
 
-use engine::control::Request;
+use engine::run::control::Request;
 
 use super::which::{resolve, running};
 use crate::{

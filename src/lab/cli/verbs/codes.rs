@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::submissions::{LoadedAssignment, Roster, Values, shown};
+use engine::class::{LoadedAssignment, Roster, Values, shown};
 use report::render::csv_cell;
 use serde::Serialize;
 

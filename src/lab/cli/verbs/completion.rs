@@ -7,7 +7,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser},
 };
 use clap_complete::Shell;
-use engine::catalog::SearchPath;
+use engine::course::catalog::SearchPath;
 use lab_format::Name;
 
 use crate::{

@@ -15,7 +15,7 @@ use desk::{
     protocol::{Kind, RunId},
     xterm,
 };
-use engine::tools;
+use engine::host::prerequisites;
 use signal_hook::consts::SIGINT;
 use tempfile::NamedTempFile;
 
@@ -92,7 +92,7 @@ impl Opened {
                 self.args.listen
             ));
         }
-        let missing = tools::missing_for_learners();
+        let missing = prerequisites::missing_for_learners();
         if !missing.programs.is_empty() {
             let advice = missing.advice();
             say(&format!(

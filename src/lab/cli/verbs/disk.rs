@@ -1,6 +1,6 @@
 //! `disk`: lists the largest files of a lab or an exam, and deletes them.
 
-use engine::disk;
+use engine::run::disk;
 
 use crate::{
     args::{Disk, Format},

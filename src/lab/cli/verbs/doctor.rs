@@ -3,9 +3,8 @@
 use std::fs;
 
 use engine::{
-    catalog::{Catalog, Kind, SearchPath},
-    host::{Home, Requirements},
-    tools,
+    course::catalog::{Catalog, Kind, SearchPath},
+    host::{Home, Requirements, prerequisites},
 };
 use lab_format::model::Cluster;
 
@@ -75,8 +74,8 @@ pub fn run() -> Result<u8, Error> {
         ),
         Err(lack) => say(CheckResult::Missing, "space", &lack.to_string()),
     }
-    let bash = tools::missing_for_labs();
-    let missing = tools::missing_for_learners();
+    let bash = prerequisites::missing_for_labs();
+    let missing = prerequisites::missing_for_learners();
     if !bash.programs.is_empty() {
         let words = format!("labs require {}", bash.advice());
         say(CheckResult::Missing, "tools", &words);

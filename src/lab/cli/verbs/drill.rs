@@ -8,12 +8,10 @@ use std::{
 
 use engine::{
     RunningLab,
-    catalog::Domain,
-    control::DrillSeries,
+    course::{catalog::Domain, readiness::next_drill, view::Progress},
     host,
-    readiness::next_drill,
-    session::{Session, seed_or_random},
-    view::Progress,
+    run::control::DrillSeries,
+    state::session::{Session, seed_or_random},
 };
 use grade::Report;
 use lab_format::Name;

@@ -12,11 +12,11 @@ use std::{
 use clap::Parser;
 use desk::protocol::{Kind, RunId};
 use engine::{
+    class::Code,
     exam::{self, Ending, Event, ExamState, Options, Report, Request, minutes},
     host::{self, Home},
-    recovery,
-    session::{Session, seed_or_random},
-    submissions::Code,
+    run::recovery,
+    state::session::{Session, seed_or_random},
 };
 use lab_format::{Name, Pack, pack::Overrides};
 

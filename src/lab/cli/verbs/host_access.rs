@@ -8,8 +8,8 @@ use std::{
 
 use engine::{
     host,
-    host_access::{self, Access, copy::NodePath, forward},
-    session::Session,
+    run::host_access::{self, Access, copy::NodePath, forward},
+    state::session::Session,
 };
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 

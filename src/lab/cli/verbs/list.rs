@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use engine::{
+use engine::course::{
     catalog::{Catalog, Domain, Entry, Filter, Kind, State, Status},
     progress::Best,
 };
@@ -185,7 +185,7 @@ fn with_help(entry: &Entry, best: String) -> String {
 mod tests {
     use std::path::PathBuf;
 
-    use engine::progress::History;
+    use engine::course::progress::History;
     use lab_format::{Order, Summary, order::Group};
 
     use super::*;

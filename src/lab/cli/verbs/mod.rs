@@ -31,9 +31,9 @@ mod which;
 use std::path::Path;
 
 use engine::{
-    control::Request,
-    host, recovery,
-    session::{self, Session},
+    host,
+    run::{control::Request, recovery},
+    state::session::{self, Session},
 };
 use lab_format::Name;
 

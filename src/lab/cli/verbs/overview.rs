@@ -3,9 +3,11 @@
 use std::cmp::Reverse;
 
 use engine::{
-    catalog::{Catalog, Entry, Kind, State, Status},
+    course::{
+        catalog::{Catalog, Entry, Kind, State, Status},
+        readiness::{DomainLevel, GOAL_PERCENT, Readiness},
+    },
     exam::minutes,
-    readiness::{DomainLevel, GOAL_PERCENT, Readiness},
 };
 use jiff::Timestamp;
 use serde::Serialize;
@@ -170,7 +172,7 @@ fn unfinished_lines(catalog: &Catalog, page: Page) -> String {
 mod tests {
     use std::{path::Path, time::Duration};
 
-    use engine::{
+    use engine::course::{
         catalog::SearchPath,
         progress::{Attempt, Best},
     };

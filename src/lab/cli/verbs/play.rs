@@ -8,12 +8,14 @@ use std::{
 
 use engine::{
     RunningLab,
+    course::{
+        view::{LabView, Progress},
+        walkthrough::{Step, Walkthrough, matching_solution},
+    },
     error::grade_status,
     host,
-    script_shell::Rewriter,
-    session::{Session, seed_or_random},
-    view::{LabView, Progress},
-    walkthrough::{Step, Walkthrough, matching_solution},
+    script::shell::Rewriter,
+    state::session::{Session, seed_or_random},
 };
 use unicode_width::UnicodeWidthStr as _;
 

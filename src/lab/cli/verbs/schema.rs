@@ -1,6 +1,6 @@
 //! `schema`: prints JSON schemas for lab files, packs and reports.
 
-use engine::submissions::Graded;
+use engine::class::Graded;
 use grade::Report;
 
 use crate::{

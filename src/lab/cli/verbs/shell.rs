@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal};
 
-use engine::{Event, NodeChange, reboot, script_shell};
+use engine::{Event, NodeChange, run::reboot, script::shell};
 use sandbox::{NodeState, Sandbox};
 
 use super::which::{resolve, running};
@@ -59,7 +59,7 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
         let mut shell = if interactive {
             sandbox.shell(node)?
         } else {
-            sandbox.command(node, &script_shell::exec())?
+            sandbox.command(node, &shell::exec())?
         };
         let failed = Error::io("open a shell on", node);
         let mut output = ScriptOutput::default();

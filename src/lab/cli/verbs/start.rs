@@ -14,16 +14,18 @@ use desk::{
 };
 use engine::{
     RunningLab,
-    control::{DrillSeries, LabControl, NextLab, serving},
+    authoring::mutation,
+    class::Code,
+    course::view::{LabView, Progress},
     error::grade_status,
-    guard::Guard,
-    host,
-    limits::{self, Exceeded},
-    mutation, reboot, recovery,
-    session::{self, Session, seed_or_random},
-    submissions::Code,
-    template, tools,
-    view::{LabView, Progress},
+    host::{self, prerequisites},
+    run::{
+        control::{DrillSeries, LabControl, NextLab, serving},
+        guard::Guard,
+        limits::{self, Exceeded},
+        reboot, recovery, template,
+    },
+    state::session::{self, Session, seed_or_random},
 };
 use grade::Report;
 use lab_format::{Lab, Name, standard};
@@ -57,7 +59,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
             )
         })
     })?;
-    let missing = tools::missing_for_learners();
+    let missing = prerequisites::missing_for_learners();
     if interactive && !missing.programs.is_empty() {
         let advice = missing.advice();
         eprintln!("Nodes use the tools on this machine, which is missing {advice}.");

@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use engine::{
     RunningLab,
-    control::Request,
+    course::progress::{self, Kind},
     host,
-    progress::{self, Kind},
-    session::{Record, Session},
+    run::control::Request,
+    state::session::{Record, Session},
 };
 
 use super::list::result;

@@ -5,7 +5,7 @@ mod progress;
 mod run;
 mod table;
 
-use engine::submissions::Graded;
+use engine::class::Graded;
 use grade::verdict::points;
 use report::render::{findings, junit_of_results};
 
@@ -142,7 +142,7 @@ pub fn workflow_property(text: &str) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use engine::limits::Limits;
+    use engine::run::limits::Limits;
     use grade::{Outcome, Provenance, Report, TaskReport, verdict::CheckReport};
 
     use super::*;

@@ -1,6 +1,6 @@
 //! `tools`: lists and downloads the programs that labs declare.
 
-use engine::lab_tools::{self, Release};
+use engine::host::tools::{self, Release};
 use lab_format::model::Tool;
 
 use crate::{
@@ -16,11 +16,11 @@ pub fn run(command: Option<Tools>) -> Result<u8, Error> {
         } else {
             &names
         };
-        lab_tools::missing(wanted).into_iter().try_for_each(fetch)?;
+        tools::missing(wanted).into_iter().try_for_each(fetch)?;
     }
     for tool in Tool::ALL {
         let (name, version) = (tool.name(), Release::of(tool).version);
-        match lab_tools::find(tool) {
+        match tools::find(tool) {
             Some(path) => println!("{name}  {}", path.display()),
             None => println!("{name}  missing; `kubedrill tools fetch {name}` downloads {version}"),
         }
@@ -30,7 +30,8 @@ pub fn run(command: Option<Tools>) -> Result<u8, Error> {
 
 fn fetch(tool: Tool) -> Result<(), Error> {
     eprintln!("Downloading {}...", Release::of(tool).url);
-    lab_tools::fetch(tool).map(drop)
+    tools::fetch(tool)?;
+    Ok(())
 }
 
 /// At a terminal, offers to download those of `tools` that are missing. Whatever needs them reports
@@ -39,7 +40,7 @@ pub fn offer<'a>(tools: impl IntoIterator<Item = &'a Tool>) {
     if !prompt::can_ask() {
         return;
     }
-    for tool in lab_tools::missing(tools) {
+    for tool in tools::missing(tools) {
         let question = format!(
             "This needs {}, which is not in your PATH. Download {} and keep it for all labs?",
             tool.name(),

@@ -1,8 +1,10 @@
 //! `verify`: tests that a lab grades correctly.
 
 use engine::{
-    proof::{self, CaseResult, Coverage, LEFT_OUT, Optional, ProofEvent, ProofRequest, Proofs},
-    session::seed_or_random,
+    authoring::proof::{
+        self, CaseResult, Coverage, LEFT_OUT, Optional, ProofEvent, ProofRequest, Proofs,
+    },
+    state::session::seed_or_random,
 };
 
 use crate::{

@@ -1,6 +1,6 @@
 //! Works out which running lab, and which of its tasks, a command line refers to.
 
-use engine::{host, session::Session};
+use engine::{host, state::session::Session};
 
 use crate::{error::Error, find};
 

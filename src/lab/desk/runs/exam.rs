@@ -5,8 +5,8 @@ use std::{path::Path, sync::Arc};
 use engine::{
     Error,
     exam::{self, Ending, Event, Exam, ExamState, Options, Report, Request},
-    recovery,
-    session::seed_or_random,
+    run::recovery,
+    state::session::seed_or_random,
 };
 use lab_format::Name;
 

@@ -8,10 +8,12 @@ use std::{
 
 use engine::{
     Error, Event, OnEvent, RunningLab,
-    control::{self, DrillSeries, LabControl, Request, Response, serving},
-    recovery,
-    session::{BinaryOverrides, seed_or_random},
-    submissions::Code,
+    class::Code,
+    run::{
+        control::{self, DrillSeries, LabControl, Request, Response, serving},
+        recovery,
+    },
+    state::session::{BinaryOverrides, seed_or_random},
 };
 use lab_format::{Lab, Name, standard};
 

@@ -21,7 +21,10 @@ use std::{
     time::Duration,
 };
 
-use engine::{Error, catalog::SearchPath, control::DrillSeries, lab_tools, session::Session};
+use engine::{
+    Error, course::catalog::SearchPath, host::tools, run::control::DrillSeries,
+    state::session::Session,
+};
 use lab_format::{Name, model::Tool, standard};
 use parking_lot::Mutex;
 use sandbox::Sandbox;
@@ -251,12 +254,12 @@ impl Run {
         }
         if self.is_elsewhere() {
             // Its owner deletes it.
-            return self.ask(&engine::control::Request::Stop).map(drop);
+            return self.ask(&engine::run::control::Request::Stop).map(drop);
         }
         self.end(Wish::Delete);
         self.update(|known| {
             if self.session.dir().exists() {
-                engine::recovery::before_deleting(&self.session)?;
+                engine::run::recovery::before_deleting(&self.session)?;
                 self.session.lock_and_remove()?;
             }
             (known.outcome, known.seen) = (None, Seen::Absent);
@@ -290,7 +293,7 @@ impl Run {
                 }
             })
         };
-        let mut missing = lab_tools::missing(&Tool::ALL);
+        let mut missing = tools::missing(&Tool::ALL);
         if !missing.is_empty() {
             // Starting it reports the error.
             let needed = needed().unwrap_or_default();
@@ -305,7 +308,7 @@ impl Run {
         for tool in missing {
             let step = format!("Downloading {}", tool.name());
             self.set_phase(Phase::Starting { step });
-            lab_tools::fetch(tool)?;
+            tools::fetch(tool)?;
         }
         self.update(|known| known.missing_tools.clear());
         Ok(())

@@ -6,7 +6,7 @@ use std::{
     thread,
 };
 
-use engine::{Error, Event, NodeChange, exam, reboot};
+use engine::{Error, Event, NodeChange, exam, run::reboot};
 use sandbox::{Boot, NodeState, Sandbox};
 
 use super::{Run, Runs};

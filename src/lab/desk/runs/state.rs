@@ -1,11 +1,13 @@
 //! What the page is told about a run.
 
 use engine::{
-    control::{self, Request, Response},
+    course::{
+        view::{HintStatus, TaskView},
+        walkthrough::Walkthrough,
+    },
     exam::{self, ExamView, Report},
-    lab_tools::Release,
-    view::{HintStatus, TaskView},
-    walkthrough::Walkthrough,
+    host::tools::Release,
+    run::control::{self, Request, Response},
 };
 
 use super::{Known, Outcome, Run};

@@ -4,9 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use engine::{
     Error,
-    catalog::Catalog,
-    control, exam, inspect,
-    readiness::{Readiness, next_drill},
+    course::{
+        catalog::Catalog,
+        readiness::{Readiness, next_drill},
+    },
+    exam,
+    run::{control, inspect},
 };
 use futures_util::{SinkExt as _, StreamExt as _};
 use jiff::Timestamp;

@@ -12,7 +12,7 @@ use std::{
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use engine::{Error, lab_tools};
+use engine::{Error, host::tools};
 use serde::Deserialize;
 use sha2::{Digest as _, Sha512};
 
@@ -71,7 +71,7 @@ impl Package {
     }
 
     fn url(&self) -> String {
-        self.resolved.replace(REGISTRY, &lab_tools::site(REGISTRY))
+        self.resolved.replace(REGISTRY, &tools::site(REGISTRY))
     }
 
     fn checked(&self, archive: Vec<u8>) -> Result<Vec<u8>, String> {
@@ -155,7 +155,7 @@ impl Package {
 }
 
 fn cache() -> Option<PathBuf> {
-    Some(lab_tools::cache_dir()?.join("xterm"))
+    Some(tools::cache_dir()?.join("xterm"))
 }
 
 /// xterm.js, if this machine has it.

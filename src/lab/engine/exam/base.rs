@@ -7,11 +7,12 @@ use sandbox::{Exec, NodeState, Sandbox};
 use super::minutes;
 use crate::{
     Error,
-    bootstrap::run_step,
-    exam_state::work,
-    node_program,
-    provision::{self, BASE},
-    session::Session,
+    run::{
+        node_program,
+        provision::{self, BASE},
+        setup::run_step,
+    },
+    state::{exam::work, session::Session},
 };
 
 /// Returns a terminal to its usual state, whatever program was cut off in it: the main screen, no
@@ -99,7 +100,7 @@ pub fn shell(session: &Session) -> Result<Command, Error> {
 /// # Errors
 /// As for [`shell`].
 pub fn script_shell(session: &Session) -> Result<Command, Error> {
-    command(session, crate::script_shell::exec())
+    command(session, crate::script::shell::exec())
 }
 
 fn command(session: &Session, exec: Exec) -> Result<Command, Error> {

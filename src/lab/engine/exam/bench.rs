@@ -16,8 +16,8 @@ use nix::{
 use super::host_name;
 use crate::{
     Error, Event, OnEvent,
-    isolated_run::{self, TemporaryHome},
-    session::BinaryOverrides,
+    run::isolated::{self, TemporaryHome},
+    state::session::BinaryOverrides,
 };
 
 const SEED: u64 = 1;
@@ -47,7 +47,7 @@ pub struct Usage {
 /// The exam or one of its hosts can't be started.
 pub fn measure(file: &Path, on_event: OnEvent<'_>) -> Result<Usage, Error> {
     let (home, args) = (TemporaryHome::new()?, ["exam".into(), file.into()]);
-    let mut exam = isolated_run::command(&args, SEED, &BinaryOverrides::default(), &home)
+    let mut exam = isolated::command(&args, SEED, &BinaryOverrides::default(), &home)
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
@@ -96,7 +96,7 @@ fn start_hosts(exam: &mut Child, most: usize) -> Result<usize, Error> {
             transcript += &format!("{line}\n");
         }
     }
-    let transcript = isolated_run::quoted(&transcript);
+    let transcript = isolated::quoted(&transcript);
     Err(Error::Failed(format!(
         "not all hosts of the exam started\n{transcript}"
     )))

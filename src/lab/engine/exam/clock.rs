@@ -5,7 +5,10 @@ use std::{sync::PoisonError, time::Duration};
 use sandbox::Sandbox;
 
 use super::{Ending, Event, Exam, base};
-use crate::{Error, session::Session, state};
+use crate::{
+    Error,
+    state::{self, session::Session},
+};
 
 const WARNING_MINUTES: [u64; 3] = [5, 15, 30];
 

@@ -14,14 +14,18 @@ use lab_format::{Name, pack::Item};
 
 use super::{Ending, Event, Exam, Report, Retry, TaskReport, host::Host, report};
 use crate::{
-    Error, breaks,
-    catalog::Catalog,
-    exam_state::{TaskState, work},
-    progress::{Attempt, Best, Kind},
-    reboot,
-    running_lab::record_attempt,
-    state::MovedAside,
-    walkthrough::{Walkthrough, matching_solution},
+    Error,
+    course::{
+        catalog::Catalog,
+        progress::{Attempt, Best, Kind},
+        walkthrough::{Walkthrough, matching_solution},
+    },
+    host::tools::ToolError,
+    run::{reboot, running_lab::record_attempt, suspend},
+    state::{
+        MovedAside,
+        exam::{TaskState, work},
+    },
 };
 
 impl Exam {
@@ -72,7 +76,7 @@ impl Exam {
         let work = || {
             while let Some(host) = due.get(next.fetch_add(1, Ordering::SeqCst)) {
                 match self.grade_host(host) {
-                    _ if breaks::is_interrupted() => break,
+                    _ if suspend::is_interrupted() => break,
                     Ok(report) => self.update(|state| {
                         let task = &mut state.tasks[host.index];
                         (task.report, task.failure) = (Some(report), None);
@@ -83,7 +87,7 @@ impl Exam {
                         | Error::State(_)
                         | Error::Session(_)
                         | Error::Usage(_)
-                        | Error::NoLabTool { .. }),
+                        | Error::Tool(ToolError::Missing { .. })),
                     ) => {
                         return Err(error);
                     }

@@ -7,9 +7,10 @@ use sandbox::NodeState;
 
 use super::base::{self, Membership};
 use crate::{
-    Error, RunningLab, recovery,
-    session::{self, BinaryOverrides, Session},
-    view::LabView,
+    Error, RunningLab,
+    course::view::LabView,
+    run::recovery,
+    state::session::{self, BinaryOverrides, Session},
 };
 
 /// The name of the host of the task with this zero-based index. It says nothing about the lab.

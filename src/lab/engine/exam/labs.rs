@@ -9,7 +9,10 @@ use lab_format::{
 };
 
 use super::{ExamState, host_name};
-use crate::{Error, session::Session, state::private};
+use crate::{
+    Error,
+    state::{private, session::Session},
+};
 
 /// Loads the lab of `item` from `dir`, with only the tasks that count.
 pub(super) fn load(item: &Item, dir: &Path, seed: u64, given: &Overrides) -> Result<Lab, Error> {

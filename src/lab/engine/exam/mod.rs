@@ -28,18 +28,19 @@ use lab_format::{
 pub use report::{DomainReport, Report, Retry, TaskReport};
 pub use server::send;
 
-pub use crate::exam_state::{
+pub use crate::state::exam::{
     ExamState, Options,
     view::{Ending, Event, ExamView, Request, Shown, TaskView, minutes},
     work::TypedCommand,
 };
 use crate::{
-    Error, breaks, disk,
-    exam_state::TaskState,
-    host::{Home, Requirements},
-    lab_tools, recovery,
-    session::{Lock, Session},
-    startup::can_run,
+    Error,
+    host::{Home, Requirements, tools},
+    run::{boot::can_run, disk, recovery, suspend},
+    state::{
+        exam::TaskState,
+        session::{Lock, Session},
+    },
 };
 use host::Host;
 
@@ -64,7 +65,7 @@ impl Exam {
     /// The exam can't run on this machine, which the candidate must learn before the clock starts.
     pub fn begin(pack: &Pack, options: Options) -> Result<Self, Error> {
         let (seed, may_replace) = (options.seed, options.may_replace);
-        let has_tools = |item: &Item| lab_tools::missing(&item.tools).is_empty();
+        let has_tools = |item: &Item| tools::missing(&item.tools).is_empty();
         let replacements = match may_replace {
             true => pack.replacements(seed, &has_tools),
             false => Replacements::new(),
@@ -81,7 +82,9 @@ impl Exam {
         let load = |item: &Item| labs::load(item, &item.dir, seed, &options.given);
         let labs: Vec<Lab> = pack.items.iter().map(load).collect::<Result<_, _>>()?;
         let needs = requirements(&pack, &labs).map_err(|error| match error {
-            Error::NoLabTool { lab, tool } if !may_replace => Error::NoAssignmentTool { lab, tool },
+            Error::Tool(tools::ToolError::Missing { lab, tool }) if !may_replace => {
+                Error::NoAssignmentTool { lab, tool }
+            }
             other => other,
         })?;
         recovery::before_deleting(&session)?;
@@ -165,7 +168,7 @@ impl Exam {
             return Ok(None);
         }
         self.grade_hosts(on_event)?;
-        if breaks::is_interrupted() {
+        if suspend::is_interrupted() {
             return Ok(None);
         }
         let report = self.conclude(ending, on_event)?;

@@ -14,10 +14,8 @@ use serde::{Deserialize, Serialize};
 use super::{Ending, TypedCommand};
 use crate::{
     Error,
-    catalog::SearchPath,
-    session::Record,
-    state::{self, MovedAside, private},
-    walkthrough::Walkthrough,
+    course::{catalog::SearchPath, walkthrough::Walkthrough},
+    state::{self, MovedAside, private, session::Record},
 };
 
 const DIR: &str = "exams/reports";

@@ -10,9 +10,11 @@ use std::{
 use super::{Exam, ExamView, Request, Shown, clock, host::Host};
 use crate::{
     Error,
-    control::{self, LeaveCommand, Response},
-    session::Session,
-    socket,
+    run::{
+        control::{self, LeaveCommand, Response},
+        socket,
+    },
+    state::session::Session,
 };
 
 /// Sends `request` to the exam that runs in `session`, in this process or another.

@@ -32,7 +32,11 @@ use super::{
     host::Host,
     server::Server,
 };
-use crate::{Error, RunningLab, exam_state::work::Visit, reboot, socket::write_line};
+use crate::{
+    Error, RunningLab,
+    run::{reboot, socket::write_line},
+    state::exam::work::Visit,
+};
 
 /// More than the kernel allows for a command's arguments.
 const MAX_LOGIN_BYTES: u64 = 4 << 20;

@@ -5,7 +5,7 @@ mod shards;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::submissions::{Assignment, AssignmentKind, Graded, LabEntry, StudentEntry};
+use engine::class::{Assignment, AssignmentKind, Graded, LabEntry, StudentEntry};
 use grade::{Report, TaskReport, exam_report::earned_weight};
 
 use self::shards::{Found, most_common};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::submissions::{Manifest, Shard};
+use engine::class::{Manifest, Shard};
 
 use super::{Results, difference};
 use crate::problem::{Problem, ProblemKind};

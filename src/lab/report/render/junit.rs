@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use engine::{Error, submissions::Graded};
+use engine::{Error, class::Graded};
 use grade::TaskReport;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc, time::Instant};
 
 use engine::{
-    session::BinaryOverrides,
-    submissions::{BatchRequest, LoadedAssignment, Roster, Secret, Shard, Target, Values},
+    class::{BatchRequest, LoadedAssignment, Roster, Secret, Shard, Target, Values},
+    state::session::BinaryOverrides,
 };
 use lab_format::{Lab, model::Script};
 

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use engine::submissions::{BatchEvent, Graded, shown};
+use engine::class::{BatchEvent, Graded, shown};
 
 use super::summary;
 use crate::progress_line::ProgressLine;

@@ -11,11 +11,11 @@ use std::{
 };
 
 use engine::{
-    limits::Limits,
-    submissions::{
+    class::{
         self, AssignmentKind, BatchRequest, BatchResult, Graded, LoadedAssignment, Roster, Shard,
         Target, Values, shown,
     },
+    run::limits::Limits,
 };
 use signal_hook::{
     consts::{SIGINT, SIGTERM},
@@ -70,7 +70,7 @@ pub fn grade_with_progress(
     lists_grades: bool,
 ) -> Result<BatchResult, Error> {
     let progress = Mutex::new(Progress::new(lists_grades));
-    submissions::run(request, &|event| {
+    class::run(request, &|event| {
         let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.show(event);
     })
@@ -165,7 +165,7 @@ fn has_link(path: &Path) -> bool {
 fn default_results(args: &Grade, assignment: &LoadedAssignment) -> Result<PathBuf, Error> {
     let beside_first = || Some(args.submissions.first()?.with_file_name("."));
     let class = args.class.clone().or_else(beside_first).unwrap_or_default();
-    submissions::default_results_dir(&assignment.about.id, &class)
+    class::default_results_dir(&assignment.about.id, &class)
 }
 
 /// Exits on SIGINT and SIGTERM, also as a container's first process. The runs notice that their

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use engine::submissions::{Graded, LoadedAssignment};
+use engine::class::{Graded, LoadedAssignment};
 use grade::{exam_report::earned_weight, verdict::points};
 use unicode_width::UnicodeWidthStr as _;
 

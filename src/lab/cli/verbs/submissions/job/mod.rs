@@ -12,8 +12,8 @@ use std::{
 
 use clap::ValueEnum;
 use engine::{
+    class::{LoadedAssignment, Target, Values, shown},
     host::SECRET,
-    submissions::{LoadedAssignment, Target, Values, shown},
 };
 use lab_format::standard;
 

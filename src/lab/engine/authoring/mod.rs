@@ -1,0 +1,4 @@
+//! For authors: evidence that a lab grades correctly.
+
+pub mod mutation;
+pub mod proof;

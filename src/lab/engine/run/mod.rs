@@ -1,0 +1,23 @@
+//! One lab, from its start to its grade.
+//!
+//! A start has four stages: [`provision`] lays out the nodes' files, `boot` brings the cluster up,
+//! `setup` runs the lab's own steps, and `faults` breaks what the learner must repair.
+
+pub(crate) mod boot;
+pub mod control;
+pub mod disk;
+mod faults;
+pub mod guard;
+pub mod host_access;
+pub mod inspect;
+pub mod isolated;
+pub mod limits;
+pub(crate) mod node_program;
+pub mod provision;
+pub mod reboot;
+pub mod recovery;
+pub(crate) mod running_lab;
+pub(crate) mod setup;
+pub(crate) mod socket;
+pub mod suspend;
+pub mod template;

@@ -1,0 +1,192 @@
+//! Runs a lab's setup, and kubedrill's own steps on a node, each with a timeout.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use lab_format::model::{Lab, Setup};
+use sandbox::{Exec, Sandbox};
+
+use crate::{Error, StartStep};
+
+use pipes::Output;
+
+mod pipes;
+
+/// Writes standard input to the file `$1`.
+const COPY: &str = r#"mkdir -p "${1%/*}/" && cat >"$1""#;
+
+pub fn run_setup_steps(
+    sandbox: &Sandbox,
+    lab: &Lab,
+    reach: &dyn Fn(StartStep),
+) -> Result<(), Error> {
+    for (at, setup) in lab.setup.iter().enumerate() {
+        let (number, total) = (at + 1, lab.setup.len());
+        let step = StartStep::Setup { number, total };
+        reach(step);
+        run_setup(sandbox, setup, &step.to_string(), environment(lab))?;
+    }
+    Ok(())
+}
+
+pub fn environment(lab: &Lab) -> Vec<(String, String)> {
+    lab.vars
+        .iter()
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
+}
+
+/// Runs one setup step. `step` is its name in error messages.
+///
+/// # Errors
+/// It failed or timed out.
+fn run_setup(
+    sandbox: &Sandbox,
+    setup: &Setup,
+    step: &str,
+    env: Vec<(String, String)>,
+) -> Result<(), Error> {
+    let exec = match (&setup.apply, &setup.copy) {
+        (Some(_), _) => Exec::bash(include_str!("apply.sh")),
+        (_, Some(_)) => Exec::new(["bash", "-c", COPY, "bash", &setup.to]),
+        _ => Exec {
+            // The script has the lab's secret values, and every account can read a command line.
+            env: [env, vec![("KUBEDRILL_SETUP".into(), setup.run.clone())]].concat(),
+            ..Exec::bash(r#"eval "unset KUBEDRILL_SETUP; $KUBEDRILL_SETUP""#)
+        },
+    };
+    run_step(
+        sandbox,
+        &setup.node,
+        step,
+        &exec,
+        &setup.contents,
+        setup.seconds,
+    )?;
+    if let Some(until) = &setup.until {
+        let wait = Exec::new([
+            "kubectl",
+            "wait",
+            "--timeout=60s",
+            &format!("--namespace={}", until.namespace),
+            &format!("--for=condition={}", until.condition),
+            &until.object,
+        ]);
+        let step = format!("waiting for {} after {step}", until.object);
+        run_builtin_step(sandbox, &setup.node, &step, &wait)?;
+    }
+    Ok(())
+}
+
+/// Runs one of kubedrill's own setup commands, with the default timeout.
+pub fn run_builtin_step(
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+) -> Result<(), Error> {
+    run_step(sandbox, node, step, exec, "", TIMEOUT_SECONDS)
+}
+
+/// The default timeout: more than any built-in step takes on a busy machine.
+pub const TIMEOUT_SECONDS: u32 = 600;
+
+const MIN_PAUSE: Duration = Duration::from_millis(2);
+const MAX_PAUSE: Duration = Duration::from_millis(50);
+
+/// How much of a failed step's output is shown.
+const QUOTED_BYTES: usize = 16 << 10;
+
+/// More than the JSON of all objects in a lab.
+const MAX_OUTPUT_BYTES: usize = 64 << 20;
+
+/// Runs a setup command, and kills it after `seconds`.
+pub fn run_step(
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: impl AsRef<[u8]>,
+    seconds: u32,
+) -> Result<(), Error> {
+    run_into(None, sandbox, node, step, exec, input, seconds)
+}
+
+/// Runs a command with the default timeout, and returns its standard output.
+pub fn output_of(sandbox: &Sandbox, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
+    let step = format!("`{}`", exec.argv.join(" "));
+    output_within(sandbox, node, &step, exec, input, TIMEOUT_SECONDS)
+}
+
+/// Like [`run_step`], but returns the standard output.
+pub fn output_within(
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: &str,
+    seconds: u32,
+) -> Result<String, Error> {
+    let io_error = Error::io("run a command on", node);
+    let stdout = Output::new(MAX_OUTPUT_BYTES).map_err(io_error)?;
+    run_into(Some(&stdout), sandbox, node, step, exec, input, seconds)?;
+    stdout.finish().map_err(io_error)
+}
+
+/// Without `stdout`, an error quotes the standard output too.
+fn run_into(
+    stdout: Option<&Output>,
+    sandbox: &Sandbox,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: impl AsRef<[u8]>,
+    seconds: u32,
+) -> Result<(), Error> {
+    let io_error = Error::io("run a command on", node);
+    let printed = Output::new(QUOTED_BYTES).map_err(io_error)?;
+    let mut child = sandbox
+        .command(node, exec)?
+        .stdin(pipes::input(input.as_ref()).map_err(io_error)?)
+        .stdout(stdout.unwrap_or(&printed).writer().map_err(io_error)?)
+        .stderr(printed.writer().map_err(io_error)?)
+        .spawn()
+        .map_err(io_error)?;
+    let begun = Instant::now();
+    let status = loop {
+        match child.try_wait().map_err(io_error)? {
+            Some(status) => break Some(status),
+            None if begun.elapsed() > Duration::from_secs(u64::from(seconds)) => {
+                // Killing it kills the process in the node.
+                let _ = child.kill();
+                let _ = child.wait();
+                break None;
+            }
+            // Long steps are polled less often.
+            None => thread::sleep((begun.elapsed() / 64).clamp(MIN_PAUSE, MAX_PAUSE)),
+        }
+    };
+    tracing::debug!(node, step, ?status, "a setup command ended");
+    if status.is_some_and(|status| status.success()) {
+        return Ok(());
+    }
+    let output = printed.finish().map_err(io_error)?;
+    let output = output.trim().to_owned();
+    let (step, node) = (step.to_owned(), node.to_owned());
+    Err(match status {
+        Some(status) => Error::Setup {
+            step,
+            node,
+            status: status.to_string(),
+            output,
+        },
+        None => Error::SetupTimeout {
+            step,
+            node,
+            seconds,
+            output,
+        },
+    })
+}
