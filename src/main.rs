@@ -38,7 +38,6 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         mirror::RUN_PROGRAM_FILE => run_program_file,
         "cert-manager" => cert_manager::run,
         "containerd" => |args| finish(runtime::run(&words(&args[1..]))),
-        load::SUBCOMMAND => |args| finish(load::run(&words(&args[1..]))),
         "coredns" | "dig" | "host" | "nslookup" => |args| finish(named(coredns::run, &args)),
         "crictl" => |args| crictl::run(&words(&args[1..])),
         "etcd" => |args| with_etcd_version(etcd, args),

@@ -2,7 +2,6 @@
 
 mod authoring;
 mod backup_restore;
-mod bench;
 mod book;
 mod charts;
 mod cheats;

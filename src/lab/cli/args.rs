@@ -13,7 +13,7 @@ mod job;
 mod report;
 mod tools;
 
-use std::{fs, num::NonZeroUsize, os::unix::fs::PermissionsExt, path::PathBuf};
+use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
 use clap::{
     Args as Group, CommandFactory, Parser, Subcommand, ValueEnum,
@@ -111,8 +111,6 @@ pub enum Verb {
     Doctor,
     /// Print the script with which a shell completes commands and the names of labs
     Completion { shell: clap_complete::Shell },
-    /// Measure start, check and verify on this machine
-    Bench(Bench),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -473,65 +471,9 @@ pub struct New {
     pub pack: bool,
 }
 
-#[derive(Debug, Group)]
-pub struct Bench {
-    /// The lab to measure
-    #[arg(default_value = "etcd-backup-restore")]
-    pub lab: String,
-    /// Number of runs
-    #[arg(long, default_value_t = 5)]
-    pub runs: usize,
-    /// Measure only `grade`, on classes of these sizes made of the lab's solutions and wrong turns
-    #[arg(
-        long,
-        value_name = "N,...",
-        value_delimiter = ',',
-        conflicts_with = "runs"
-    )]
-    pub submissions: Vec<NonZeroUsize>,
-    /// Give each student their own values
-    #[arg(long, requires = "submissions")]
-    pub per_student: bool,
-    /// Number of submissions to grade in parallel [default: as for `grade`]
-    #[arg(long, requires = "submissions")]
-    pub jobs: Option<NonZeroUsize>,
-    /// Measure only installing and upgrading a cluster of two machines with kubeadm
-    #[arg(long, conflicts_with_all = ["lab", "submissions", "control_plane"])]
-    pub life_cycle: bool,
-    /// Measure only the memory and the idle CPU of this exam, with all its hosts running
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["lab", "runs", "submissions", "life_cycle", "control_plane"])]
-    pub exam: Option<String>,
-    /// Measure only a terminal in the desk: a keystroke's echo, and 50 MB of output
-    #[arg(long, conflicts_with_all = ["runs", "submissions", "life_cycle", "exam", "control_plane"])]
-    pub desk: bool,
-    /// Measure only the API server and the scheduler, with simulated nodes
-    #[arg(long, conflicts_with_all = ["lab", "submissions"])]
-    pub control_plane: bool,
-    /// Number of simulated nodes
-    #[arg(long, default_value_t = 500, requires = "control_plane")]
-    pub nodes: u32,
-    /// Number of Pods to schedule
-    #[arg(long, default_value_t = 5000, requires = "control_plane")]
-    pub pods: u32,
-    /// Compare with the kube-apiserver and kube-scheduler in this directory
-    #[arg(long, value_name = "DIR", value_parser = parse_upstream, requires = "control_plane")]
-    pub upstream: Option<PathBuf>,
-    /// Output format of --control-plane
-    #[arg(long, value_enum, default_value = "text", requires = "control_plane")]
-    pub format: Format,
-}
-
-fn parse_upstream(text: &str) -> Result<PathBuf, String> {
-    parse_directory_with(text, &engine::bench::PROGRAMS)
-}
-
+/// Checks that `text` names a directory with the control plane, and returns its absolute path.
 fn parse_control_plane(text: &str) -> Result<PathBuf, String> {
-    parse_directory_with(text, &session::CONTROL_PLANE_PROGRAMS)
-}
-
-/// Checks that `text` names a directory with these programs, and returns its absolute path.
-fn parse_directory_with(text: &str, programs: &[&str]) -> Result<PathBuf, String> {
-    for name in programs {
+    for name in session::CONTROL_PLANE_PROGRAMS {
         parse_executable(&format!("{text}/{name}")).map_err(|why| format!("{name}: {why}"))?;
     }
     fs::canonicalize(text).map_err(|error| error.to_string())

@@ -14,7 +14,6 @@ pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T
     let result = work(&|event| match event {
         Event::Starting(step) => line.set_step(&step.to_string()),
         Event::Checking(name) => line.set_step(&name),
-        Event::Measuring => line.set_step("the benchmark"),
         other => _ = sender.send(other),
     });
     drop(line);
@@ -25,7 +24,7 @@ pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T
 /// Prints an event, unless it only reports progress.
 pub fn print_event(event: Event) {
     let text = match event {
-        Event::Starting(_) | Event::Checking(_) | Event::Measuring => return,
+        Event::Starting(_) | Event::Checking(_) => return,
         Event::Warning(text) => return crate::error::print_message(&text),
         Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
         Event::Settling => "Waiting until everything runs as it did when you left.".into(),

@@ -6,7 +6,6 @@
 #![forbid(unsafe_code)]
 
 mod access;
-pub mod bench;
 pub mod client;
 mod files;
 pub mod protocol;

@@ -18,8 +18,6 @@ pub enum Event {
     Starting(StartStep),
     /// The check of this name has begun.
     Checking(String),
-    /// The benchmark's cluster has started, and gets its load.
-    Measuring,
     /// After a resume or a reboot, the API server is taking longer than a healthy one would.
     AwaitingApi,
     /// It never responded. The lab goes on, since the student may be in the middle of a repair.

@@ -8,7 +8,6 @@
 #![forbid(unsafe_code)]
 
 pub mod authoring;
-pub mod bench;
 pub mod class;
 pub mod course;
 pub mod error;

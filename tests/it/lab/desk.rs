@@ -448,3 +448,33 @@ fn an_exam_is_flagged_finished_and_retried() {
     );
     assert!(desk.signal("INT").success(), "{}", desk.log());
 }
+
+#[test]
+fn a_terminal_prints_50_mb_without_growing_the_server() {
+    let home = home();
+    let (desk, target) = serve(&mut command(&home, "start --browser note"));
+    let run = json!({"kind": "lab", "name": "note"});
+    let mut page = watch(&target, &run);
+    await_phase(&mut page, "running");
+    let terminal = page.open_terminal(&run).expect("a terminal");
+    let mut tab = target.tab(&terminal).expect("a tab");
+    let process = Path::new("/proc").join(desk.child.id().to_string());
+    let memory_kib = |field: &str| -> u64 {
+        let status = fs::read_to_string(process.join("status")).expect("a status");
+        let line = status.lines().find_map(|line| line.strip_prefix(field));
+        line.and_then(|line| line.split_whitespace().next()?.parse().ok())
+            .expect("a size")
+    };
+    let before_kib = memory_kib("VmRSS:");
+    // Forget the peak of the lab's start.
+    fs::write(process.join("clear_refs"), "5").expect("a new peak");
+    let line = "0123456789".repeat(7);
+    let print = format!("yes {line} | head -c 50000000; echo; echo $((6*7))-done\r");
+    tab.type_text(&print).expect("input");
+    tab.await_text("42-done").expect("all output");
+    let peak_kib = memory_kib("VmHWM:");
+    assert!(
+        peak_kib < before_kib + (20 << 10),
+        "from {before_kib} to {peak_kib} KiB"
+    );
+}

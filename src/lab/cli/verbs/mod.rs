@@ -1,6 +1,5 @@
 //! kubedrill's commands, one per file.
 
-mod bench;
 mod check;
 mod codes;
 mod completion;
@@ -79,7 +78,6 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Tools { command } => tools::run(command),
         Verb::Doctor => doctor::run(),
         Verb::Completion { shell } => completion::run(shell),
-        Verb::Bench(args) => bench::run(&args),
     }
 }
 

@@ -16,7 +16,7 @@ use crate::{
     print, render,
 };
 
-pub use run::{grade_with_progress, practice_verb, run};
+pub use run::{practice_verb, run};
 
 fn summary(graded: &Graded) -> String {
     match &graded.report {

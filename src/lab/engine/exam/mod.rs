@@ -4,7 +4,6 @@
 //! boots at first use. [`Exam::run`] needs no terminal: front ends use [`send`] and [`shell`].
 
 mod base;
-pub mod bench;
 mod clock;
 mod grading;
 mod host;

@@ -35,8 +35,6 @@ pub struct RunningLab {
     pub lab: Lab,
     pub session: Session,
     pub sandbox: Sandbox,
-    /// How long it took until every node was Ready.
-    pub ready_after: Duration,
     /// How long the whole start took, including setup and faults.
     pub took: Duration,
     /// When the lab became ready for the student.
@@ -93,7 +91,6 @@ impl RunningLab {
             };
             let (sandbox, topology) =
                 start_cluster(&lab, &session, &spec, template.is_some(), &reach)?;
-            let ready_after = begun.elapsed();
             if template.is_none() {
                 run_setup_steps(&sandbox, &lab, &reach)?;
             }
@@ -109,7 +106,6 @@ impl RunningLab {
                 lab,
                 session,
                 sandbox,
-                ready_after,
                 took: begun.elapsed(),
                 since: Instant::now(),
                 worked_before: Duration::ZERO,
@@ -157,13 +153,11 @@ impl RunningLab {
             topology: &topology,
         };
         nodes.resume(&mut baseline, booted_at, on_event)?;
-        let ready_after = begun.elapsed();
         Ok(Self {
             lab,
             session,
             sandbox,
-            ready_after,
-            took: ready_after,
+            took: begun.elapsed(),
             since: Instant::now(),
             worked_before: Duration::from_secs(record.worked_seconds),
             baseline,

@@ -65,10 +65,7 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
 }
 
 /// Runs a batch. `lists_grades` is whether a log gets a line for each grade.
-pub fn grade_with_progress(
-    request: &BatchRequest,
-    lists_grades: bool,
-) -> Result<BatchResult, Error> {
+fn grade_with_progress(request: &BatchRequest, lists_grades: bool) -> Result<BatchResult, Error> {
     let progress = Mutex::new(Progress::new(lists_grades));
     class::run(request, &|event| {
         let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);

@@ -4,62 +4,36 @@ use std::{
     fs,
     io::{self, BufRead as _, BufReader},
     path::Path,
-    process::{Child, Command, Stdio},
+    process::{Child, Stdio},
     time::{Duration, Instant},
 };
 
-use engine::{Error, run::isolated::TemporaryHome};
+use desk::client::{Tab, Target};
 use lab_format::Name;
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
 use serde_json::{Value, json};
 
-use crate::client::{Tab, Target};
+use crate::{Kubedrill, Result, header, program::Running, row};
 
 const KEYSTROKES: usize = 200;
+const OUTPUT_MB: u64 = 50;
 
-/// What was measured.
-#[derive(Debug)]
-pub struct Figures {
-    /// From each keystroke until its echo has arrived.
-    pub echoes: Vec<Duration>,
-    /// From the command that prints until its last line has arrived.
-    pub output: Duration,
-    /// The server's own memory before that output, and the most that it had by the end.
-    pub memory_kib: (u64, u64),
-}
-
-/// Starts a desk with the lab in `dir`, types in it, and prints `output_bytes` there.
-///
-/// # Errors
-/// The desk or the lab doesn't start.
-pub fn measure(dir: &Path, output_bytes: u64) -> Result<Figures, Error> {
-    let (home, name) = (TemporaryHome::new()?, Name::from_dir(dir)?);
-    let failed = Error::io("measure the desk with", dir);
+/// Starts a desk with the lab in `dir`, types in it, and prints a lot there.
+pub(crate) fn run(kubedrill: &Kubedrill, dir: &Path) -> Result<()> {
     // No browser is involved, so there is no need for xterm.js.
-    let page = home.path().join("page");
-    fs::create_dir_all(page.join("xterm")).map_err(failed)?;
-    let mut desk = Command::new("/proc/self/exe")
-        .args(["start", "--browser", "--format=json"])
-        .arg(dir)
-        .env("KUBEDRILL_HOME", home.path())
+    let page = kubedrill.home.path().join("page");
+    fs::create_dir_all(page.join("xterm"))?;
+    let desk = kubedrill
+        .start(dir)
+        .args(["--browser", "--format=json"])
         .env("KUBEDRILL_DESK_PAGE", page)
         .env("BROWSER", "true")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .map_err(failed)?;
-    let figures = drive(&mut desk, &name, output_bytes);
-    let _ = kill(Pid::from_raw(desk.id().cast_signed()), Signal::SIGTERM);
-    let ended = desk.wait_with_output().map_err(failed)?;
-    let said = String::from_utf8_lossy(&ended.stderr);
-    figures.map_err(|error| Error::Failed(format!("{}\n{}", failed(error), said.trim())))
+        .spawn()?;
+    drive(&mut Running(desk).0, &Name::from_dir(dir)?)
 }
 
-fn drive(desk: &mut Child, name: &Name, output_bytes: u64) -> io::Result<Figures> {
+fn drive(desk: &mut Child, name: &Name) -> Result<()> {
     let silent = || io::Error::other("the desk printed no URL");
     let mut lines = BufReader::new(desk.stdout.take().ok_or_else(silent)?).lines();
     let printed: Value = serde_json::from_str(&lines.next().ok_or_else(silent)??)?;
@@ -72,24 +46,27 @@ fn drive(desk: &mut Child, name: &Name, output_bytes: u64) -> io::Result<Figures
     tab.type_text("PS1=$((6*7))-ready\r")?;
     tab.await_text("42-ready")?;
     let echoes = (0..KEYSTROKES).map(|at| echo(&mut tab, if at % 2 == 0 { "x" } else { "\x7f" }));
-    let echoes = echoes.collect::<io::Result<_>>()?;
+    let mut echoes = echoes.collect::<io::Result<Vec<_>>>()?;
     let before_kib = memory_kib(desk.id(), "RssAnon:")?;
     let mapped_kib = memory_kib(desk.id(), "VmRSS:")?.saturating_sub(before_kib);
     // Forget the peak of the lab's start.
     fs::write(format!("/proc/{}/clear_refs", desk.id()), "5")?;
     let (begun, line) = (Instant::now(), "0123456789".repeat(7));
     tab.type_text(&format!(
-        "yes {line} | head -c {output_bytes}; echo; echo $((6*7))-done\r"
+        "yes {line} | head -c {OUTPUT_MB}MB; echo; echo $((6*7))-done\r"
     ))?;
     tab.await_text("42-done")?;
     let output = begun.elapsed();
     let peak_kib = memory_kib(desk.id(), "VmHWM:")?.saturating_sub(mapped_kib);
     page.call(json!({"type": "stop", "run": run}))?;
-    Ok(Figures {
-        echoes,
-        output,
-        memory_kib: (before_kib, peak_kib),
-    })
+    header();
+    row("a keystroke's echo (budget 20 ms)", &mut echoes);
+    row(&format!("{OUTPUT_MB} MB of output"), &mut [output]);
+    let [before, peak] = [before_kib, peak_kib].map(|kib| kib as f64 / 1024.0);
+    println!(
+        "\nThe server's memory: {before:.1} MiB before that output, at most {peak:.1} MiB during it"
+    );
+    Ok(())
 }
 
 /// The time until `key` has moved the cursor.

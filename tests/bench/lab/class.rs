@@ -1,79 +1,80 @@
-//! `bench --submissions`: measures how fast this machine grades a class.
+//! Measures how fast this machine grades a class.
 
-use std::{collections::BTreeMap, fs, path::Path, sync::Arc, time::Instant};
+use std::{collections::BTreeMap, fs, num::NonZeroUsize, path::Path, time::Instant};
 
 use engine::{
-    class::{BatchRequest, LoadedAssignment, Roster, Secret, Shard, Target, Values},
-    state::session::BinaryOverrides,
+    class::{Graded, LoadedAssignment, Secret, Target, Values},
+    error::status,
+    host,
 };
 use lab_format::{Lab, model::Script};
 
-use crate::{
-    args::{Bench, GRADE_LIMITS},
-    error::{Error, status},
-    verbs::submissions::grade_with_progress,
-};
+use crate::{Kubedrill, Result, output};
 
-pub fn run(dir: &Path, args: &Bench) -> Result<u8, Error> {
-    println!("SUBMISSIONS  JOBS  SECONDS  PER MINUTE  CPU SECONDS EACH  WRONG GRADES");
+const SECRET: &str = "the secret of a benchmark";
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The number of submissions in each class
+    #[arg(default_value = "20")]
+    sizes: Vec<NonZeroUsize>,
+    /// Give each student their own values
+    #[arg(long)]
+    per_student: bool,
+    /// Number of submissions to grade in parallel [default: as for `grade`]
+    #[arg(long)]
+    jobs: Option<NonZeroUsize>,
+}
+
+pub(crate) fn run(kubedrill: &Kubedrill, dir: &Path, args: &Args) -> Result<()> {
+    println!("SUBMISSIONS  SECONDS  PER MINUTE  CPU SECONDS EACH  WRONG GRADES");
     let mut wrong = 0;
-    for size in &args.submissions {
-        wrong += measure(dir, size.get(), args)?;
+    for size in &args.sizes {
+        wrong += measure(kubedrill, dir, size.get(), args)?;
     }
     eprintln!("CPU time is that of the whole machine or container, so keep it idle otherwise.");
-    Ok(if wrong == 0 {
-        status::DONE
-    } else {
-        status::NOT_SOLVED
-    })
+    match wrong {
+        0 => Ok(()),
+        _ => Err(format!("{wrong} grades are wrong or missing").into()),
+    }
 }
 
 /// Grades a class of `size` and prints its row. Returns the number of wrong or missing grades.
-fn measure(dir: &Path, size: usize, args: &Bench) -> Result<usize, Error> {
+fn measure(kubedrill: &Kubedrill, dir: &Path, size: usize, args: &Args) -> Result<usize> {
     let values = Values {
         seed: Some(1),
-        secret: Secret::new(b"bench").filter(|_| args.per_student),
+        secret: Secret::new(SECRET.as_bytes()).filter(|_| args.per_student),
     };
     let assignment = LoadedAssignment::load(&Target::Lab(dir.into()), values, &BTreeMap::new())?;
-    let files = engine::state::private::temporary_dir()
-        .map_err(Error::io("create", "a temporary directory"))?;
-    let mut is_solution = BTreeMap::new();
+    let (files, results) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let mut expected = BTreeMap::new();
     for number in 0..size {
         let student = format!("student-{number:06}");
         let lab = assignment.lab_for(&assignment.parts[0], &student)?;
         let (script, solves) = script_for(&lab, number)?;
         let file = files.path().join(format!("{student}.sh"));
-        fs::write(&file, &script.text).map_err(Error::io("write", &file))?;
-        is_solution.insert(student, solves);
+        fs::write(&file, &script.text)?;
+        let status = match solves {
+            true => status::DONE,
+            false => status::NOT_SOLVED,
+        };
+        expected.insert(student, status);
     }
+    let mut grade = kubedrill.command(["grade", "--seed=1", "--no-fail", "--format=json"]);
+    grade.arg(dir).arg("--class").arg(files.path());
+    grade.arg("--results").arg(results.path());
+    grade.args(args.jobs.map(|jobs| format!("--jobs={jobs}")));
+    grade.env_remove(host::SECRET);
+    grade.envs(args.per_student.then_some((host::SECRET, SECRET)));
     let (begun, cpu_before) = (Instant::now(), cpu_seconds());
-    let request = BatchRequest {
-        assignment,
-        roster: Roster::find(&[], Some(files.path()))?,
-        shard: Shard::WHOLE,
-        jobs: args.jobs.map(usize::from),
-        results: Some(files.path().join(".results")),
-        limits: GRADE_LIMITS,
-        overrides: BinaryOverrides::default(),
-        is_interrupted: Arc::default(),
-    };
-    let result = grade_with_progress(&request, false)?;
+    let grades: Vec<Graded> = serde_json::from_slice(&output(&mut grade)?)?;
     let seconds = begun.elapsed().as_secs_f64();
     let cpu = cpu_seconds().zip(cpu_before);
     let each = cpu.map(|(after, before)| format!("{:.2}", (after - before) / size as f64));
-    let wrong = result.graded.iter().filter(|graded| {
-        let solves = is_solution[&graded.student];
-        graded.status()
-            != if solves {
-                status::DONE
-            } else {
-                status::NOT_SOLVED
-            }
-    });
-    let wrong = wrong.count();
+    let is_right = |one: &&Graded| one.status() == expected[&one.student];
+    let wrong = size - grades.iter().filter(is_right).count();
     println!(
-        "{size:>11}  {:>4}  {seconds:>7.1}  {:>10.1}  {:>16}  {wrong:>12}",
-        result.jobs,
+        "{size:>11}  {seconds:>7.1}  {:>10.1}  {:>16}  {wrong:>12}",
         size as f64 * 60.0 / seconds,
         each.as_deref().unwrap_or("unknown")
     );
@@ -82,7 +83,7 @@ fn measure(dir: &Path, size: usize, args: &Bench) -> Result<usize, Error> {
 
 /// The script of the student `number`, and whether it is a solution. Every other one is, so that
 /// classes of all sizes are alike.
-fn script_for(lab: &Lab, number: usize) -> Result<(&Script, bool), Error> {
+fn script_for(lab: &Lab, number: usize) -> Result<(&Script, bool)> {
     let fits = |script: &&Script| {
         let mut given = script.given.iter();
         given.all(|(name, value)| lab.vars.get(name) == Some(value))
@@ -95,7 +96,7 @@ fn script_for(lab: &Lab, number: usize) -> Result<(&Script, bool), Error> {
         false => wrong,
     };
     let at = (number / 2).checked_rem(scripts.len());
-    let missing = || Error::Usage(format!("`{}` has no solution for its values", lab.id));
+    let missing = || format!("`{}` has no solution for its values", lab.id);
     Ok((scripts[at.ok_or_else(missing)?], solves))
 }
 

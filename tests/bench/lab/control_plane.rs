@@ -1,12 +1,39 @@
-//! `bench --control-plane`: measures the API server and the scheduler, beside upstream's.
+//! Measures the API server and the scheduler, beside upstream's.
 
-use engine::bench::{self, Comparison, Measurement, Size};
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
+
+use serde::Serialize;
 
 use crate::{
-    args::{Bench, Format},
-    error::{Error, status},
-    events, render,
+    Kubedrill, Result, Shell,
+    load::{Measurement, Size},
+    output,
 };
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    size: Size,
+    /// Compare with the programs in this directory, as for `kubedrill start --control-plane`
+    #[arg(long, value_name = "DIR")]
+    upstream: Option<PathBuf>,
+    /// Print every run as JSON, instead of the medians
+    #[arg(long)]
+    json: bool,
+}
+
+/// The runs of both control planes.
+#[derive(Serialize)]
+struct Comparison {
+    #[serde(flatten)]
+    size: Size,
+    kubedrill: Vec<Measurement>,
+    /// Empty if ours was measured alone.
+    upstream: Vec<Measurement>,
+}
 
 type Figure = fn(&Measurement) -> f64;
 
@@ -30,31 +57,48 @@ const ROWS: &[(&str, Figure)] = &[
     ("etcd's peak memory, MiB", |run| run.peak_memory_mib.etcd),
 ];
 
-pub fn run(args: &Bench) -> Result<u8, Error> {
-    let size = Size::new(args.nodes, args.pods).map_err(Error::Usage)?;
+pub(crate) fn run(kubedrill: &Kubedrill, args: &Args, runs: usize) -> Result<()> {
+    let size = args.size.validated()?;
     let mut result = Comparison {
         size,
         kubedrill: Vec::new(),
         upstream: Vec::new(),
     };
-    let runs = args.runs.max(1);
     for run in 1..=runs {
         let measure = |name, upstream| {
             eprintln!("Run {run} of {runs}: {name}");
-            events::with_progress("running", |on_event| {
-                bench::measure(size, upstream, on_event)
-            })
+            measure(kubedrill, size, upstream)
         };
         result.kubedrill.push(measure("kubedrill", None)?);
         if let Some(dir) = args.upstream.as_deref() {
             result.upstream.push(measure("upstream", Some(dir))?);
         }
     }
-    match args.format {
-        Format::Json => println!("{}", render::json(&result)?.trim_end()),
-        Format::Text => print!("{}", table(&result)),
+    match args.json {
+        true => println!("{}", serde_json::to_string_pretty(&result)?),
+        false => print!("{}", table(&result)),
     }
-    Ok(status::DONE)
+    Ok(())
+}
+
+/// Measures a new cluster once: with the programs in `upstream`, or else with ours. Both use our etcd.
+fn measure(kubedrill: &Kubedrill, size: Size, upstream: Option<&Path>) -> Result<Measurement> {
+    let mut start = kubedrill.start(&kubedrill.empty_lab("workers = 0, system_addons = false")?);
+    if let Some(dir) = upstream {
+        start.arg("--control-plane").arg(dir);
+    }
+    let mut shell = Shell::open(start)?;
+    let prepare = include_str!("control-plane.sh");
+    shell.run(&format!("IS_UPSTREAM={}\n{prepare}", upstream.is_some()))?;
+    let mut copy = kubedrill.command(["cp"]);
+    output(
+        copy.arg(env::current_exe()?)
+            .arg("controlplane:/root/bench"),
+    )?;
+    // Each simulated node has a connection.
+    let Size { nodes, pods } = size;
+    let load = format!("ulimit -n hard && /root/bench load --nodes={nodes} --pods={pods}");
+    Ok(serde_json::from_str(&shell.run(&load)?)?)
 }
 
 /// The medians. The spread is the range of the runs as a share of their median.

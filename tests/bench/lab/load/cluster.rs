@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use crate::{PODS_PER_NODE, Result};
+use super::{PODS_PER_NODE, Result};
 
 const KUBECONFIG: &str = "/etc/kubernetes/super-admin.conf";
 const NAMESPACE: &str = "bench";
@@ -23,7 +23,7 @@ const EVENTS_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// After this long without a new Event, the rest count as dropped.
 const EVENTS_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     client: Client,
     /// Without a name.
     pod: Value,
@@ -35,7 +35,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Creates the nodes, and the ReplicaSet that owns the Pods so that they are spread.
-    pub async fn create(nodes: u32) -> Result<Self> {
+    pub(crate) async fn create(nodes: u32) -> Result<Self> {
         let mut config = Config::from_kubeconfig(KUBECONFIG.as_ref(), "kubedrill-bench")?;
         config.timeout = Some(TIMEOUT);
         let client = Client::new(config.clone());
@@ -72,7 +72,7 @@ impl Cluster {
     }
 
     /// Creates the Pods with these numbers, and waits until their nodes have seen them.
-    pub async fn schedule(&mut self, numbers: Range<u32>) -> Result<()> {
+    pub(crate) async fn schedule(&mut self, numbers: Range<u32>) -> Result<()> {
         let mut writers = JoinSet::new();
         for first in 0..WRITERS {
             let (client, mut pod) = (self.client.clone(), PODS.with_type_meta(&self.pod));
@@ -96,7 +96,7 @@ impl Cluster {
     }
 
     /// Waits for this many more Events, which a scheduler writes in the background.
-    pub async fn await_events(&mut self, count: usize) -> Result<()> {
+    pub(crate) async fn await_events(&mut self, count: usize) -> Result<()> {
         let (wanted, mut last_change) = (self.events + count, Instant::now());
         while self.events < wanted && last_change.elapsed() < EVENTS_TIMEOUT {
             tokio::time::sleep(EVENTS_POLL_INTERVAL).await;
@@ -111,7 +111,7 @@ impl Cluster {
     }
 
     /// Labels a Pod. Returns how long it took until its node saw that.
-    pub async fn time_change(&mut self, number: u32) -> Result<Duration> {
+    pub(crate) async fn time_change(&mut self, number: u32) -> Result<Duration> {
         let path = PODS.path(NAMESPACE, &pod_name(number));
         let patch = json!({"metadata": {"labels": {"changed": "true"}}});
         let begun = Instant::now();
@@ -120,14 +120,14 @@ impl Cluster {
     }
 
     /// How long it takes to receive all Pods, or those of a node.
-    pub async fn time_list(&self, node: Option<u32>, media_type: &str) -> Result<Duration> {
+    pub(crate) async fn time_list(&self, node: Option<u32>, media_type: &str) -> Result<Duration> {
         let begun = Instant::now();
         let mut body = self.client.stream(&pods_path(node), media_type).await?;
         while body.chunk().await?.is_some() {}
         Ok(begun.elapsed())
     }
 
-    pub async fn version(&self) -> Result<String> {
+    pub(crate) async fn version(&self) -> Result<String> {
         Ok(text(&self.client.get_path("/version").await?, "gitVersion").to_owned())
     }
 

@@ -3,16 +3,16 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::{ByProgram, Result};
+use super::{ByProgram, Result};
 
 /// The unit of CPU time in `/proc/PID/stat`.
 const TICK_MS: f64 = 10.0;
 
 /// The directories of the API server, the scheduler and etcd.
-pub struct Processes([PathBuf; 3]);
+pub(crate) struct Processes([PathBuf; 3]);
 
 impl Processes {
-    pub fn find() -> Result<Self> {
+    pub(crate) fn find() -> Result<Self> {
         Ok(Self([
             find("kube-apiserver")?,
             find("kube-scheduler")?,
@@ -20,11 +20,11 @@ impl Processes {
         ]))
     }
 
-    pub fn cpu_ms(&self) -> Result<ByProgram> {
+    pub(crate) fn cpu_ms(&self) -> Result<ByProgram> {
         self.read("stat", cpu_ms)
     }
 
-    pub fn peak_memory_mib(&self) -> Result<ByProgram> {
+    pub(crate) fn peak_memory_mib(&self) -> Result<ByProgram> {
         self.read("status", peak_memory_mib)
     }
 
@@ -60,15 +60,4 @@ fn cpu_ms(stat: &str) -> Option<f64> {
 fn peak_memory_mib(status: &str) -> Option<f64> {
     let kib = status.split_once("VmHWM:")?.1.split_whitespace().next()?;
     Some(kib.parse::<f64>().ok()? / 1024.0)
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn usage_is_read_from_the_right_fields() {
-        let stat = "42 (a) b) S 7 1 1 0 -1 4194560 1 2 3 4 50 6 7 8 20 0";
-        assert_eq!(super::cpu_ms(stat), Some(560.0));
-        let status = "VmPeak:\t 9 kB\nVmHWM:\t 3072 kB\n";
-        assert_eq!(super::peak_memory_mib(status), Some(3.0));
-    }
 }

@@ -1,6 +1,5 @@
-//! The load of `kubedrill bench --control-plane`. It runs on a control plane, fills the cluster with
+//! The load of the benchmark `control-plane`. It runs on a control plane, fills the cluster with
 //! simulated nodes and Pods, and measures the API server, the scheduler and etcd.
-#![forbid(unsafe_code)]
 
 mod cluster;
 mod usage;
@@ -9,102 +8,90 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use crate::Result;
 use cluster::Cluster;
 use usage::Processes;
-
-/// The argument that makes kubedrill run as this program.
-pub const SUBCOMMAND: &str = "control-plane-load";
 
 const MAX_NODES: u32 = 5000;
 const PODS_PER_NODE: u32 = 110;
 const LIST_SAMPLES: usize = 5;
 const WATCH_SAMPLES: u32 = 200;
 
-type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
-
 /// How many nodes and Pods to create.
-#[derive(Debug, Clone, Copy, Serialize)]
-pub struct Size {
-    nodes: u32,
-    pods: u32,
+#[derive(Debug, Clone, Copy, Serialize, clap::Args)]
+pub(crate) struct Size {
+    /// Number of simulated nodes
+    #[arg(long, default_value_t = 500)]
+    pub(crate) nodes: u32,
+    /// Number of Pods to schedule
+    #[arg(long, default_value_t = 5000)]
+    pub(crate) pods: u32,
 }
 
 impl Size {
-    /// # Errors
-    /// There are too many nodes, too few Pods to measure, or more than fit.
-    pub fn new(nodes: u32, pods: u32) -> std::result::Result<Self, String> {
+    /// Fails if there are too many nodes, too few Pods to measure, or more than fit.
+    pub(crate) fn validated(self) -> Result<Self> {
+        let Self { nodes, pods } = self;
         if !(1..=MAX_NODES).contains(&nodes) {
-            return Err(format!("expected 1 to {MAX_NODES} nodes"));
+            return Err(format!("expected 1 to {MAX_NODES} nodes").into());
         }
-        // One more Pod shows that the scheduler is ready.
+        // Leave room for the Pod with which `measure` waits for the scheduler.
         let most = nodes * PODS_PER_NODE - 1;
         if !(10..=most).contains(&pods) {
-            return Err(format!("expected 10 to {most} Pods for this many nodes"));
+            return Err(format!("expected 10 to {most} Pods for this many nodes").into());
         }
-        Ok(Self { nodes, pods })
-    }
-
-    /// The arguments for [`run`].
-    pub fn args(self) -> [String; 2] {
-        [self.nodes, self.pods].map(|number| number.to_string())
+        Ok(self)
     }
 }
 
 /// An amount for each program.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct ByProgram {
-    pub apiserver: f64,
-    pub scheduler: f64,
-    pub etcd: f64,
+pub(crate) struct ByProgram {
+    pub(crate) apiserver: f64,
+    pub(crate) scheduler: f64,
+    pub(crate) etcd: f64,
 }
 
 impl ByProgram {
     /// The sum for the programs that are compared.
-    pub fn without_etcd(self) -> f64 {
+    pub(crate) fn without_etcd(self) -> f64 {
         self.apiserver + self.scheduler
     }
 }
 
 /// The result of one run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Measurement {
+pub(crate) struct Measurement {
     /// The API server's.
-    pub version: String,
+    pub(crate) version: String,
     /// From sending the first Pod until the last one has reached its node.
-    pub pods_per_second: f64,
+    pub(crate) pods_per_second: f64,
     /// To create, schedule and deliver a Pod, and to record its Event.
-    pub cpu_per_pod_ms: ByProgram,
+    pub(crate) cpu_per_pod_ms: ByProgram,
     /// The same without etcd, for the first tenth of the Pods.
-    pub first_tenth_cpu_per_pod_ms: f64,
-    pub last_tenth_cpu_per_pod_ms: f64,
+    pub(crate) first_tenth_cpu_per_pod_ms: f64,
+    pub(crate) last_tenth_cpu_per_pod_ms: f64,
     /// The median time to list all Pods.
-    pub list_json_ms: f64,
-    pub list_protobuf_ms: f64,
+    pub(crate) list_json_ms: f64,
+    pub(crate) list_protobuf_ms: f64,
     /// The same for one node's Pods.
-    pub list_node_ms: f64,
+    pub(crate) list_node_ms: f64,
     /// From sending a change to a Pod until its node sees it.
-    pub watch_median_ms: f64,
-    pub watch_p99_ms: f64,
+    pub(crate) watch_median_ms: f64,
+    pub(crate) watch_p99_ms: f64,
     /// The largest resident set since the program started.
-    pub peak_memory_mib: ByProgram,
+    pub(crate) peak_memory_mib: ByProgram,
 }
 
-/// Prints a [`Measurement`] as JSON. The arguments are the numbers of nodes and Pods.
-///
-/// # Errors
-/// A request failed, or the control plane stopped making progress.
-pub fn run(args: &[String]) -> std::result::Result<u8, String> {
-    let measured = || -> Result<String> {
-        let [nodes, pods] = args else {
-            return Err("only `kubedrill bench --control-plane` runs this".into());
-        };
-        let size = Size::new(nodes.parse()?, pods.parse()?)?;
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let measurement = runtime.enable_all().build()?.block_on(measure(size))?;
-        Ok(serde_json::to_string(&measurement)?)
-    };
-    println!("{}", measured().map_err(|error| error.to_string())?);
-    Ok(0)
+/// Prints a [`Measurement`] as JSON.
+pub(crate) fn run(size: Size) -> Result<()> {
+    if !mirror::is_node() {
+        return Err("only the benchmark `control-plane` runs this".into());
+    }
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let measurement = runtime.enable_all().build()?.block_on(measure(size))?;
+    println!("{}", serde_json::to_string(&measurement)?);
+    Ok(())
 }
 
 async fn measure(Size { nodes, pods }: Size) -> Result<Measurement> {
