@@ -113,9 +113,10 @@ pub enum Verb {
     Completion { shell: clap_complete::Shell },
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Format {
     /// Human-readable
+    #[default]
     Text,
     /// Machine-readable
     Json,
@@ -202,6 +203,14 @@ pub struct BinaryOverrides {
 }
 
 impl BinaryOverrides {
+    /// One of these flags that was given, such as `--etcd`.
+    pub fn any_flag(&self) -> Option<String> {
+        match self.control_plane {
+            Some(_) => Some("--control-plane".into()),
+            None => Some(format!("--{}", self.overrides().binaries.keys().next()?)),
+        }
+    }
+
     pub fn overrides(&self) -> session::BinaryOverrides {
         let named = [
             ("etcd", &self.etcd),
@@ -223,7 +232,7 @@ impl BinaryOverrides {
 }
 
 /// Limits for a script on standard input. 0 means no limit.
-#[derive(Debug, Clone, Copy, Group)]
+#[derive(Debug, Clone, Copy, Default, Group)]
 pub struct Limits {
     /// Stop a script after this time, then grade; 0 for no limit
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
@@ -265,6 +274,15 @@ pub struct Start {
     /// --seed, unless the lab is built in
     #[arg(long, value_name = "CODE")]
     pub assignment: Option<Option<Code>>,
+    #[command(flatten)]
+    pub mode: StartMode,
+    #[command(flatten)]
+    pub binaries: BinaryOverrides,
+}
+
+/// The flags of `start` that don't choose the lab or its values.
+#[derive(Debug, Clone, Copy, Default, Group)]
+pub struct StartMode {
     /// Continue an interrupted run of this lab
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
@@ -272,7 +290,7 @@ pub struct Start {
     #[arg(long)]
     pub again: bool,
     /// Open the lab in your browser, as `kubedrill desk` does
-    #[arg(long, conflicts_with_all = ["discard", "make_template", "copy_from", "mutate", "Limits"])]
+    #[arg(long, conflicts_with_all = ["discard", "Limits"])]
     pub browser: bool,
     /// Format of the grade when standard input is not a terminal, or of the URL
     #[arg(long, value_enum, default_value = "text")]
@@ -281,25 +299,8 @@ pub struct Start {
     /// grading
     #[arg(long)]
     pub discard: bool,
-    /// Internal: stop after the setup, and keep the files until this process is terminated
-    #[arg(long, hide = true)]
-    pub make_template: bool,
-    /// Internal: boot a copy of the template in this home directory
-    #[arg(long, hide = true)]
-    pub copy_from: Option<PathBuf>,
-    /// Internal: leave out all tasks but these, as an exam pack does
-    #[arg(long, hide = true)]
-    pub only_task: Vec<String>,
-    /// Internal: the student has seen the solution, in an exam's report
-    #[arg(long, hide = true)]
-    pub helped: bool,
-    /// Internal: after grading the script, grade mutations of its result
-    #[arg(long, hide = true)]
-    pub mutate: bool,
     #[command(flatten)]
     pub limits: Limits,
-    #[command(flatten)]
-    pub binaries: BinaryOverrides,
 }
 
 #[derive(Debug, Group)]

@@ -2,7 +2,7 @@
 
 use std::sync::mpsc;
 
-use engine::{Event, NodeChange, OnEvent};
+use engine::{Event, NodeChange, OnEvent, ScriptEnd};
 
 use crate::{page::Page, progress_line::ProgressLine};
 
@@ -26,6 +26,7 @@ pub fn print_event(event: Event) {
     let text = match event {
         Event::Starting(_) | Event::Checking(_) => return,
         Event::Warning(text) => return crate::error::print_message(&text),
+        Event::Script(end) => return print_script_end(&end),
         Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
         Event::Settling => "Waiting until everything runs as it did when you left.".into(),
         Event::ApiUnavailable => "The API server is still not responding. If it worked before, \
@@ -41,5 +42,18 @@ pub fn print_event(event: Event) {
     };
     for line in text.split('\n') {
         eprintln!("{}", Page::for_stderr().wrap_hanging("", "", line));
+    }
+}
+
+fn print_script_end(end: &ScriptEnd) {
+    match end {
+        ScriptEnd::Failed(status) => eprintln!("The script failed ({status})."),
+        ScriptEnd::Shutdown => eprintln!("That ended the script."),
+        ScriptEnd::Killed(limit) => {
+            eprintln!("Limit exceeded: {limit}. Grading the current state.")
+        }
+        ScriptEnd::NodesStopped(limit) => {
+            eprintln!("Limit exceeded: {limit}. The nodes were stopped; nothing was graded.")
+        }
     }
 }

@@ -15,7 +15,6 @@ mod events;
 mod find;
 mod fit;
 mod forwarder;
-mod input;
 mod interrupt;
 mod log;
 mod page;
@@ -23,15 +22,16 @@ mod paint;
 mod progress_line;
 mod prompt;
 mod render;
-mod script_output;
 mod secret;
+mod streams;
 mod template_worker;
+mod terminal;
 mod verbs;
 
-use std::{env, ffi::OsString, process::ExitCode};
+use std::{ffi::OsString, process::ExitCode};
 
 use clap::Parser;
-use engine::{host, state::private};
+use engine::{host, run::isolated, state::private};
 
 use crate::page::Page;
 
@@ -48,9 +48,9 @@ pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
     if let Some(status) = interrupt::clean_up(&args) {
         return ExitCode::from(status);
     }
-    let private = env::var(host::PRIVATE_ARGS).unwrap_or_default();
-    let private: Vec<String> = serde_json::from_str(&private).unwrap_or_default();
-    let args = args.into_iter().chain(private.into_iter().map(Into::into));
+    if args.get(1).is_some_and(|word| word == isolated::SUBCOMMAND) {
+        return finish(log::init().and_then(|()| verbs::run_isolated()));
+    }
     let args = match args::Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
@@ -79,6 +79,10 @@ pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
             Some(verb) => verbs::run(verb),
             None => verbs::overview(args.format),
         });
+    finish(result)
+}
+
+fn finish(result: Result<u8, error::Error>) -> ExitCode {
     interrupt::yield_to_signal();
     match result {
         Ok(status) => ExitCode::from(status),

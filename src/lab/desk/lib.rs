@@ -17,7 +17,7 @@ pub mod xterm;
 
 use std::{net::TcpListener, sync::Arc, thread};
 
-use engine::{Error, exam::Exam, host};
+use engine::{Error, exam::Exam, host, run::request::Plan};
 use lab_format::Name;
 
 use self::{
@@ -26,7 +26,7 @@ use self::{
     runs::Runs,
     server::{Server, Strangers},
 };
-pub use self::{access::PublicUrl, files::Files, runs::LabPlan};
+pub use self::{access::PublicUrl, files::Files};
 
 /// A desk that is being served.
 pub struct Desk(Arc<Server>);
@@ -72,7 +72,7 @@ impl Desk {
     ///
     /// # Errors
     /// The system refuses a thread.
-    pub fn start_lab(&self, name: &Name, plan: LabPlan) -> Result<(), Error> {
+    pub fn start_lab(&self, name: &Name, plan: Plan) -> Result<(), Error> {
         self.0.runs.start_lab(name, Box::new(|_| Ok(plan)))
     }
 

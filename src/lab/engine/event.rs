@@ -28,6 +28,21 @@ pub enum Event {
     Warning(String),
     /// The node of this name is shutting down or coming back.
     Node(String, NodeChange),
+    /// A script has not ended well.
+    Script(ScriptEnd),
+}
+
+/// What has ended a script.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ScriptEnd {
+    /// Its shell exited with this status, such as `exit status: 1`.
+    Failed(String),
+    /// Its node shut down.
+    Shutdown,
+    /// It exceeded the limit that this clause describes. The current state is graded.
+    Killed(String),
+    /// The nodes exceeded the limit that this clause describes, so no check is made.
+    NodesStopped(String),
 }
 
 /// Does `work`, and reports `event` if that takes longer than `quiet`.

@@ -19,5 +19,5 @@ pub mod script;
 pub mod state;
 
 pub use error::Error;
-pub use event::{Event, NodeChange, OnEvent, StartStep};
+pub use event::{Event, NodeChange, OnEvent, ScriptEnd, StartStep};
 pub use run::running_lab::RunningLab;

@@ -82,6 +82,11 @@ impl Store {
         Ok(images)
     }
 
+    /// Fails as [`Self::list`] would if the index is lost or damaged, but reads no image.
+    pub fn check_index(&self) -> Result<()> {
+        self.entries().map(drop)
+    }
+
     /// The image with this name, or else with this ID or prefix of an ID. An ambiguous prefix is an
     /// error; a malformed name finds nothing.
     pub fn find(&self, name_or_id: &str) -> Result<Option<Image>> {

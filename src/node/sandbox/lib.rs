@@ -16,6 +16,7 @@ mod features;
 mod ids;
 mod lifecycle;
 mod node;
+mod output;
 mod owner;
 mod paths;
 mod process;
@@ -43,7 +44,8 @@ pub use lifecycle::{
     descendants, maps_users, preflight, remove_as_owner, remove_session,
 };
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
-pub use node::EnableUnit;
+pub use node::{EnableUnit, writable_trees};
+pub use output::OutputPipe;
 pub use owner::{Peers, give_to_lab_root, pipe_for_node};
 pub use spec::{
     Account, Balancer, Directory, Exec, File, HostBind, NodeSpec, SandboxSpec, Sites, Subnet,

@@ -410,3 +410,9 @@ pub(crate) fn share_files(one: i32, other: i32) -> bool {
     let share = |kind: i32| unsafe { libc::syscall(libc::SYS_kcmp, one, other, kind, 0, 0) } == 0;
     share(KCMP_FILES) && share(KCMP_FS)
 }
+
+/// Opens what `path` leads to with `O_PATH`, which has no side effects even on a device or a FIFO.
+pub(crate) fn open_path(path: impl AsRef<std::path::Path>) -> io::Result<std::fs::File> {
+    let flags = nix::fcntl::OFlag::O_PATH | nix::fcntl::OFlag::O_CLOEXEC;
+    Ok(nix::fcntl::open(path.as_ref(), flags, nix::sys::stat::Mode::empty())?.into())
+}

@@ -3,20 +3,23 @@
 use std::{
     io::{self, IsTerminal},
     path::{Path, PathBuf},
-    sync::atomic::Ordering,
 };
 
 use engine::{
     RunningLab,
-    course::{catalog::Domain, readiness::next_drill, view::Progress},
+    course::{catalog::Domain, readiness::next_drill},
     host,
-    run::control::DrillSeries,
+    run::{
+        control::DrillSeries,
+        interactive::{Ending, FinalGrade, run_interactive},
+        request::LabRequest,
+    },
     state::session::{Session, seed_or_random},
 };
 use grade::Report;
 use lab_format::Name;
 
-use super::start::{attend, discard_stopped, save_grade};
+use super::start::plan_new;
 use crate::{
     args::Drill,
     error::{self, Error, status},
@@ -24,10 +27,11 @@ use crate::{
     find, interrupt,
     page::Page,
     render::against_par,
+    terminal::Terminal,
 };
 
 /// How a drill went.
-struct Outcome {
+struct DrillResult {
     name: Name,
     /// Such as `solved in 2:05, 0:55 under par`.
     text: String,
@@ -49,21 +53,26 @@ pub fn run(args: &Drill) -> Result<u8, Error> {
     while let Some(dir) = next.take() {
         let running_lab = boot(&find::absolute(&dir)?, outcomes.len() + 1, args)?;
         series.served.push(running_lab.session.name.to_string());
-        let (running_lab, control) = attend(running_lab, &series)?;
-        if control.stop.load(Ordering::SeqCst) {
-            discard_stopped(&running_lab)?;
-            break;
-        }
-        next = control.next.get().map(|next| next.dir.clone());
-        let report = match control.next.get() {
-            Some(next) => Ok(next.report.clone()),
-            None => with_progress("checking", |on_event| running_lab.check(on_event)),
+        let (running_lab, ending) = run_interactive(running_lab, &series, &Terminal)?;
+        let grade = match ending {
+            Ending::Graded(grade) => Some(*grade),
+            Ending::Ungraded(error) => {
+                error::show(&error);
+                None
+            }
+            Ending::Interrupted => None,
+            Ending::Deleted => {
+                super::stop::print_discarded(&running_lab)?;
+                break;
+            }
         };
-        let report = report.inspect_err(error::show).ok();
-        let outcome = grade(&running_lab, report.as_ref(), next.is_some());
-        if report.is_some() {
-            running_lab.sandbox.stop()?;
-            running_lab.session.remove()?;
+        let outcome = describe(&running_lab, grade.as_ref());
+        if let Some(grade) = grade {
+            if let Err(error) = &grade.progress {
+                error::show(error);
+            }
+            next = grade.next;
+            running_lab.delete()?;
         } else {
             eprintln!(
                 "Your files are kept; `kubedrill start {}` resumes the drill.",
@@ -91,21 +100,23 @@ fn first_drill(domain: Option<Domain>) -> Result<PathBuf, Error> {
 /// Starts the drill in `dir`, which is this series' `number`, with new values.
 fn boot(dir: &Path, number: usize, args: &Drill) -> Result<RunningLab, Error> {
     let session = Session::at(&host::home()?, &Name::from_dir(dir)?);
-    super::keep_if_unreadable(&session)?;
+    let request = LabRequest {
+        dir: dir.to_owned(),
+        seed: Some(seed_or_random(None)?),
+        overrides: args.binaries.overrides(),
+        ..LabRequest::default()
+    };
+    let plan = plan_new(&request, &session)?;
     interrupt::install_handlers(&session, || None)?;
-    let lab = grade::load(dir, seed_or_random(None)?)?;
-    super::tools::offer(&lab.tools);
-    let heading = format!("Drill {number}: {}", lab.id);
+    let heading = format!("Drill {number}: {}", session.name);
     println!("{}", Page::for_stdout().paint.bold(&heading));
-    with_progress("starting", |on_event| {
-        RunningLab::prepare(lab, session, args.binaries.overrides(), on_event)
-    })
+    with_progress("starting", |on_event| plan.start(on_event))
 }
 
-/// Saves the grade, if there is one, and describes it.
-fn grade(running_lab: &RunningLab, report: Option<&Report>, is_skipped: bool) -> Outcome {
-    let progress = report.map_or_else(Progress::default, |one| save_grade(running_lab, one));
-    let took = progress.solved_after.values().max();
+fn describe(running_lab: &RunningLab, grade: Option<&FinalGrade>) -> DrillResult {
+    let report = grade.map(|grade| &grade.report);
+    let is_skipped = grade.is_some_and(|grade| grade.next.is_some());
+    let took = grade.and_then(|grade| grade.progress.as_ref().ok()?.solved_after.values().max());
     let record = running_lab.session.load();
     let has_hint = record.is_ok_and(|record| record.hints.values().any(|taken| *taken > 0));
     let text = match report {
@@ -123,14 +134,14 @@ fn grade(running_lab: &RunningLab, report: Option<&Report>, is_skipped: bool) ->
         _ if is_skipped => "skipped".into(),
         _ => "not solved".into(),
     };
-    Outcome {
+    DrillResult {
         name: running_lab.session.name.clone(),
         text,
         is_solved: report.is_some_and(Report::solved),
     }
 }
 
-fn summary(outcomes: &[Outcome], page: Page) -> String {
+fn summary(outcomes: &[DrillResult], page: Page) -> String {
     let Some(width) = outcomes.iter().map(|one| one.name.len()).max() else {
         return String::new();
     };

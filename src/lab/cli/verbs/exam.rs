@@ -2,14 +2,12 @@
 
 use std::{
     collections::BTreeMap,
-    ffi::OsString,
     io::{self, IsTerminal},
     path::{self, Path, PathBuf},
     sync::mpsc,
     thread,
 };
 
-use clap::Parser;
 use desk::protocol::{Kind, RunId};
 use engine::{
     class::Code,
@@ -25,14 +23,14 @@ use super::{
     start::{ago, ask_to_resume},
 };
 use crate::{
-    args::{Args, Desk, Exam, Format, Verb},
+    args::{Desk, Exam, Format, StartMode},
     error::{self, Error, status},
-    find, input, interrupt,
+    find, interrupt,
     page::Page,
     progress_line::ProgressLine,
     prompt,
     render::{self, exam_report},
-    script_output::ScriptOutput,
+    streams,
 };
 
 pub fn run(args: &Exam) -> Result<u8, Error> {
@@ -49,18 +47,26 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     if args.browser {
         return run_in_browser(args);
     }
-    let exam = open(args)?;
+    take_and_report(open(args)?, None, args.format)
+}
+
+/// Takes the exam with `script`, or else with standard input, and prints its report.
+pub(super) fn take_and_report(
+    exam: exam::Exam,
+    script: Option<Vec<u8>>,
+    format: Format,
+) -> Result<u8, Error> {
     let session = exam.session().clone();
     let watched = session.clone();
     interrupt::install_handlers(&session, move || Some(how_to_go_on(&watched)))?;
-    let taken = take(exam, args.format);
+    let taken = take(exam, script, format);
     interrupt::yield_to_signal();
     let Some(report) = taken? else {
         let how = how_to_go_on(&session);
         say(&format!("\nThe hosts are switched off; {how}."));
         return Ok(status::NOT_SOLVED);
     };
-    match args.format {
+    match format {
         Format::Json => print!("{}", render::json(&report)?),
         Format::Text => print!("\n{}", exam_report::whole(&report, Page::for_stdout())),
     }
@@ -158,8 +164,7 @@ fn open(args: &Exam) -> Result<exam::Exam, Error> {
     };
     let drawn = pack.drawn(options.seed);
     super::tools::offer(drawn.items.iter().flat_map(|item| &item.tools));
-    super::keep_if_unreadable(&session)?;
-    exam::Exam::begin(&pack, options)
+    super::retry_if_moved_aside(|| exam::Exam::begin(&pack, options.clone()))
 }
 
 /// The unfinished exam to resume, if any. Asks the user unless a flag decides.
@@ -216,7 +221,11 @@ fn variable_overrides(args: &Exam, pack: &Pack) -> Result<Overrides, Error> {
 }
 
 /// Runs the exam on another thread, and the candidate's shell on this one.
-fn take(exam: exam::Exam, format: Format) -> Result<Option<Report>, Error> {
+fn take(
+    exam: exam::Exam,
+    mut script: Option<Vec<u8>>,
+    format: Format,
+) -> Result<Option<Report>, Error> {
     let (session, missing_tools) = (exam.session().clone(), exam.replacements().len());
     let (sender, events) = mpsc::channel();
     let engine = thread::spawn(move || exam.run(&|event| _ = sender.send(event)));
@@ -224,7 +233,7 @@ fn take(exam: exam::Exam, format: Format) -> Result<Option<Report>, Error> {
     for event in events {
         match event {
             Event::Opened => {
-                let last = attend(&session, missing_tools, format);
+                let last = run_on_base(&session, missing_tools, script.take(), format);
                 interrupt::yield_to_signal();
                 // This fails if the exam has ended meanwhile.
                 let _ = exam::send(&session, *last.as_ref().unwrap_or(&Request::Leave));
@@ -252,13 +261,17 @@ fn take(exam: exam::Exam, format: Format) -> Result<Option<Report>, Error> {
 }
 
 /// Runs the candidate's shell or script, and returns what to ask of the exam afterwards.
-fn attend(session: &Session, missing_tools: usize, format: Format) -> Result<Request, Error> {
+fn run_on_base(
+    session: &Session,
+    missing_tools: usize,
+    script: Option<Vec<u8>>,
+    format: Format,
+) -> Result<Request, Error> {
     let view = exam::send(session, Request::View)?;
     let welcome = render::exam::welcome(&view, missing_tools, Page::for_stderr());
     eprint!("{welcome}");
     if !io::stdin().is_terminal() {
-        // With JSON, standard output is for the grade.
-        return run_script(session, format == Format::Json).map(|_| Request::Finish);
+        return run_script(session, script, format).map(|_| Request::Finish);
     }
     loop {
         interrupt::with_shell(|| run_shell(session))?;
@@ -289,15 +302,12 @@ fn run_shell(session: &Session) -> Result<u8, Error> {
     Ok(exit_status(ended))
 }
 
-/// Runs standard input on `base`.
-fn run_script(session: &Session, only_stderr: bool) -> Result<u8, Error> {
+/// Runs `script`, or else standard input, on `base`.
+fn run_script(session: &Session, script: Option<Vec<u8>>, format: Format) -> Result<u8, Error> {
     let failed = Error::io("run the script on", "base");
-    let mut shell = exam::script_shell(session)?;
-    input::connect(&mut shell).map_err(failed)?;
-    let output = ScriptOutput::connect(&mut shell, only_stderr).map_err(failed)?;
-    let ended = shell.status().map_err(failed)?;
-    output.drain();
-    Ok(exit_status(ended))
+    let shell = exam::script_shell(session)?;
+    let streams = streams::for_script(script, format.into()).map_err(failed)?;
+    streams.run(shell).map(exit_status).map_err(failed)
 }
 
 fn exit_status(ended: std::process::ExitStatus) -> u8 {
@@ -318,7 +328,7 @@ pub(super) fn open_shell(session: &Session, node: Option<&str>) -> Result<u8, Er
     }
     let ended = match io::stdin().is_terminal() {
         true => run_shell(session)?,
-        false => run_script(session, false)?,
+        false => run_script(session, None, Format::Text)?,
     };
     if is_open(session) {
         return Ok(ended);
@@ -361,7 +371,8 @@ fn show_report(args: &Exam, wanted: &str) -> Result<u8, Error> {
 /// Runs `start` with the lab and the values of a task in the report.
 fn retry(args: &Exam, wanted: &str) -> Result<u8, Error> {
     let retry = saved_report(args)?.find(wanted)?.0.retry.clone();
-    let session = Session::at(&host::home()?, &retry.load()?.id);
+    let mut request = retry.request()?;
+    let session = Session::at(&host::home()?, &Name::from_dir(&request.dir)?);
     // `start` would offer to resume that run, and mark it as helped.
     if !args.again && session.load().is_ok_and(|run| !retry.matches(&run)) {
         return Err(Error::Usage(format!(
@@ -370,24 +381,12 @@ fn retry(args: &Exam, wanted: &str) -> Result<u8, Error> {
             session.name
         )));
     }
-    let mut words = vec![format!("--seed={}", retry.seed), "--helped".into()];
-    let given = retry.given.iter();
-    words.extend(given.map(|(name, value)| format!("--set={name}={value}")));
-    words.extend(retry.tasks.iter().map(|id| format!("--only-task={id}")));
-    words.extend(args.again.then(|| "--again".into()));
-    words.extend(args.browser.then(|| "--browser".into()));
-    words.extend((args.format == Format::Json).then(|| "--format=json".into()));
-    let mut line: Vec<OsString> = vec!["kubedrill".into(), "start".into()];
-    line.extend(words.into_iter().map(OsString::from));
-    for (flag, path) in args.binaries.overrides().flags() {
-        line.extend([flag.into(), path.into()]);
-    }
-    line.extend(["--".into(), retry.dir.into()]);
-    match Args::try_parse_from(line).map(|parsed| parsed.verb) {
-        Ok(Some(Verb::Start(start))) => super::start::run(start),
-        _ => Err(Error::Failed(format!(
-            "the report of `{}` is damaged",
-            args.pack
-        ))),
-    }
+    request.overrides = args.binaries.overrides();
+    let mode = StartMode {
+        again: args.again,
+        browser: args.browser,
+        format: args.format,
+        ..StartMode::default()
+    };
+    super::start::start(request, mode)
 }

@@ -12,6 +12,7 @@ mod gradebook;
 mod host_access;
 mod images;
 mod import;
+mod isolated;
 mod lint;
 mod list;
 mod new;
@@ -31,7 +32,7 @@ use std::path::Path;
 
 use engine::{
     host,
-    run::{control::Request, recovery},
+    run::control::Request,
     state::session::{self, Session},
 };
 use lab_format::Name;
@@ -42,6 +43,7 @@ use crate::{
     find,
 };
 
+pub use isolated::run as run_isolated;
 pub use overview::run as overview;
 
 /// Runs a command and returns its exit status.
@@ -99,15 +101,14 @@ fn saved_session(wanted: &str) -> Result<Session, Error> {
     found.ok_or_else(|| session::Error::Missing(name).into())
 }
 
-/// Moves a session that is about to be deleted aside if it can't be read, and tells the user. Returns
-/// whether it did.
-fn keep_if_unreadable(session: &Session) -> Result<bool, Error> {
-    match recovery::before_deleting(session) {
+/// Calls `replace`. If that has moved an unreadable run out of the way, says so and calls it again.
+fn retry_if_moved_aside<T>(replace: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+    match replace() {
         Err(moved @ Error::MovedAside { .. }) => {
             error::show(&moved);
-            Ok(true)
+            replace()
         }
-        other => other.map(|()| false),
+        other => other,
     }
 }
 

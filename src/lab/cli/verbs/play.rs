@@ -14,6 +14,7 @@ use engine::{
     },
     error::grade_status,
     host,
+    run::request::LabRequest,
     script::shell::Rewriter,
     state::session::{Session, seed_or_random},
 };
@@ -27,7 +28,7 @@ use crate::{
     page::Page,
     paint::Paint,
     render::{self, LabScreen},
-    script_output::Filtered,
+    streams::Filtered,
 };
 
 /// Marks the end of a command's output. Commands don't print this byte.
@@ -45,19 +46,18 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     };
     let lab = grade::load_with(&dir, seed, &solution.given)?;
     let Walkthrough { title, steps, .. } = Walkthrough::new(&lab, solution, None);
-    let session = Session::at(&host::home()?, &lab.id.for_play());
+    let session = Session::at(&host::home()?, &lab.id.for_play()).temporary();
     if session.load().is_ok_and(|saved| saved.lab == session.name) {
         return Err(Error::Usage(format!(
             "the demonstration would replace your saved lab `{0}`; `kubedrill stop {0}` deletes it",
             session.name
         )));
     }
+    let plan = LabRequest::same_as(&lab, &args.binaries.overrides()).plan(&session, None)?;
     super::tools::offer(&lab.tools);
     // A demonstration is never resumed.
     interrupt::install_handlers(&session, || None)?;
-    let running_lab = with_progress("starting", |on_event| {
-        RunningLab::prepare(lab, session, args.binaries.overrides(), on_event)
-    })?;
+    let running_lab = with_progress("starting", |on_event| plan.start(on_event))?;
     let page = Page::for_stdout();
     let paint = page.paint;
     let asked = LabScreen {
@@ -83,7 +83,8 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
-    super::stop::discard(&running_lab)?;
+    running_lab.delete()?;
+    super::stop::print_discarded(&running_lab)?;
     Ok(grade_status(&report))
 }
 

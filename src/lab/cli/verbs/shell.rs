@@ -10,9 +10,9 @@ use crate::{
     args::Shell,
     error::{Error, status},
     events::print_event,
-    input, interrupt,
+    interrupt,
     page::Page,
-    script_output::ScriptOutput,
+    streams::{self, Destination},
 };
 
 /// The exit status of a shell that was killed because its node stopped.
@@ -56,19 +56,13 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
     let interactive = io::stdin().is_terminal();
     let ended = loop {
         let boots = reboot::boots(sandbox)?;
-        let mut shell = if interactive {
-            sandbox.shell(node)?
+        let ended = if interactive {
+            sandbox.shell(node)?.status()
         } else {
-            sandbox.command(node, &shell::exec())?
+            let shell = sandbox.command(node, &shell::exec())?;
+            streams::for_script(None, Destination::Both).and_then(|streams| streams.run(shell))
         };
-        let failed = Error::io("open a shell on", node);
-        let mut output = ScriptOutput::default();
-        if !interactive {
-            input::connect(&mut shell).map_err(failed)?;
-            output = ScriptOutput::connect(&mut shell, false).map_err(failed)?;
-        }
-        let ended = shell.status().map_err(failed)?;
-        output.drain();
+        let ended = ended.map_err(Error::io("open a shell on", node))?;
         match reboot::follow(sandbox, &boots, node, &print_event) {
             Some(NodeState::Up) if interactive => {
                 print_event(Event::Node(node.into(), NodeChange::Up))

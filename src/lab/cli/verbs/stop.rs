@@ -1,20 +1,23 @@
 //! `stop`: stops a lab and deletes its files.
 
-use std::time::{Duration, Instant};
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
 
 use engine::{
     RunningLab,
     course::progress::{self, Kind},
     host,
-    run::control::Request,
-    state::session::{Record, Session},
+    run::{control::Request, recovery},
+    state::session::Session,
 };
 
 use super::list::result;
 use crate::{
     args::LabSelector,
     client,
-    error::{Error, status},
+    error::{self, Error, status},
 };
 
 /// How long to wait for the lab's process to release the session.
@@ -25,8 +28,14 @@ pub fn run(args: &LabSelector) -> Result<u8, Error> {
         Some(name) => super::saved_session(name)?,
         None => super::session(None, |_| true, ("was started", "were started; name one of"))?,
     };
-    if !session.is_running() && !session.is_damaged() && super::keep_if_unreadable(&session)? {
-        return Ok(status::DONE);
+    if !session.is_running() && !session.is_damaged() {
+        match recovery::before_deleting(&session) {
+            Err(moved @ Error::MovedAside { .. }) => {
+                error::show(&moved);
+                return Ok(status::DONE);
+            }
+            other => other?,
+        }
     }
     if session.is_exam() {
         return remove_exam(&session);
@@ -48,11 +57,10 @@ pub fn run(args: &LabSelector) -> Result<u8, Error> {
         }
     }
     if session.dir().exists() {
-        return remove(&session, record);
+        session.lock_and_remove()?;
     }
-    if is_running {
-        print_deleted(&session, record)?;
-    }
+    let record = record.filter(|record| record.lab == session.name);
+    print_deleted(&session, record.as_ref().map(|record| &*record.lab_dir))?;
     Ok(status::DONE)
 }
 
@@ -69,30 +77,16 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
     Ok(status::DONE)
 }
 
-/// Stops and deletes the lab that this process runs. It stays locked meanwhile, so that a `stop` in
-/// another terminal waits.
-///
-/// # Errors
-/// The nodes don't stop, or a file can't be deleted.
-pub fn discard(running_lab: &RunningLab) -> Result<(), Error> {
-    let record = running_lab.session.load().ok();
-    running_lab.sandbox.stop()?;
-    running_lab.session.remove()?;
-    print_deleted(&running_lab.session, record)
+/// Reports that the lab of this process was deleted.
+pub fn print_discarded(running_lab: &RunningLab) -> Result<(), Error> {
+    let (lab, session) = (&running_lab.lab, &running_lab.session);
+    print_deleted(session, (lab.id == session.name).then_some(&lab.dir))
 }
 
-/// Deletes a session that isn't running.
-fn remove(session: &Session, record: Option<Record>) -> Result<u8, Error> {
-    session.lock_and_remove()?;
-    print_deleted(session, record)?;
-    Ok(status::DONE)
-}
-
-/// Reports that a lab was deleted, and mentions its best result.
-fn print_deleted(session: &Session, record: Option<Record>) -> Result<(), Error> {
+/// Reports that a session was deleted, and mentions the best result of the lab in `lab_dir`.
+fn print_deleted(session: &Session, lab_dir: Option<&Path>) -> Result<(), Error> {
     let home = host::home()?;
-    let record = record.filter(|record| record.lab == session.name);
-    let best = record.and_then(|record| progress::best(&home, Kind::Lab, &record.lab_dir));
+    let best = lab_dir.and_then(|dir| progress::best(&home, Kind::Lab, dir));
     let best = best.map_or(String::new(), |best| result(&best));
     let kept = match best.is_empty() {
         true => String::new(),

@@ -10,7 +10,7 @@ use engine::{
 };
 use lab_format::Name;
 
-use super::{LabPlan, Outcome, Run, Runs, state::steps};
+use super::{Run, RunEnd, Runs, state::steps};
 use crate::{
     protocol::{ExamReport, Kind, Phase, ReportTexts, Start},
     text,
@@ -99,36 +99,35 @@ impl Runs {
     pub fn retry(self: &Arc<Self>, exam: &Name, task: usize) -> Result<Name, Error> {
         let report = last_report(&self.home, exam)?;
         let retry = &report.find(&task.to_string())?.0.retry;
-        let lab = retry.load()?;
-        let name = lab.id.clone();
+        let request = retry.request()?;
+        let name = Name::from_dir(&request.dir)?;
         let run = self.get(Kind::Lab, &name);
         if run.is_owned() || run.is_elsewhere() {
             let message = format!("the lab `{name}` is running; leave it or stop it first");
             return Err(Error::Usage(message));
         }
-        let plan = match recovery::lab_to_resume(&run.session)? {
-            None => LabPlan::begin(lab, true),
-            Some(saved) if retry.matches(&saved) && saved.helped == saved.tasks => LabPlan::Resume,
-            Some(_) => {
-                let message = format!(
-                    "this task is the lab `{name}`, of which you have another run; delete that run first"
-                );
-                return Err(Error::Usage(message));
-            }
-        };
+        let saved = recovery::lab_to_resume(&run.session)?;
+        let record = saved.as_ref().map(|saved| &saved.record);
+        if record.is_some_and(|record| !retry.matches(record) || record.helped != record.tasks) {
+            let message = format!(
+                "this task is the lab `{name}`, of which you have another run; delete that run first"
+            );
+            return Err(Error::Usage(message));
+        }
+        let plan = request.plan(&run.session, saved)?;
         self.start_lab(&name, Box::new(|_| Ok(plan)))?;
         Ok(name)
     }
 }
 
 impl Run {
-    fn run_exam(&self, exam: Exam) -> Result<Option<Outcome>, Error> {
+    fn run_exam(&self, exam: Exam) -> Result<Option<RunEnd>, Error> {
         let report = exam.run(&|event| {
             if let Some(phase) = phase_after(event) {
                 self.set_phase(phase);
             }
         })?;
-        Ok(report.map(|_| Outcome::Finished))
+        Ok(report.map(|_| RunEnd::Finished))
     }
 
     /// Sends a request to the exam, wherever it runs.

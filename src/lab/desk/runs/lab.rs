@@ -1,71 +1,46 @@
 //! Owning a lab, and asking one.
 
-use std::{
-    path::PathBuf,
-    sync::{Arc, atomic::Ordering},
-    thread,
-};
+use std::{path::PathBuf, sync::Arc, thread};
 
 use engine::{
     Error, Event, OnEvent, RunningLab,
-    class::Code,
     run::{
-        control::{self, DrillSeries, LabControl, Request, Response, serving},
+        control::{self, DrillSeries, LabControl, Request, Response, StopReason},
+        interactive::{Activity, Ending, Frontend, run_interactive},
         recovery,
+        request::{LabRequest, Plan},
     },
-    state::session::{BinaryOverrides, seed_or_random},
 };
-use lab_format::{Lab, Name, standard};
+use lab_format::{Name, standard};
 
-use super::{Outcome, POLL_INTERVAL, Run, Runs, Wish, state::steps, warn};
+use super::{POLL_INTERVAL, Run, RunEnd, Runs, state::steps, warn};
 use crate::protocol::{Kind, Phase, Solution, Start};
 
-/// How a lab comes to run.
-pub enum LabPlan {
-    /// From the files of its saved run.
-    Resume,
-    /// From scratch, deleting a saved run.
-    Begin {
-        lab: Box<Lab>,
-        overrides: BinaryOverrides,
-        /// Whether the student has seen the solution, as in an exam's report.
-        is_helped: bool,
-    },
-}
-
-impl LabPlan {
-    pub(super) fn begin(lab: Lab, is_helped: bool) -> Self {
-        Self::Begin {
-            lab: lab.into(),
-            overrides: BinaryOverrides::default(),
-            is_helped,
-        }
-    }
-}
-
 /// Decides on a plan. It is called on the lab's own thread, since it may take a while.
-pub type Planner = Box<dyn FnOnce(&Run) -> Result<LabPlan, Error> + Send>;
+pub type Planner = Box<dyn FnOnce(&Run) -> Result<Plan, Error> + Send>;
 
 /// What `start` means for the lab in `dir`, or else for the one of the run's name.
-pub fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<LabPlan, Error> {
+pub fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<Plan, Error> {
     if start.download {
         run.download_missing_tools()?;
     }
-    let saved = run.session.load().ok();
-    if !start.again && recovery::lab_to_resume(&run.session)?.is_some() {
-        return Ok(LabPlan::Resume);
+    if !start.again
+        && let Some(saved) = recovery::lab_to_resume(&run.session)?
+    {
+        return LabRequest::default().plan(&run.session, Some(saved));
     }
+    let saved = run.session.load().ok();
     // A lab that was started by its path is not on the search path.
     let dir = match dir.or(saved.map(|record| record.lab_dir)) {
         Some(dir) if dir.ends_with(&run.id.name) && standard::is_dir(&dir) => dir,
         _ => run.source()?,
     };
-    let (seed, given) = (seed_or_random(start.seed)?, Default::default());
-    let lab = match start.seed.is_none() && !standard::is_builtin(&dir) {
-        true => grade::load_assignment(&dir, Code::text_seed(None), seed, &given)?,
-        false => grade::load_with(&dir, seed, &given)?,
+    let request = LabRequest {
+        dir,
+        seed: start.seed,
+        ..LabRequest::default()
     };
-    Ok(LabPlan::begin(lab, false))
+    request.plan(&run.session, None)
 }
 
 fn print_warning(event: Event) {
@@ -90,100 +65,78 @@ impl Runs {
             let next = Name::from_dir(&dir)?;
             let plan = |run: &Run| self::plan(run, Some(dir), Start::default());
             runs.start_lab(&next, Box::new(plan))?;
-            Ok(Some(Outcome::Next(next)))
+            Ok(Some(RunEnd::Next(next)))
         })
     }
 }
 
-impl Run {
-    /// Runs the lab until it is ended. Returns the directory of the lab that `next` asks for.
-    fn run_lab(&self, plan: LabPlan, drills: &DrillSeries) -> Result<Option<PathBuf>, Error> {
-        let on_event = |event| {
-            let step = match event {
-                Event::Starting(step) => format!("Starting: {step}"),
-                Event::AwaitingApi => "Waiting for the API server".into(),
-                Event::Settling => "Waiting until everything runs as it did when you left".into(),
-                other => return print_warning(other),
-            };
-            self.set_phase(Phase::Starting { step });
-        };
-        let mut running_lab = self.boot(plan, &on_event)?;
-        loop {
-            let control = LabControl::in_series(drills.clone());
-            let wish = serving(&running_lab, &control, || Ok(self.await_end(&control)))?;
-            if wish.is_some() || !control.reset.load(Ordering::SeqCst) {
-                return self.shut_down(&running_lab, &control, wish);
-            }
-            let step = "Starting over".into();
-            self.set_phase(Phase::Starting { step });
-            self.close_terminals();
-            running_lab = running_lab.reset(&on_event)?;
-        }
-    }
-
-    fn boot(&self, plan: LabPlan, on_event: OnEvent<'_>) -> Result<RunningLab, Error> {
-        let session = self.session.clone();
-        match plan {
-            LabPlan::Resume => {
-                let step = "Switching the nodes on".into();
-                self.set_phase(Phase::Starting { step });
-                RunningLab::resume(session, on_event)
-            }
-            LabPlan::Begin {
-                lab,
-                overrides,
-                is_helped,
-            } => {
-                let running_lab = RunningLab::prepare(*lab, session, overrides, on_event)?;
-                if is_helped {
-                    running_lab.mark_helped()?;
-                }
-                Ok(running_lab)
-            }
-        }
-    }
-
-    /// Opens the lab to the page. Returns once the desk or a lab command wants it ended.
-    fn await_end(&self, control: &LabControl) -> Option<Wish> {
+impl Frontend for Run {
+    fn attend(&self, _: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {
         self.update(|known| {
             known.phase = Some(Phase::Running { elsewhere: false });
             known.seen = super::Seen::Busy;
         });
         loop {
-            if control.stop.load(Ordering::SeqCst) {
-                return Some(Wish::Delete);
+            let own = self.known.lock().stop_reason.clone();
+            match own.or_else(|| control.stop_reason()) {
+                Some(reason) => return Ok(reason),
+                None => thread::sleep(POLL_INTERVAL),
             }
-            let wish = self.known.lock().wish;
-            if wish.is_some() || control.any() {
-                return wish;
-            }
-            thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn shut_down(
-        &self,
-        running_lab: &RunningLab,
-        control: &LabControl,
-        wish: Option<Wish>,
-    ) -> Result<Option<PathBuf>, Error> {
-        let stopping = |step: &str| self.set_phase(Phase::Stopping { step: step.into() });
-        if wish == Some(Wish::Delete) {
-            stopping("Deleting the lab");
-            running_lab.sandbox.stop()?;
-            running_lab.session.remove()?;
-            return Ok(None);
+    fn during<T>(&self, activity: Activity, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
+        match activity {
+            Activity::Resetting => {
+                self.show_starting("Starting over");
+                self.close_terminals();
+            }
+            Activity::Checking => self.show_stopping("Checking"),
+            Activity::Deleting => self.show_stopping("Deleting the lab"),
         }
-        let next = control.next.get();
-        if let Some(next) = next {
-            running_lab.remember(&next.report, &print_warning)?;
-        } else if wish == Some(Wish::Leave) {
-            stopping("Checking");
-            running_lab.remember(&running_lab.check(&|_| ())?, &print_warning)?;
+        work(&|event| self.show_event(event))
+    }
+}
+
+impl Run {
+    /// Runs the lab until it is ended. Returns the directory of the lab that `next` asks for.
+    fn run_lab(&self, plan: Plan, drills: &DrillSeries) -> Result<Option<PathBuf>, Error> {
+        if plan.new_lab().is_none() {
+            self.show_starting("Switching the nodes on");
         }
-        stopping("Switching the nodes off");
+        let running_lab = plan.start(&|event| self.show_event(event))?;
+        let (running_lab, ending) = run_interactive(running_lab, drills, self)?;
+        let next = match ending {
+            Ending::Deleted => return Ok(None),
+            Ending::Ungraded(error) => return Err(error),
+            Ending::Interrupted => None,
+            Ending::Graded(grade) => {
+                grade.progress?;
+                grade.next
+            }
+        };
+        self.show_stopping("Switching the nodes off");
         running_lab.leave()?;
-        Ok(next.map(|next| next.dir.clone()))
+        Ok(next)
+    }
+
+    fn show_event(&self, event: Event) {
+        match event {
+            Event::Starting(step) => self.show_starting(&format!("Starting: {step}")),
+            Event::AwaitingApi => self.show_starting("Waiting for the API server"),
+            Event::Settling => {
+                self.show_starting("Waiting until everything runs as it did when you left")
+            }
+            other => print_warning(other),
+        }
+    }
+
+    fn show_starting(&self, step: &str) {
+        self.set_phase(Phase::Starting { step: step.into() });
+    }
+
+    fn show_stopping(&self, step: &str) {
+        self.set_phase(Phase::Stopping { step: step.into() });
     }
 
     /// Sends a request to the lab, wherever it runs.

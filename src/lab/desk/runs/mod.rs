@@ -22,7 +22,10 @@ use std::{
 };
 
 use engine::{
-    Error, course::catalog::SearchPath, host::tools, run::control::DrillSeries,
+    Error,
+    course::catalog::SearchPath,
+    host::tools,
+    run::control::{DrillSeries, StopReason},
     state::session::Session,
 };
 use lab_format::{Name, model::Tool, standard};
@@ -31,7 +34,6 @@ use sandbox::Sandbox;
 use tokio::sync::watch;
 
 pub use self::exam::report;
-pub use self::lab::LabPlan;
 use self::state::Seen;
 use crate::{
     protocol::{Kind, Phase, RunId, Start},
@@ -67,27 +69,17 @@ pub struct Run {
 struct Known {
     /// `Some` while the desk owns the run.
     phase: Option<Phase>,
-    wish: Option<Wish>,
+    stop_reason: Option<StopReason>,
     /// How it ended, until the page turns to something else.
-    outcome: Option<Outcome>,
+    outcome: Option<RunEnd>,
     seen: Seen,
     checking: Option<String>,
     missing_tools: Vec<Tool>,
     terminals: Vec<Arc<Terminal>>,
 }
 
-/// How the owner is asked to end a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Wish {
-    /// Grade it and keep it.
-    Leave,
-    /// Keep it.
-    Interrupt,
-    Delete,
-}
-
 #[derive(Debug, Clone)]
-enum Outcome {
+enum RunEnd {
     Next(Name),
     Finished,
     Failed(String),
@@ -143,7 +135,7 @@ impl Runs {
         thread::scope(|scope| {
             for run in self.list() {
                 scope.spawn(move || {
-                    run.end(Wish::Interrupt);
+                    run.end(StopReason::Interrupt);
                     run.close_terminals();
                 });
             }
@@ -171,7 +163,7 @@ impl Run {
     /// Runs `work` on a thread that owns the run meanwhile. Does nothing if it is running.
     fn own(
         self: &Arc<Self>,
-        work: impl FnOnce(&Self) -> Result<Option<Outcome>, Error> + Send + 'static,
+        work: impl FnOnce(&Self) -> Result<Option<RunEnd>, Error> + Send + 'static,
     ) -> Result<(), Error> {
         let run = self.clone();
         let owner = move || {
@@ -183,8 +175,8 @@ impl Run {
                 known.outcome = match ended {
                     Ok(outcome) => outcome,
                     // The start failed because it was cut short.
-                    Err(_) if was_starting && known.wish.is_some() => None,
-                    Err(error) => Some(Outcome::Failed(describe(&error))),
+                    Err(_) if was_starting && known.stop_reason.is_some() => None,
+                    Err(error) => Some(RunEnd::Failed(describe(&error))),
                 };
                 known.seen = run.seen_at_rest();
             });
@@ -195,7 +187,7 @@ impl Run {
                 spawned.map_err(Error::io("start a thread for", self.id.name.as_str()))?;
                 let step = "Preparing".into();
                 known.phase = Some(Phase::Starting { step });
-                (known.wish, known.outcome, known.seen) = (None, None, Seen::Busy);
+                (known.stop_reason, known.outcome, known.seen) = (None, None, Seen::Busy);
             }
             Ok(())
         })
@@ -209,8 +201,8 @@ impl Run {
     }
 
     /// Has the owner end the run, and waits for that.
-    fn end(&self, wish: Wish) {
-        self.update(|known| known.wish = Some(wish));
+    fn end(&self, stop_reason: StopReason) {
+        self.update(|known| known.stop_reason = Some(stop_reason));
         loop {
             let phase = self.known.lock().phase.clone();
             match (self.id.kind, phase) {
@@ -242,7 +234,7 @@ impl Run {
             let message = format!("`{name}` was started in a terminal; leave it there");
             return Err(Error::Usage(message));
         }
-        self.end(Wish::Leave);
+        self.end(StopReason::Leave);
         Ok(())
     }
 
@@ -256,7 +248,7 @@ impl Run {
             // Its owner deletes it.
             return self.ask(&engine::run::control::Request::Stop).map(drop);
         }
-        self.end(Wish::Delete);
+        self.end(StopReason::Delete);
         self.update(|known| {
             if self.session.dir().exists() {
                 engine::run::recovery::before_deleting(&self.session)?;

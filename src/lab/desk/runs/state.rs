@@ -10,7 +10,7 @@ use engine::{
     run::control::{self, Request, Response},
 };
 
-use super::{Known, Outcome, Run};
+use super::{Known, Run, RunEnd};
 use crate::{
     protocol::{Download, ExamState, Kind, LabState, Phase, RunState, Step, TaskState},
     text,
@@ -76,7 +76,7 @@ impl Run {
                 // No owner here reports the end of an exam that runs elsewhere.
                 if let Seen::Exam(view) = &seen {
                     let is_left = view.ending == Some(exam::Ending::Left);
-                    known.outcome = (!is_left).then_some(Outcome::Finished);
+                    known.outcome = (!is_left).then_some(RunEnd::Finished);
                 }
                 known.seen = seen;
             }
@@ -105,24 +105,24 @@ impl Run {
                 step: step("The exam has ended"),
             },
             (None, Seen::Lab(_) | Seen::Exam(_), _) => Phase::Running { elsewhere: true },
-            (None, Seen::Busy, Some(Outcome::Finished)) => Phase::Stopping {
+            (None, Seen::Busy, Some(RunEnd::Finished)) => Phase::Stopping {
                 step: step("The exam has ended"),
             },
             (None, Seen::Busy, _) => Phase::Starting {
                 step: step("Waiting for the kubedrill that runs it"),
             },
-            (None, _, Some(Outcome::Failed(message))) => Phase::Failed {
+            (None, _, Some(RunEnd::Failed(message))) => Phase::Failed {
                 message: message.clone(),
                 is_saved,
             },
             (None, Seen::Saved { started_at }, outcome) => Phase::Saved {
                 started_at: started_at.clone(),
                 next: match outcome {
-                    Some(Outcome::Next(next)) => Some(next.clone()),
+                    Some(RunEnd::Next(next)) => Some(next.clone()),
                     _ => None,
                 },
             },
-            (None, Seen::Absent, Some(Outcome::Finished))
+            (None, Seen::Absent, Some(RunEnd::Finished))
                 if Report::exists(self.session.home(), &self.id.name) =>
             {
                 Phase::Finished

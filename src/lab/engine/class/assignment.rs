@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use lab_format::{Lab, Pack, standard};
 
 use super::{Assignment, AssignmentKind, Values};
-use crate::Error;
+use crate::{Error, run::request::COMMON_TEXT_SEED};
 
 /// What a class is graded on.
 #[derive(Debug, Clone)]
@@ -57,7 +57,7 @@ impl LoadedAssignment {
     ) -> Result<Self, Error> {
         let part = |dir, weight, given: BTreeMap<String, String>| {
             let seed = values.shared_seed(&grade::load(dir, 0)?);
-            let lab = grade::load_assignment(dir, 0, seed, &given)?;
+            let lab = grade::load_assignment(dir, COMMON_TEXT_SEED, seed, &given)?;
             Ok::<_, Error>(Part { lab, weight, given })
         };
         let pack = match target {

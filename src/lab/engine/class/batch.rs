@@ -435,8 +435,7 @@ const ERROR_TEXTS: [&str; 9] = [
 
 /// The end of a submission's output and the last errors before it, with control characters escaped.
 fn last_lines(transcript: &str) -> String {
-    let own = |line: &&str| !line.starts_with("Ready after ");
-    let lines: Vec<&str> = transcript.trim_end().lines().filter(own).collect();
+    let lines: Vec<&str> = transcript.trim_end().lines().collect();
     let last = lines.len().saturating_sub(LAST_LINES);
     let cut = |line: &&str| escape_controls(line.chars().take(MAX_LINE_CHARS).collect::<String>());
     let is_error = |line: &&&str| {
@@ -458,7 +457,7 @@ mod tests {
 
     #[test]
     fn only_the_end_of_the_output_is_kept() {
-        let output = last_lines("Ready after 1 s.\none\n\u{1b}[2Jtwo\n");
+        let output = last_lines("one\n\u{1b}[2Jtwo\n");
         assert_eq!(output, "one\n\\u{1b}[2Jtwo");
         let long = last_lines(&"line\n".repeat(100));
         assert_eq!(long.lines().count(), LAST_LINES);

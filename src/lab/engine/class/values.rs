@@ -5,6 +5,8 @@ use std::{fmt, str::FromStr};
 use lab_format::Lab;
 use ring::{digest, hmac};
 
+use crate::run::request::COMMON_TEXT_SEED;
+
 /// Crockford's base 32, which has no letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 const CODE_CHARS: usize = 10;
@@ -57,7 +59,7 @@ pub struct Code(u64);
 impl Code {
     /// The seed of the text for a student with this code, or for a class without codes.
     pub fn text_seed(code: Option<Self>) -> u64 {
-        code.map_or(0, |code| code.0)
+        code.map_or(COMMON_TEXT_SEED, |code| code.0)
     }
 
     fn with_checksum(self) -> u64 {

@@ -80,21 +80,21 @@ impl Host {
     /// Starts the lab, or resumes it if it was started before a break.
     pub fn boot(&self) -> Result<RunningLab, Error> {
         let (session, overrides) = (self.session.clone(), self.overrides.clone());
-        let prepare = || RunningLab::prepare(self.lab.clone(), session, overrides, &|_| ());
+        let prepare = || RunningLab::prepare(None, self.lab.clone(), session, overrides, &|_| ());
         self.resume()?.map_or_else(prepare, Ok)
     }
 
     /// Resumes the lab; `None` if it has no saved run.
     pub fn resume(&self) -> Result<Option<RunningLab>, Error> {
-        let Some(mut record) = recovery::lab_to_resume(&self.session)? else {
+        let Some(mut saved) = recovery::lab_to_resume(&self.session)? else {
             return Ok(None);
         };
         // The home directory may have moved, and an earlier kubedrill named the original lab.
-        if record.lab_dir != self.lab.dir {
-            record.lab_dir.clone_from(&self.lab.dir);
-            self.session.save(&record)?;
+        if saved.record.lab_dir != self.lab.dir {
+            saved.record.lab_dir.clone_from(&self.lab.dir);
+            self.session.save(&saved.record)?;
         }
-        RunningLab::resume(self.session.clone(), &|_| ()).map(Some)
+        RunningLab::resume(self.session.clone(), saved, &|_| ()).map(Some)
     }
 
     /// Lets the candidate log in on the nodes of the running `lab`.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use grade::{ExamReport, Provenance, exam_report::ItemReport};
-use lab_format::{Lab, Name, standard};
+use lab_format::{Name, standard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +15,7 @@ use super::{Ending, TypedCommand};
 use crate::{
     Error,
     course::{catalog::SearchPath, walkthrough::Walkthrough},
+    run::request::LabRequest,
     state::{self, MovedAside, private, session::Record},
 };
 
@@ -84,18 +85,25 @@ pub struct Retry {
 }
 
 impl Retry {
-    /// The lab, ready for [`crate::RunningLab::prepare`].
+    /// The request for the lab. It counts as helped, because the report shows the solution.
     ///
     /// # Errors
-    /// It is gone or invalid, or no longer has these tasks.
-    pub fn load(&self) -> Result<Lab, Error> {
-        let mut lab = grade::load_with(&self.dir, self.seed, &self.given)?;
-        lab.tasks.retain(|task| self.tasks.contains(&task.id));
+    /// The lab is gone or invalid, or no longer has these tasks.
+    pub fn request(&self) -> Result<LabRequest, Error> {
+        let request = LabRequest {
+            dir: self.dir.clone(),
+            seed: Some(self.seed),
+            given: self.given.clone(),
+            tasks: self.tasks.clone(),
+            is_helped: true,
+            ..LabRequest::default()
+        };
+        let lab = request.load()?;
         if lab.tasks.is_empty() {
             let message = format!("the tasks of `{}` have changed since the exam", lab.id);
             return Err(Error::Usage(message));
         }
-        Ok(lab)
+        Ok(request)
     }
 
     /// Whether the saved `run` of a lab has these tasks and values.

@@ -24,10 +24,6 @@ pub const PARENT: &str = "KUBEDRILL_PARENT";
 /// Holds the secret from which `grade` derives each student's values. Runs don't inherit it.
 pub const SECRET: &str = "KUBEDRILL_SECRET";
 
-/// Holds further arguments for such a run, as a JSON list. They have the seed and the values, which
-/// every account could read on its command line.
-pub const PRIVATE_ARGS: &str = "KUBEDRILL_PRIVATE_ARGS";
-
 const MIB: u64 = 1 << 20;
 
 /// With less free space than this, writes on the nodes fail and a grade can't be trusted.

@@ -15,18 +15,6 @@ use crate::{
 /// Smaller files and directories are neither listed nor deleted.
 const MIN_BYTES: u64 = 1 << 20;
 
-/// The directories in a node's directory on the host, and where the node has them.
-const TREES: [(&str, &str); 5] = [
-    ("root", "/"),
-    ("usr/upper", "/usr/"),
-    ("etc-alternatives/upper", "/etc/alternatives/"),
-    (
-        "etc-pki-ca-trust-extracted/upper",
-        "/etc/pki/ca-trust/extracted/",
-    ),
-    ("etc-ssl-certs/upper", "/etc/ssl/certs/"),
-];
-
 /// A file or a directory on a node.
 #[derive(Debug, Clone, Serialize)]
 pub struct Usage {
@@ -48,11 +36,11 @@ fn measure(session: &Session) -> Result<Vec<Usage>, Error> {
         for (path, bytes) in sandbox::large_files(&nodes, MIN_BYTES)? {
             let mut parts = path.strip_prefix(&nodes).unwrap_or(&path).iter();
             let node = parts.next().unwrap_or_default().display();
-            for (tree, mount_point) in TREES {
+            for (tree, mount_point) in sandbox::writable_trees() {
                 if let Ok(below) = parts.as_path().strip_prefix(tree)
                     && below.file_name().is_some()
                 {
-                    let name = format!("{prefix}{node}:{mount_point}{}", below.display());
+                    let name = format!("{prefix}{node}:{}", mount_point.join(below).display());
                     all.push(Usage {
                         name: escape_controls(name),
                         bytes,

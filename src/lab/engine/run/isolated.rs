@@ -1,25 +1,30 @@
 //! Runs a lab in a child process with a temporary home directory, for `verify` and `grade`.
+//!
+//! The child reads a [`Job`] from a pipe, as a line of JSON, and then the script. Any account could
+//! read a command line, and the child's own children would inherit its environment.
 
 use std::{
-    collections::BTreeMap,
-    ffi::OsString,
     fs::File,
-    io::{self, Seek, Write},
-    path::Path,
-    process::{Command, Stdio},
+    io::{self, BufRead, Write},
+    path::{Path, PathBuf},
+    process::{Child, Command, Stdio},
     time::{Duration, Instant},
 };
 
 use grade::{Report, verdict::escape_controls};
 use lab_format::Lab;
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
     error::{Error, status},
     host,
-    run::limits::{self, Limits},
+    run::{
+        limits::{self, Limits},
+        request::LabRequest,
+        scripted::ScriptOptions,
+    },
     state::{
-        private,
+        exam, private,
         session::{BinaryOverrides, Session},
     },
 };
@@ -27,9 +32,64 @@ use crate::{
 /// How much of the end of a run's output is kept.
 const TRANSCRIPT_BYTES: u64 = 1 << 20;
 
+/// The only argument of the child.
+pub const SUBCOMMAND: &str = "isolated-run";
+
+/// What the child does. It prints the result as JSON, and everything else to standard error.
+#[derive(Serialize, Deserialize)]
+pub enum Job {
+    /// Runs the script in the lab, which is resumed if an earlier job has kept it. Prints the grade.
+    Grade(LabRequest, ScriptOptions),
+    /// Like [`Self::Grade`], but then also grades mutations of the script's result.
+    Mutate(LabRequest, ScriptOptions),
+    /// Makes a template, prints whether it is usable, and keeps it until a signal arrives.
+    Template(LabRequest),
+    /// Runs the script in the exam with this pack's file. Prints the exam's report.
+    Exam(PathBuf, exam::Options),
+}
+
+impl Job {
+    /// Reads the job and its script, and leaves nothing in `input`.
+    ///
+    /// # Errors
+    /// The input is not from a parent.
+    pub fn receive(mut input: impl BufRead) -> io::Result<(Self, Vec<u8>)> {
+        let (mut line, mut script) = (String::new(), Vec::new());
+        input.read_line(&mut line)?;
+        input.read_to_end(&mut script)?;
+        Ok((serde_json::from_str(&line)?, script))
+    }
+
+    /// Starts a child that keeps its sessions in `home`, and ends with the calling thread.
+    pub(crate) fn spawn(
+        &self,
+        script: &[u8],
+        home: &TemporaryHome,
+        log: &File,
+    ) -> io::Result<Child> {
+        let input = [&serde_json::to_vec(self)?[..], b"\n", script].concat();
+        tracing::debug!(home = ?home.path(), "starting an isolated run");
+        // This is the running binary even if a new build has replaced the file.
+        let mut child = Command::new("/proc/self/exe")
+            .arg(SUBCOMMAND)
+            .env_remove(host::SECRET)
+            .env("KUBEDRILL_HOME", home.path())
+            .env(host::PARENT, std::process::id().to_string())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(log.try_clone()?)
+            .spawn()?;
+        if let Some(mut stdin) = child.stdin.take() {
+            // If the child has failed already, its output says why.
+            let _ = stdin.write_all(&input);
+        }
+        Ok(child)
+    }
+}
+
 /// The result of a run.
 #[derive(Debug)]
-pub struct Run<T> {
+pub(crate) struct Run<T> {
     pub report: T,
     /// All output except the grade.
     pub transcript: String,
@@ -40,6 +100,8 @@ pub struct Run<T> {
 pub struct TemporaryHome(tempfile::TempDir);
 
 impl TemporaryHome {
+    /// Creates a private directory in `TMPDIR`.
+    ///
     /// # Errors
     /// It can't be created.
     pub fn new() -> Result<Self, Error> {
@@ -74,80 +136,26 @@ impl Drop for TemporaryHome {
 ///
 /// # Errors
 /// The run produced no grade.
-pub fn run(
+pub(crate) fn run(
     lab: &Lab,
     template: Option<&Session>,
     script: &[u8],
     limits: &Limits,
     overrides: &BinaryOverrides,
 ) -> Result<Run<Report>, Error> {
-    let mut args = start_args(&lab.dir, &lab.given);
-    if let Some(template) = template {
-        args.extend(["--copy-from".into(), template.home().into()]);
-    }
-    for task in &lab.tasks {
-        args.push(format!("--only-task={}", task.id).into());
-    }
-    args.extend(limit_args(limits));
-    run_program(&args, lab.seed, script, overrides)
-}
-
-pub(crate) fn limit_args(limits: &Limits) -> Vec<OsString> {
-    let mut args = Vec::new();
-    for (flag, limit) in [
-        ("--time-limit", limits.time_limit),
-        ("--output-limit", limits.output_limit),
-        ("--memory-limit", limits.memory_limit),
-        ("--disk-limit", limits.disk_limit),
-    ] {
-        args.extend([flag.into(), limit.to_string().into()]);
-    }
-    args
-}
-
-pub(crate) fn start_args(dir: &Path, given: &BTreeMap<String, String>) -> Vec<OsString> {
-    let mut args = vec!["start".into(), dir.into(), "--discard".into()];
-    for (name, value) in given {
-        args.extend(["--set".into(), format!("{name}={value}").into()]);
-    }
-    args
-}
-
-/// A kubedrill command that keeps its sessions in `home`, and ends with the calling thread.
-pub(crate) fn command(
-    args: &[OsString],
-    seed: u64,
-    overrides: &BinaryOverrides,
-    home: &TemporaryHome,
-) -> Command {
-    // This is the running binary even if a new build has replaced the file.
-    let mut command = Command::new("/proc/self/exe");
-    let resumes = args.iter().any(|arg| arg == "--resume");
-    let (mut args, mut private) = (args.iter(), vec![format!("--seed={seed}")]);
-    while let Some(arg) = args.next() {
-        match arg == "--set" {
-            true => private.extend(
-                args.next()
-                    .map(|value| format!("--set={}", value.display())),
-            ),
-            false => _ = command.arg(arg),
-        }
-    }
-    command
-        .args((!resumes).then_some("--again"))
-        .args(["--format", "json"])
-        .env(
-            host::PRIVATE_ARGS,
-            serde_json::Value::from(private).to_string(),
-        )
-        .env_remove(host::SECRET)
-        .env("KUBEDRILL_HOME", home.path())
-        .env(host::PARENT, std::process::id().to_string());
-    for (flag, path) in overrides.flags() {
-        command.arg(flag).arg(path);
-    }
-    tracing::debug!(?command, "starting an isolated run");
-    command
+    let request = LabRequest {
+        template_home: template.map(|session| session.home().to_owned()),
+        ..LabRequest::same_as(lab, overrides)
+    };
+    let options = ScriptOptions {
+        limits: *limits,
+        discard: true,
+    };
+    run_job(
+        &Job::Grade(request, options),
+        script,
+        &TemporaryHome::new()?,
+    )
 }
 
 /// The end of a run's output.
@@ -155,40 +163,17 @@ pub(crate) fn transcript(log: &mut File) -> io::Result<String> {
     limits::tail(log, TRANSCRIPT_BYTES)
 }
 
-/// Runs a kubedrill command in a temporary home directory with `script` as its standard input, and
-/// parses the grade that it prints.
-///
-/// # Errors
-/// The run produced no grade.
-pub fn run_program<T: DeserializeOwned>(
-    args: &[OsString],
-    seed: u64,
+/// Has a child do `job`, and parses the grade that it prints.
+pub(crate) fn run_job<T: DeserializeOwned>(
+    job: &Job,
     script: &[u8],
-    overrides: &BinaryOverrides,
-) -> Result<Run<T>, Error> {
-    run_in(&TemporaryHome::new()?, args, seed, script, overrides)
-}
-
-/// Like [`run_program`], in a home directory that outlasts the run.
-pub(crate) fn run_in<T: DeserializeOwned>(
     home: &TemporaryHome,
-    args: &[OsString],
-    seed: u64,
-    script: &[u8],
-    overrides: &BinaryOverrides,
 ) -> Result<Run<T>, Error> {
     let io = |what| Error::io(what, "a run of the lab");
     let begun = Instant::now();
-    let mut input = tempfile::tempfile().map_err(io("write the script of"))?;
-    input.write_all(script).map_err(io("write the script of"))?;
-    input.rewind().map_err(io("write the script of"))?;
     let mut log = tempfile::tempfile().map_err(io("capture the output of"))?;
-    let output = command(args, seed, overrides, home)
-        .stdin(input)
-        .stdout(Stdio::piped())
-        .stderr(log.try_clone().map_err(io("capture the output of"))?)
-        .output()
-        .map_err(io("start"))?;
+    let child = job.spawn(script, home, &log).map_err(io("start"))?;
+    let output = child.wait_with_output().map_err(io("wait for"))?;
     let transcript = transcript(&mut log).map_err(io("read the output of"))?;
     let graded = output
         .status

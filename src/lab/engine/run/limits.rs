@@ -2,19 +2,16 @@
 
 use std::{
     fmt, fs,
-    io::{self, Read, Write},
-    process::{Child, Command, ExitStatus, Stdio},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-        mpsc,
-    },
+    io::{self, Read},
+    process::{Child, Command, ExitStatus},
     thread,
     time::{Duration, Instant},
 };
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::script::streams::Streams;
 
 /// Limits for a script. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -31,7 +28,7 @@ pub struct Limits {
 
 /// Why a script was stopped early.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Exceeded {
+pub(super) enum Exceeded {
     /// Seconds.
     Time(u64),
     /// MiB.
@@ -64,67 +61,49 @@ impl fmt::Display for Exceeded {
 /// How often the limits are polled.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long to wait for remaining output after the script exits. Its background processes may keep
-/// the pipe open forever.
-const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+/// How often a command that has just started is polled.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Runs `command` within the time and output limits; a `Guard` sees to the others. With an output
-/// limit, both of its streams are copied to `out`; otherwise they stay as configured. `is_stopped` is
-/// polled every 50 ms and cancels the run.
-///
-/// # Errors
-/// The command can't be spawned or waited for.
-pub fn run(
-    command: &mut Command,
+/// Runs a script within the time and output limits; a `Guard` sees to the others. `is_stopped` is
+/// polled, and cancels the run.
+pub(super) fn run(
+    shell: Command,
+    streams: Streams,
     limits: &Limits,
     is_stopped: &dyn Fn() -> bool,
-    mut out: impl Write + Send + 'static,
 ) -> io::Result<(ExitStatus, Option<Exceeded>)> {
-    let printed = Arc::new(AtomicU64::new(0));
-    let (end, ended) = mpsc::channel::<()>();
-    if limits.output_limit > 0 {
-        let (reader, writer) = sandbox::pipe_for_node()?;
-        command.stdout(writer.try_clone()?).stderr(writer);
-        let (printed, limit) = (printed.clone(), mib(limits.output_limit));
-        thread::spawn(move || {
-            copy(reader, &mut out, &printed, limit);
-            drop(end);
-        });
-    } else {
-        drop(end);
-    }
-    let mut child = command.spawn()?;
-    // Drop our write ends of the pipe, which would keep it open.
-    command.stdout(Stdio::null()).stderr(Stdio::null());
-    let (status, exceeded) = watch(&mut child, limits, is_stopped, &printed)?;
-    // Nothing is ever sent: the channel closes when the stream has ended.
-    let _ = ended.recv_timeout(DRAIN_TIMEOUT);
+    let max_bytes = match limits.output_limit {
+        0 => u64::MAX,
+        limit => mib(limit),
+    };
+    let (mut child, output) = streams.spawn(shell, max_bytes)?;
+    let (status, exceeded) = wait_or_kill(&mut child, |ran| match is_stopped() {
+        true => Some(Exceeded::Stopped),
+        false => exceeded_limit(limits, ran, output.printed_bytes()),
+    })?;
+    output.drain();
     // A fast script can exceed a limit and exit between two polls.
-    let exceeded = exceeded.or_else(|| output_exceeded(limits, printed.load(Ordering::Relaxed)));
+    let exceeded = exceeded.or_else(|| output_exceeded(limits, output.printed_bytes()));
     Ok((status, exceeded))
 }
 
-/// Waits for the child to exit, and kills it if it exceeds a limit.
-fn watch(
+/// Waits for a node's command, or kills it once `reason_to_kill` has one for the time so far.
+pub(super) fn wait_or_kill<T>(
     child: &mut Child,
-    limits: &Limits,
-    is_stopped: &dyn Fn() -> bool,
-    printed: &AtomicU64,
-) -> io::Result<(ExitStatus, Option<Exceeded>)> {
+    reason_to_kill: impl Fn(Duration) -> Option<T>,
+) -> io::Result<(ExitStatus, Option<T>)> {
     let begun = Instant::now();
     loop {
         if let Some(status) = child.try_wait()? {
             return Ok((status, None));
         }
-        let mut exceeded = exceeded_limit(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
-        if is_stopped() {
-            exceeded = Some(Exceeded::Stopped);
-        }
-        if exceeded.is_some() {
+        if let Some(reason) = reason_to_kill(begun.elapsed()) {
+            // This also kills the process in the node.
             child.kill()?;
-            return Ok((child.wait()?, exceeded));
+            return Ok((child.wait()?, Some(reason)));
         }
-        thread::sleep(POLL_INTERVAL);
+        // Long commands are polled less often.
+        thread::sleep((begun.elapsed() / 64).clamp(MIN_POLL_INTERVAL, POLL_INTERVAL));
     }
 }
 
@@ -156,28 +135,12 @@ fn output_exceeded(limits: &Limits, printed: u64) -> Option<Exceeded> {
     (limit > 0 && printed > mib(limit)).then_some(Exceeded::Output(limit))
 }
 
-/// Copies `stream` to `out` until end of file. Output beyond the limit is counted but discarded.
-fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit: u64) {
-    let mut buffer = [0; 1 << 14];
-    loop {
-        let count = match stream.read(&mut buffer) {
-            Ok(0) => return,
-            Ok(count) => count,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(_) => return,
-        };
-        let before = printed.fetch_add(count as u64, Ordering::Relaxed);
-        if limit > 0 && before > limit {
-            continue;
-        }
-        // Keep the script running even if the reader is gone.
-        let _ = out.write_all(&buffer[..count]).and_then(|()| out.flush());
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
+    use std::{
+        io::Write,
+        sync::{Arc, Mutex},
+    };
 
     use super::*;
 
@@ -194,12 +157,20 @@ mod tests {
         }
     }
 
+    fn streams(screen: Screen) -> Streams {
+        Streams {
+            script: Box::new(io::empty()),
+            stdout: None,
+            stderr: Box::new(screen),
+        }
+    }
+
     fn shell(script: &str, limits: Limits) -> (String, bool, Option<Exceeded>) {
         let screen = Screen::default();
         let mut command = Command::new("bash");
         command.args(["-c", script]);
         let (status, exceeded) =
-            run(&mut command, &limits, &|| false, screen.clone()).expect("bash runs");
+            run(command, streams(screen.clone()), &limits, &|| false).expect("bash runs");
         let text = String::from_utf8(screen.0.lock().expect("a screen").clone()).expect("text");
         (text, status.success(), exceeded)
     }
@@ -234,12 +205,9 @@ mod tests {
         assert!(text.len() < 2 << 20, "{} bytes were kept", text.len());
         assert_eq!((done, exceeded), (false, Some(Exceeded::Output(1))));
 
-        let stopped = run(
-            Command::new("sleep").arg("100"),
-            &none,
-            &|| true,
-            io::sink(),
-        );
+        let mut sleep = Command::new("sleep");
+        sleep.arg("100");
+        let stopped = run(sleep, streams(Screen::default()), &none, &|| true);
         assert_eq!(stopped.expect("sleep runs").1, Some(Exceeded::Stopped));
 
         // A script that exits before the first poll.

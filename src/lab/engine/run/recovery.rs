@@ -14,17 +14,26 @@ use crate::{
     },
 };
 
-/// The record of the lab in `session`; `None` unless it has finished starting. Changes nothing.
+/// The state that a lab needs in order to resume. Read it again after any long wait, because another
+/// process may have run the lab meanwhile.
+pub struct SavedLab {
+    /// The lab's values, and the learner's progress in it.
+    pub record: Record,
+    pub(super) spec: SandboxSpec,
+    pub(super) baseline: Baseline,
+}
+
+/// The state of the lab in `session`; `None` unless it has finished starting. Changes nothing.
 ///
 /// # Errors
 /// A file that the lab needs in order to resume can't be read.
-pub fn saved_lab(session: &Session) -> Result<Option<Record>, state::Error> {
+pub fn saved_lab(session: &Session) -> Result<Option<SavedLab>, state::Error> {
     let record = session.load_state::<Record>()?;
     let Some(record) = record.filter(|record| record.ready) else {
         return Ok(None);
     };
-    state::load::<SandboxSpec>(&session.spec_path())?;
-    state::load::<Baseline>(&session.baseline_path())?;
+    let spec = state::load(&session.spec_path())?;
+    let baseline = state::load(&session.baseline_path())?;
     // A lab can do without a checkpoint, as after a kill.
     if let Err(error) = state::load::<Checkpoint>(&session.checkpoint_path())
         && !error.is_lost()
@@ -40,14 +49,18 @@ pub fn saved_lab(session: &Session) -> Result<Option<Record>, state::Error> {
         };
         parsed.map_err(|reason| Problem::Damaged(reason).at(&path))?;
     }
-    Ok(Some(record))
+    Ok(Some(SavedLab {
+        record,
+        spec,
+        baseline,
+    }))
 }
 
 /// Like [`saved_lab`], for a caller that will resume the lab or else start it.
 ///
 /// # Errors
 /// [`Error::MovedAside`] if the session was damaged. After any other error it is unchanged.
-pub fn lab_to_resume(session: &Session) -> Result<Option<Record>, Error> {
+pub fn lab_to_resume(session: &Session) -> Result<Option<SavedLab>, Error> {
     session.refuse_foreign()?;
     saved_lab(session).map_err(|cause| move_aside_if_lost(session, cause))
 }

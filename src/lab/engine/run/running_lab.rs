@@ -7,7 +7,7 @@ use std::{
 
 use grade::{Baseline, Report, Substitutes, runner::GradeOptions, topology::Topology};
 use lab_format::Lab;
-use sandbox::{Exec, Sandbox, SandboxSpec};
+use sandbox::{Exec, Sandbox};
 use time::OffsetDateTime;
 
 use crate::{
@@ -20,12 +20,13 @@ use crate::{
     run::{
         boot::{boot, can_run, in_empty_session, start_cluster, topology},
         disk, faults, provision,
+        recovery::{self, SavedLab},
         setup::{environment, run_setup_steps},
         suspend::Nodes,
         template::{self, Template},
     },
     state::{
-        MovedAside, load, save,
+        MovedAside,
         session::{BinaryOverrides, Grade, Lock, Record, Session},
     },
 };
@@ -49,25 +50,9 @@ pub struct RunningLab {
 }
 
 impl RunningLab {
-    /// Starts a lab from scratch, deleting any earlier run of the session.
-    ///
-    /// # Errors
-    /// This machine can't run the lab, or a setup step failed. Nothing is left running.
-    pub fn prepare(
-        lab: Lab,
-        session: Session,
-        overrides: BinaryOverrides,
-        on_event: OnEvent<'_>,
-    ) -> Result<Self, Error> {
-        Self::prepare_from(None, lab, session, overrides, on_event)
-    }
-
-    /// Like [`Self::prepare`], but if there is a `template`, boots a copy of that session instead of
-    /// running the setup.
-    ///
-    /// # Errors
-    /// As for [`Self::prepare`], or the template belongs to another lab or other values.
-    pub fn prepare_from(
+    /// Starts a lab in place of any earlier run of the session, which the caller has found readable.
+    /// With a `template`, boots a copy of that session instead of running the setup.
+    pub(crate) fn prepare(
         template: Option<&Session>,
         lab: Lab,
         session: Session,
@@ -96,7 +81,7 @@ impl RunningLab {
             }
             reach(StartStep::Baseline);
             let baseline = grade::record_baseline(&sandbox, &session.grader_dir(), &topology)?;
-            save(&session.baseline_path(), &baseline)?;
+            session.save_file(&session.baseline_path(), &baseline)?;
             reach(StartStep::Faults);
             let now = OffsetDateTime::now_utc().unix_timestamp();
             faults::inject(&sandbox, &lab.faults, now)?;
@@ -118,15 +103,20 @@ impl RunningLab {
     }
 
     /// Boots the nodes of an interrupted run from its files, and waits until it is as it was left.
-    ///
-    /// # Errors
-    /// There is no such run, it never finished starting, or it can't be booted.
-    pub fn resume(session: Session, on_event: OnEvent<'_>) -> Result<Self, Error> {
+    pub(crate) fn resume(
+        session: Session,
+        saved: SavedLab,
+        on_event: OnEvent<'_>,
+    ) -> Result<Self, Error> {
         sandbox::preflight()?;
         Home::for_sessions()?.check_usable()?;
         disk::check_not_full(&session)?;
         let begun = Instant::now();
-        let record = session.load()?;
+        let SavedLab {
+            record,
+            mut spec,
+            mut baseline,
+        } = saved;
         let lock = session.lock()?;
         let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         lab.tasks
@@ -136,12 +126,10 @@ impl RunningLab {
             return Err(Error::Usage(message));
         }
         session.require_no_links()?;
-        let mut spec: SandboxSpec = load(&session.spec_path())?;
         provision::rebind(&mut spec, &session);
         for node in &mut spec.nodes {
             node.is_off = lab.faults.iter().any(|fault| fault.removes(&node.name));
         }
-        let mut baseline: Baseline = load(&session.baseline_path())?;
         let topology = topology(&spec, &lab);
         session.stop_leftover_nodes()?;
         session.create_lab_dir()?;
@@ -167,7 +155,7 @@ impl RunningLab {
         })
     }
 
-    /// Stops the nodes for a break, after recording what [`Self::resume`] has to bring back.
+    /// Stops the nodes for a break, after recording what a resume has to bring back.
     ///
     /// # Errors
     /// The nodes can't be stopped.
@@ -182,6 +170,16 @@ impl RunningLab {
             tracing::debug!(%error, "could not record the lab's state");
         }
         Ok(self.sandbox.stop()?)
+    }
+
+    /// Stops the nodes and deletes the session. It stays locked meanwhile, so that a `stop` in
+    /// another terminal waits.
+    ///
+    /// # Errors
+    /// The nodes don't stop, or a file can't be deleted.
+    pub fn delete(&self) -> Result<(), Error> {
+        self.sandbox.stop()?;
+        Ok(self.session.remove()?)
     }
 
     /// Grades the current state.
@@ -239,7 +237,11 @@ impl RunningLab {
     ///
     /// # Errors
     /// The session's record can't be read, or a file can't be written.
-    pub fn remember(&self, report: &Report, on_event: OnEvent<'_>) -> Result<Progress, Error> {
+    pub(crate) fn save_grade(
+        &self,
+        report: &Report,
+        on_event: OnEvent<'_>,
+    ) -> Result<Progress, Error> {
         let mut record = self.session.load()?;
         let solved = report.solved();
         record.grade = Some(Grade {
@@ -283,7 +285,7 @@ impl RunningLab {
     ///
     /// # Errors
     /// The session's record can't be read or written.
-    pub fn mark_helped(&self) -> Result<(), Error> {
+    pub(super) fn mark_helped(&self) -> Result<(), Error> {
         let mut record = self.session.load()?;
         record.helped.clone_from(&record.tasks);
         Ok(self.session.save(&record)?)
@@ -323,7 +325,7 @@ impl RunningLab {
     ///
     /// # Errors
     /// As for [`Self::prepare`].
-    pub fn reset(mut self, on_event: OnEvent<'_>) -> Result<Self, Error> {
+    pub(super) fn reset(mut self, on_event: OnEvent<'_>) -> Result<Self, Error> {
         let (session, record) = (self.session.clone(), self.session.load()?);
         let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         // The retry of an exam's task has only some of the lab's tasks.
@@ -336,9 +338,10 @@ impl RunningLab {
         let template = self.template.take().filter(|_| can_copy);
         self.sandbox.stop()?;
         drop(self);
+        recovery::before_deleting(&session)?;
         let start = |source| {
             let overrides = record.overrides.clone();
-            Self::prepare_from(source, lab.clone(), session.clone(), overrides, on_event)
+            Self::prepare(source, lab.clone(), session.clone(), overrides, on_event)
         };
         let source = template.as_ref().and_then(Template::session_if_ready);
         let (mut next, template) = match start(source) {

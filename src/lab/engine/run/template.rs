@@ -7,7 +7,7 @@
 use std::{
     fs::File,
     io::{self, BufRead, BufReader},
-    process::{Child, Stdio},
+    process::Child,
     sync::{Arc, OnceLock, mpsc},
     thread::{self, JoinHandle},
 };
@@ -24,12 +24,13 @@ use crate::{
     Error,
     run::{
         boot::{Starting, can_run, in_empty_session, start_cluster},
-        isolated::{self, TemporaryHome},
+        isolated::{self, Job, TemporaryHome},
         provision,
+        request::LabRequest,
         setup::run_setup_steps,
     },
     state::{
-        self, load, private,
+        self, load,
         session::{BinaryOverrides, Record, Session},
     },
 };
@@ -46,11 +47,11 @@ const CONTAINER_STATE: [&str; 4] = [
 ];
 
 /// The template's session; `None` if this machine can't keep one. The error is a message.
-type Outcome = Result<Option<Session>, String>;
+type Prepared = Result<Option<Session>, String>;
 
 /// A template that is being prepared, or is ready. Dropping it deletes it.
 pub(crate) struct Template {
-    outcome: Arc<OnceLock<Outcome>>,
+    outcome: Arc<OnceLock<Prepared>>,
     /// The thread that owns the child, and the channel that tells it to end the child.
     owner: Option<(JoinHandle<()>, mpsc::Sender<()>)>,
 }
@@ -102,21 +103,15 @@ impl Drop for Template {
 fn own_child(
     lab: &Lab,
     overrides: &BinaryOverrides,
-    outcome: &OnceLock<Outcome>,
+    outcome: &OnceLock<Prepared>,
     dropped: &mpsc::Receiver<()>,
 ) -> Result<(), Error> {
     let io_error = Error::io("prepare a copy of", &lab.dir);
     let home = TemporaryHome::new()?;
     let session = Session::at(home.path(), &lab.id);
     let log = tempfile::tempfile().map_err(io_error)?;
-    let mut args = isolated::start_args(&lab.dir, &lab.given);
-    args.push("--make-template".into());
-    let mut child = isolated::command(&args, lab.seed, overrides, &home)
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(log.try_clone().map_err(io_error)?)
-        .spawn()
-        .map_err(io_error)?;
+    let job = Job::Template(LabRequest::same_as(lab, overrides));
+    let mut child = job.spawn(&[], &home, &log).map_err(io_error)?;
     let stdout = child.stdout.take();
     thread::scope(|scope| {
         scope.spawn(|| outcome.get_or_init(|| read_outcome(stdout, log, session)));
@@ -127,7 +122,7 @@ fn own_child(
 }
 
 /// The child prints what [`make`] returned, or exits with an error message.
-fn read_outcome(stdout: Option<impl io::Read>, mut log: File, session: Session) -> Outcome {
+fn read_outcome(stdout: Option<impl io::Read>, mut log: File, session: Session) -> Prepared {
     let line = stdout.and_then(|stdout| BufReader::new(stdout).lines().next());
     match line.and_then(|line| line.ok()?.parse::<bool>().ok()) {
         Some(is_usable) => Ok(is_usable.then_some(session)),
@@ -147,7 +142,7 @@ fn terminate(child: &mut Child) -> io::Result<()> {
 /// copies would lack what the setup wrote to `/usr`.
 ///
 /// # Errors
-/// As for [`crate::RunningLab::prepare`].
+/// As for [`super::request::Plan::start`].
 pub fn make(lab: &Lab, session: &Session, overrides: BinaryOverrides) -> Result<bool, Error> {
     can_run(lab)?;
     in_empty_session(session, lab.cluster, |_lock| {
@@ -195,7 +190,7 @@ pub(crate) fn copy(
     }
     for name in grade::runner::CERTIFICATE_FILES {
         let pem = state::read(&template.grader_dir().join(name))?;
-        state::write(&session.grader_dir().join(name), &pem, private::FILE_MODE)?;
+        session.write_file(&session.grader_dir().join(name), &pem)?;
     }
     sandbox::copy_session(&template.sandbox_dir(), &session.sandbox_dir())?;
     let mut spec = load(&template.spec_path())?;

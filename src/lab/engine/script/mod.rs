@@ -2,6 +2,7 @@
 
 pub(crate) mod eventually;
 pub mod shell;
+pub mod streams;
 
 use lab_format::task_marker;
 

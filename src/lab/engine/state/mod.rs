@@ -120,6 +120,11 @@ pub(crate) fn optional<T>(loaded: Result<T, Error>) -> Result<Option<T>, Error> 
 
 /// Saves a struct in a file that is new, or that the caller has loaded. Otherwise use [`replace`].
 pub(crate) fn save(path: &Path, value: &impl Serialize) -> Result<(), Error> {
+    write(path, &encode(path, value)?, private::FILE_MODE)
+}
+
+/// The contents of a file for `value`. `path` is for the error.
+fn encode(path: &Path, value: &impl Serialize) -> Result<Vec<u8>, Error> {
     #[derive(Serialize)]
     struct Versioned<T> {
         format_version: u64,
@@ -130,12 +135,22 @@ pub(crate) fn save(path: &Path, value: &impl Serialize) -> Result<(), Error> {
         format_version: FORMAT_VERSION,
         value,
     });
-    let bytes = bytes.map_err(|error| Problem::Unwritable(error.into()).at(path))?;
-    write(path, &bytes, private::FILE_MODE)
+    bytes.map_err(|error| Problem::Unwritable(error.into()).at(path))
 }
 
 /// Writes a file so that it has its old or its new contents, even after a power cut.
 pub(crate) fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Error> {
+    write_with(Durability::Synced, path, bytes, mode)
+}
+
+/// Whether a write waits for the disk. Other processes never see half a file either way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Durability {
+    Synced,
+    Cached,
+}
+
+fn write_with(durability: Durability, path: &Path, bytes: &[u8], mode: u32) -> Result<(), Error> {
     let write = || {
         let dir = path.with_file_name(".");
         let mut new = tempfile::NamedTempFile::new_in(&dir)?;
@@ -143,6 +158,10 @@ pub(crate) fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Error> {
             fs::set_permissions(&new, Permissions::from_mode(mode))?;
         }
         new.as_file_mut().write_all(bytes)?;
+        if durability == Durability::Cached {
+            new.persist(path)?;
+            return Ok(());
+        }
         new.as_file().sync_all()?;
         new.persist(path)?;
         match File::open(dir)?.sync_all() {

@@ -1,12 +1,11 @@
 //! Counts the memory of the nodes' processes, and the files that they keep open or mapped.
 
 use std::collections::HashMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
 
-use nix::fcntl::OFlag;
-use nix::sys::stat::{Mode, makedev};
+use nix::sys::stat::makedev;
 use nix::sys::statfs::{NSFS_MAGIC, fstatfs};
 
 use super::files;
@@ -148,11 +147,6 @@ fn note_failure(tally: &mut Tally, thread: i32, counted: io::Result<()>) {
     }
 }
 
-/// Opens what a link in `/proc` leads to, without side effects.
-fn follow(link: &str) -> io::Result<File> {
-    Ok(nix::fcntl::open(link, OFlag::O_PATH, Mode::empty())?.into())
-}
-
 fn count_threads(tally: &mut Tally, namespaces: &mut Namespaces, first: i32) -> io::Result<()> {
     count_thread(tally, namespaces, first)?;
     if tally.query.is_quick {
@@ -160,7 +154,9 @@ fn count_threads(tally: &mut Tally, namespaces: &mut Namespaces, first: i32) -> 
     }
     for id in numbers_in(&format!("/proc/{first}/task"))? {
         let counted = match id == first || sys::share_files(first, id) {
-            true => follow(&format!("/proc/{id}/ns/ipc")).and_then(|ipc| namespaces.add(&ipc)),
+            true => {
+                sys::open_path(format!("/proc/{id}/ns/ipc")).and_then(|ipc| namespaces.add(&ipc))
+            }
             false => count_thread(tally, namespaces, id),
         };
         note_failure(tally, id, counted);
@@ -170,16 +166,16 @@ fn count_threads(tally: &mut Tally, namespaces: &mut Namespaces, first: i32) -> 
 
 fn count_thread(tally: &mut Tally, namespaces: &mut Namespaces, id: i32) -> io::Result<()> {
     let dir = format!("/proc/{id}");
-    namespaces.add(&follow(&format!("{dir}/ns/ipc"))?)?;
+    namespaces.add(&sys::open_path(format!("{dir}/ns/ipc"))?)?;
     namespaces.count_view(tally, &dir)?;
     for link in ["exe", "cwd", "root"] {
-        files::count_held(tally, &follow(&format!("{dir}/{link}"))?)?;
+        files::count_held(tally, &sys::open_path(format!("{dir}/{link}"))?)?;
     }
     for fd in numbers_in(&format!("{dir}/fd"))? {
         if tally.is_done() {
             break;
         }
-        let Some(file) = unless_gone(follow(&format!("{dir}/fd/{fd}")))? else {
+        let Some(file) = unless_gone(sys::open_path(format!("{dir}/fd/{fd}")))? else {
             continue;
         };
         if fstatfs(&file)?.filesystem_type() == NSFS_MAGIC {

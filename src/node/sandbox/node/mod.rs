@@ -25,6 +25,7 @@ use crate::spec::{NodeSpec, Subnet};
 use crate::{cgroup, sys};
 
 pub(crate) use files::{NSSWITCH, program_target, random_id};
+pub use mounts::writable_trees;
 pub(crate) use mounts::{
     DEVICES, bind, ensure_dir, ensure_target, link_devices, make_read_only, mount_new, open_path,
     overlay_with, path_of, remount_bind,

@@ -6,7 +6,6 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
 use std::path::{Component, Path, PathBuf};
 
-use nix::fcntl::OFlag;
 use nix::mount::{MsFlags, mount};
 use nix::sys::stat::{Mode, SFlag, mknod};
 
@@ -46,9 +45,10 @@ const OWN_DIRECTORIES: [&str; 15] = [
 const BOOT_CONFIGURATION: [&str; 4] =
     ["modprobe.d", "modules-load.d", "sysctl.d", "systemd/system"];
 
-/// Opens a path with `O_PATH`.
+/// Like [`sys::open_path`], with the path in the error.
 pub(crate) fn open_path(path: &Path) -> Result<OwnedFd> {
-    nix::fcntl::open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())
+    sys::open_path(path)
+        .map(OwnedFd::from)
         .with_context(|| format!("open {}", path.display()))
 }
 
@@ -257,7 +257,7 @@ fn share_etc(host: &HostSide) -> Result<()> {
         }
         let target = Path::new("/etc").join(name);
         ensure_dir(&target, 0o755)?;
-        let layers = path_of(&host.dir).join(format!("etc-{}", name.replace('/', "-")));
+        let layers = path_of(&host.dir).join(etc_layers(name));
         for layer in ["upper", "work"] {
             ensure_dir(&layers.join(layer), 0o755)?;
         }
@@ -267,6 +267,23 @@ fn share_etc(host: &HostSide) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// The directory with the layers of `/etc/NAME`, relative to the node's directory on the host.
+fn etc_layers(name: &str) -> PathBuf {
+    format!("etc-{}", name.replace('/', "-")).into()
+}
+
+/// Where a node's own files are: pairs of a path relative to the node's directory on the host, and
+/// the path at which the node sees it.
+pub fn writable_trees() -> Vec<(PathBuf, PathBuf)> {
+    let shared = |name| (etc_layers(name).join("upper"), Path::new("/etc").join(name));
+    let mut trees = vec![
+        ("root".into(), "/".into()),
+        ("usr/upper".into(), "/usr".into()),
+    ];
+    trees.extend(etc::SHARED.map(shared));
+    trees
 }
 
 fn overlay(lower: &Path, layers: &Path, target: &Path) -> Result<()> {

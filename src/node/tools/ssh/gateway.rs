@@ -6,15 +6,14 @@
 //! takes only pipes, because the host gets the streams themselves.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, PipeReader, Write as _};
+use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::os::fd::{AsFd as _, BorrowedFd};
 use std::os::unix::fs::FileTypeExt as _;
 use std::os::unix::net::UnixStream;
-use std::thread::{self, Scope};
+use std::thread;
 
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigSet, Signal};
-use sandbox::guest;
+use sandbox::{OutputPipe, guest};
 use serde::{Deserialize, Serialize};
 
 /// Exists only on `base`.
@@ -62,13 +61,12 @@ pub(super) fn log_in(login: &Login, no_input: bool, is_quiet: bool) -> Result<u8
         let reason = posix::strerror(&error);
         format!("ssh: connect to host {} port 22: {reason}", login.host)
     };
-    let (ended, running) = io::pipe().map_err(failed)?;
-    thread::scope(|scope| {
-        let _running = running;
-        let streams = standard_streams(login, no_input, scope, &ended);
-        let stream = streams.and_then(|streams| connect(login, &streams));
-        await_exit(stream.map_err(failed)?, login, is_quiet)
-    })
+    let mut pipes = Vec::new();
+    let streams = standard_streams(login, no_input, &mut pipes);
+    let stream = streams.and_then(|streams| connect(login, &streams));
+    let status = await_exit(stream.map_err(failed)?, login, is_quiet);
+    pipes.iter().for_each(OutputPipe::drain);
+    status
 }
 
 fn await_exit(stream: UnixStream, login: &Login, is_quiet: bool) -> Result<u8, String> {
@@ -90,11 +88,10 @@ fn await_exit(stream: UnixStream, login: &Login, is_quiet: bool) -> Result<u8, S
 }
 
 /// The streams to send: ours if the login takes them, and otherwise pipes that threads copy.
-fn standard_streams<'scope>(
+fn standard_streams(
     login: &Login,
     no_input: bool,
-    scope: &'scope Scope<'scope, '_>,
-    ended: &'scope PipeReader,
+    pipes: &mut Vec<OutputPipe>,
 ) -> io::Result<[File; 3]> {
     let duplicate = |fd: BorrowedFd<'_>| fd.try_clone_to_owned().map(File::from);
     let mut input = match no_input {
@@ -107,13 +104,13 @@ fn standard_streams<'scope>(
         // It may wait for input forever, so it isn't joined.
         thread::Builder::new().spawn(move || while copy_chunk(&mut ours, &mut writer) {})?;
     }
-    let output = |fd: BorrowedFd<'_>| {
+    let mut output = |fd: BorrowedFd<'_>| {
         let ours = duplicate(fd)?;
         if login.takes(&ours) {
             return Ok(ours);
         }
-        let (reader, writer) = io::pipe()?;
-        thread::Builder::new().spawn_scoped(scope, || copy_output(reader, ours, ended))?;
+        let (pipe, writer) = OutputPipe::new(move |chunk| (&ours).write_all(chunk))?;
+        pipes.push(pipe);
         duplicate(writer.as_fd())
     };
     Ok([
@@ -121,18 +118,6 @@ fn standard_streams<'scope>(
         output(io::stdout().as_fd())?,
         output(io::stderr().as_fd())?,
     ])
-}
-
-/// Copies until the command has ended and `from` is empty. A daemon may keep the pipe open.
-fn copy_output(mut from: PipeReader, mut to: File, ended: &PipeReader) {
-    loop {
-        let mut fds = [ended.as_fd(), from.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
-        if poll(&mut fds, PollTimeout::NONE).is_ok()
-            && (fds[1].any() != Some(true) || !copy_chunk(&mut from, &mut to))
-        {
-            return;
-        }
-    }
 }
 
 /// Returns whether to go on. Unlike `io::copy`, it doesn't lock a pipe while it waits for input.

@@ -1,16 +1,16 @@
 //! `verify` for exam packs: an untouched exam must score 0, and a solved one 100 %.
 
-use std::{ffi::OsString, path::Path};
+use std::path::Path;
 
 use grade::{Provenance, verdict::points};
-use lab_format::Lab;
+use lab_format::{Lab, pack::Overrides};
 
 use super::result::{CaseResult, seconds, verdicts};
 use crate::{
     Error,
-    exam::{Report, host_name},
+    exam::{Options, Report, host_name},
     host::tools,
-    run::isolated::{self, Run},
+    run::isolated::{self, Job, TemporaryHome},
     state::session::BinaryOverrides,
 };
 
@@ -54,7 +54,7 @@ pub(super) fn load(file: &Path, seed: u64) -> Result<Vec<Exam>, Error> {
 
 /// Takes the exam twice: untouched and solved.
 pub(super) fn prove(exam: &Exam, overrides: &BinaryOverrides) -> [CaseResult; 2] {
-    let (mut untouched, mut solved, mut values) = (String::new(), String::new(), Vec::new());
+    let (mut untouched, mut solved, mut values) = (String::new(), String::new(), Overrides::new());
     for (index, lab) in exam.labs.iter().enumerate() {
         untouched += &on_host(index, "");
         // Prefer a solution that works for any values.
@@ -63,16 +63,22 @@ pub(super) fn prove(exam: &Exam, overrides: &BinaryOverrides) -> [CaseResult; 2]
             solved += &on_host(index, "");
             continue;
         };
-        let given = solution.given.iter();
-        values.extend(given.map(|(name, value)| format!("{}.{name}={value}", lab.id)));
+        values.insert(lab.id.clone(), solution.given.clone());
         // Other variables may depend on these. If it fails, so does the exam, and says why.
         let with_given = grade::load_with(&lab.dir, exam.seed, &solution.given);
         let script = preamble(with_given.as_ref().unwrap_or(lab)) + &solution.text;
         solved += &on_host(index, &script);
     }
     [
-        prove_case(exam, "untouched", &untouched, &[], overrides, 0),
-        prove_case(exam, "solved", &solved, &values, overrides, 100),
+        prove_case(
+            exam,
+            "untouched",
+            &untouched,
+            Overrides::new(),
+            overrides,
+            0,
+        ),
+        prove_case(exam, "solved", &solved, values, overrides, 100),
     ]
 }
 
@@ -99,19 +105,22 @@ fn prove_case(
     exam: &Exam,
     scenario: &str,
     script: &str,
-    values: &[String],
+    given: Overrides,
     overrides: &BinaryOverrides,
     percent: u32,
 ) -> CaseResult {
     let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
     let (scenario, seed) = (format!("{scenario}{}", exam.suffix), exam.seed);
     let mut proof = CaseResult::new(&exam.pack.id, provenance, &scenario, 1, seed);
-    let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
-    for value in values {
-        args.extend(["--set".into(), value.into()]);
-    }
-    let run: Result<Run<Report>, Error> =
-        isolated::run_program(&args, seed, script.as_bytes(), overrides);
+    let options = Options {
+        seed,
+        given,
+        overrides: overrides.clone(),
+        may_replace: true,
+    };
+    let job = Job::Exam(exam.pack.file.clone(), options);
+    let run = TemporaryHome::new()
+        .and_then(|home| isolated::run_job::<Report>(&job, script.as_bytes(), &home));
     match run {
         Ok(run) => {
             proof.seconds = seconds(run.took);

@@ -12,7 +12,12 @@ use super::{
 use crate::{
     Error,
     authoring::mutation::{Mutant, Mutants},
-    run::isolated::{self, Run},
+    run::{
+        isolated::{self, Job, Run, TemporaryHome},
+        limits::Limits,
+        request::LabRequest,
+        scripted::ScriptOptions,
+    },
     state::session::BinaryOverrides,
 };
 
@@ -30,12 +35,16 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
 
 /// Solves the lab in a child process, which then tries the mutations.
 pub fn run(lab: &Lab, script: &[u8], overrides: &BinaryOverrides) -> Result<Run<Mutants>, Error> {
-    let mut args = isolated::start_args(&lab.dir, &lab.given);
-    args.extend([
-        "--mutate".into(),
-        format!("--time-limit={}", super::TIME_LIMIT).into(),
-    ]);
-    isolated::run_program(&args, lab.seed, script, overrides)
+    let limits = Limits {
+        time_limit: super::TIME_LIMIT,
+        ..Limits::default()
+    };
+    let options = ScriptOptions {
+        limits,
+        discard: true,
+    };
+    let job = Job::Mutate(LabRequest::same_as(lab, overrides), options);
+    isolated::run_job(&job, script, &TemporaryHome::new()?)
 }
 
 /// Fails `proof` if the solution didn't get full marks, or a mutant did that isn't declared free.

@@ -1,6 +1,6 @@
 //! Proves that leaving a lab and resuming it changes no grade.
 
-use std::{ffi::OsString, time::Duration};
+use std::time::Duration;
 
 use grade::Report;
 use lab_format::Lab;
@@ -9,13 +9,15 @@ use super::expectation::Expectation;
 use crate::{
     Error,
     run::{
-        isolated::{self, Run, TemporaryHome},
+        isolated::{self, Job, Run, TemporaryHome},
         limits::Limits,
+        request::LabRequest,
+        scripted::ScriptOptions,
     },
     state::session::BinaryOverrides,
 };
 
-/// One run of `start`, which ends by grading the lab and leaving it.
+/// One isolated run, which ends by grading the lab and leaving it.
 struct Stage {
     name: &'static str,
     runs_solution: bool,
@@ -55,10 +57,14 @@ pub fn prove(
 ) -> Result<(Run<Report>, String), Error> {
     let home = TemporaryHome::new()?;
     let (mut transcript, mut took) = (String::new(), Duration::ZERO);
-    let mut run_stage = |stage: &Stage, mut args: Vec<OsString>| {
-        args.extend(isolated::limit_args(limits));
+    let options = ScriptOptions {
+        limits: *limits,
+        discard: false,
+    };
+    let job = Job::Grade(LabRequest::same_as(lab, overrides), options);
+    let mut run_stage = |stage: &Stage| {
         let script = if stage.runs_solution { solution } else { &[] };
-        let run: Run<Report> = isolated::run_in(&home, &args, lab.seed, script, overrides)
+        let run: Run<Report> = isolated::run_job(&job, script, &home)
             .map_err(|error| Error::Failed(format!("{}: {error}", stage.name)))?;
         transcript += &format!("--- {}\n{}", stage.name, run.transcript);
         took += run.took;
@@ -70,14 +76,11 @@ pub fn prove(
         let reason = reason.map_or_else(String::new, |reason| format!("{}: {reason}", stage.name));
         Ok::<_, Error>((reason, run.report))
     };
-    let mut args = isolated::start_args(&lab.dir, &lab.given);
-    args.retain(|arg| arg != "--discard");
     let [first, later @ ..] = &STAGES;
-    let (mut reason, mut report) = run_stage(first, args)?;
+    let (mut reason, mut report) = run_stage(first)?;
     for stage in later {
         if reason.is_empty() {
-            let args = vec!["start".into(), (&lab.dir).into(), "--resume".into()];
-            (reason, report) = run_stage(stage, args)?;
+            (reason, report) = run_stage(stage)?;
         }
     }
     let run = Run {

@@ -12,9 +12,9 @@ pub use self::cluster::{Starting, await_api};
 use crate::{
     Error, StartStep,
     host::{Home, Requirements, prerequisites, tools},
-    run::{node_program, provision::spare_key, recovery},
+    run::{node_program, provision::spare_key},
     state::{
-        private, save,
+        private,
         session::{Lock, Session},
     },
 };
@@ -47,7 +47,6 @@ pub fn in_empty_session<T>(
     build: impl FnOnce(Lock) -> Result<T, Error>,
 ) -> Result<T, Error> {
     let home = Home::for_sessions()?;
-    recovery::before_deleting(session)?;
     let lock = session.lock()?;
     session.clear()?;
     let room = home.check_room(Requirements::for_cluster(cluster));
@@ -68,7 +67,7 @@ pub fn start_cluster(
     is_copy: bool,
     reach: &dyn Fn(StartStep),
 ) -> Result<(Sandbox, Topology), Error> {
-    save(&session.spec_path(), spec)?;
+    session.save_file(&session.spec_path(), spec)?;
     let topology = topology(spec, lab);
     load_images(lab, session)?;
     reach(StartStep::Nodes);
@@ -120,7 +119,7 @@ pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox,
     let path = session.images_dir();
     let store = private::create_image_store(session.home()).map_err(Error::io("create", &path))?;
     // No container could start, and the lab would wait for its cluster.
-    store.list().map_err(|error| {
+    store.check_index().map_err(|error| {
         Error::Failed(format!(
             "{error}; move {} away, and load your images again",
             path.display()

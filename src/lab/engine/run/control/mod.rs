@@ -17,8 +17,8 @@ use std::{
 use grade::Report;
 pub use onward::{DrillSeries, NextLab};
 use serde::{Deserialize, Serialize};
-pub use server::{LabControl, serving};
-pub(crate) use server::{listen, write_reply};
+pub use server::{LabControl, StopReason};
+pub(crate) use server::{listen, serving, write_reply};
 pub use state::LabState;
 
 use crate::{

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use grade::{Report, verdict::points};
 use lab_format::{layout, model::Task};
 
-use super::{LabControl, Response};
+use super::{LabControl, Response, StopReason};
 use crate::{
     Error, OnEvent, RunningLab,
     course::{
@@ -17,8 +17,8 @@ use crate::{
     host,
 };
 
-/// A student's wish to leave a lab for the following one.
-#[derive(Debug)]
+/// A learner's request to leave a lab for the following one.
+#[derive(Debug, Clone)]
 pub struct NextLab {
     /// The directory of the following lab.
     pub dir: PathBuf,
@@ -94,8 +94,7 @@ pub fn next(
         )));
     }
     let dir = lab.dir.with_file_name(next.as_str());
-    // If two shells ask at once, the first wins.
-    let _ = control.next.set(NextLab { dir, report });
+    control.request_stop(StopReason::Next(NextLab { dir, report }.into()));
     Ok(Response::Accepted)
 }
 
@@ -107,7 +106,7 @@ fn after_drill(
     on_event: OnEvent<'_>,
 ) -> Result<Response, Error> {
     let report = running_lab.check(on_event)?;
-    running_lab.remember(&report, on_event)?;
+    running_lab.save_grade(&report, on_event)?;
     if can_ask && !report.solved() {
         let question = "This drill isn't solved yet; `check` says why. Skip it?";
         return Ok(Response::Confirm(question.into()));
@@ -119,6 +118,6 @@ fn after_drill(
         return Err(Error::Usage(message.into()));
     };
     let dir = next.path.clone();
-    let _ = control.next.set(NextLab { dir, report });
+    control.request_stop(StopReason::Next(NextLab { dir, report }.into()));
     Ok(Response::Accepted)
 }

@@ -7,10 +7,7 @@ use std::{
         net::{UnixListener, UnixStream},
     },
     path::Path,
-    sync::{
-        Mutex, OnceLock,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use grade::Report;
@@ -29,13 +26,37 @@ use crate::{
     },
 };
 
+/// Why the work in a lab stops.
+#[derive(Debug, Clone)]
+pub enum StopReason {
+    /// The lab is to start over.
+    Reset,
+    /// The lab is to be graded and kept.
+    Leave,
+    /// The lab is to be kept without a grade.
+    Interrupt,
+    /// `next` has graded the lab, and another is to follow.
+    Next(Box<NextLab>),
+    /// The lab is to be deleted.
+    Delete,
+}
+
+impl StopReason {
+    /// Of several reasons, the first with the highest priority counts.
+    fn priority(&self) -> u8 {
+        match self {
+            Self::Reset => 0,
+            Self::Leave | Self::Interrupt => 1,
+            Self::Next(_) => 2,
+            Self::Delete => 3,
+        }
+    }
+}
+
 /// State shared between the request handler and the thread that runs the lab.
 #[derive(Debug, Default)]
 pub struct LabControl {
-    pub reset: AtomicBool,
-    pub stop: AtomicBool,
-    /// Set by `next`, outside an exam.
-    pub next: OnceLock<NextLab>,
+    stop_reason: Mutex<Option<StopReason>>,
     /// What `next` chooses from in a drill.
     pub(super) drills: DrillSeries,
     /// Whether the lab is running a script, which can't start over.
@@ -48,7 +69,7 @@ pub struct LabControl {
 
 impl LabControl {
     /// The state for a lab that may be one of a series of drills.
-    pub fn in_series(drills: DrillSeries) -> Self {
+    pub(crate) fn in_series(drills: DrillSeries) -> Self {
         Self {
             drills,
             ..Self::default()
@@ -56,7 +77,7 @@ impl LabControl {
     }
 
     /// The state for a lab that runs a script from standard input.
-    pub fn script() -> Self {
+    pub(crate) fn script() -> Self {
         Self {
             is_script: true,
             ..Self::default()
@@ -64,16 +85,27 @@ impl LabControl {
     }
 
     /// Whether `report` has nothing new compared with the last `check`.
-    pub fn was_shown(&self, report: &Report) -> bool {
+    pub(crate) fn was_shown(&self, report: &Report) -> bool {
         let told = self.told.lock();
         told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.is_equivalent(report)))
     }
 
-    /// Whether a reset, a stop or the next lab was requested.
-    pub fn any(&self) -> bool {
-        self.reset.load(Ordering::SeqCst)
-            || self.stop.load(Ordering::SeqCst)
-            || self.next.get().is_some()
+    /// What a lab command has asked for; `None` while the work may go on.
+    pub fn stop_reason(&self) -> Option<StopReason> {
+        self.lock_stop_reason().clone()
+    }
+
+    /// Adds a reason to stop, and returns the one that counts now.
+    pub(crate) fn request_stop(&self, reason: StopReason) -> StopReason {
+        let mut current = self.lock_stop_reason();
+        current.take_if(|earlier| earlier.priority() < reason.priority());
+        current.get_or_insert(reason).clone()
+    }
+
+    fn lock_stop_reason(&self) -> MutexGuard<'_, Option<StopReason>> {
+        self.stop_reason
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -81,7 +113,7 @@ impl LabControl {
 ///
 /// # Errors
 /// The socket can't be created, or `work` fails.
-pub fn serving<T>(
+pub(crate) fn serving<T>(
     running_lab: &RunningLab,
     control: &LabControl,
     work: impl FnOnce() -> Result<T, Error>,
@@ -186,11 +218,11 @@ fn respond(
                     "this lab can't start over: {error}; see `kubedrill lint {dir}`"
                 ));
             }
-            control.reset.store(true, Ordering::SeqCst);
+            control.request_stop(StopReason::Reset);
             Ok(Response::Resetting)
         }
         Request::Stop => {
-            control.stop.store(true, Ordering::SeqCst);
+            control.request_stop(StopReason::Delete);
             Ok(Response::Accepted)
         }
     }
@@ -207,7 +239,7 @@ fn check(
         .transpose()?;
     let report = running_lab.check(on_event)?;
     // Show the grade even if it can't be saved.
-    let progress = running_lab.remember(&report, on_event);
+    let progress = running_lab.save_grade(&report, on_event);
     if let (None, Ok(mut told)) = (task, control.told.lock()) {
         *told = Some(report.clone());
     }

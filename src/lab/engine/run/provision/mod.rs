@@ -18,7 +18,6 @@ use lab_format::model::{Installed, Lab, Spare};
 use sandbox::{File, HostBind, NodeSpec, SandboxSpec};
 use time::OffsetDateTime;
 
-use crate::state;
 use crate::{
     Error,
     state::session::{BinaryOverrides, Session},
@@ -313,7 +312,7 @@ fn save_grader_certificates(session: &Session, authorities: &Authorities) -> Res
     let texts = authorities.for_grader().map_err(Error::Certificates)?;
     for (name, text) in grade::runner::CERTIFICATE_FILES.into_iter().zip(texts) {
         let path = session.grader_dir().join(name);
-        state::write(&path, text.as_bytes(), state::private::FILE_MODE)?;
+        session.write_file(&path, text.as_bytes())?;
     }
     Ok(())
 }

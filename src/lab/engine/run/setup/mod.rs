@@ -1,14 +1,11 @@
 //! Runs a lab's setup, and kubedrill's own steps on a node, each with a timeout.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::Duration;
 
 use lab_format::model::{Lab, Setup};
 use sandbox::{Exec, Sandbox};
 
-use crate::{Error, StartStep};
+use crate::{Error, StartStep, run::limits::wait_or_kill};
 
 use pipes::Output;
 
@@ -93,9 +90,6 @@ pub fn run_builtin_step(
 /// The default timeout: more than any built-in step takes on a busy machine.
 pub const TIMEOUT_SECONDS: u32 = 600;
 
-const MIN_PAUSE: Duration = Duration::from_millis(2);
-const MAX_PAUSE: Duration = Duration::from_millis(50);
-
 /// How much of a failed step's output is shown.
 const QUOTED_BYTES: usize = 16 << 10;
 
@@ -117,22 +111,18 @@ pub fn run_step(
 /// Runs a command with the default timeout, and returns its standard output.
 pub fn output_of(sandbox: &Sandbox, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
     let step = format!("`{}`", exec.argv.join(" "));
-    output_within(sandbox, node, &step, exec, input, TIMEOUT_SECONDS)
-}
-
-/// Like [`run_step`], but returns the standard output.
-pub fn output_within(
-    sandbox: &Sandbox,
-    node: &str,
-    step: &str,
-    exec: &Exec,
-    input: &str,
-    seconds: u32,
-) -> Result<String, Error> {
     let io_error = Error::io("run a command on", node);
     let stdout = Output::new(MAX_OUTPUT_BYTES).map_err(io_error)?;
-    run_into(Some(&stdout), sandbox, node, step, exec, input, seconds)?;
-    stdout.finish().map_err(io_error)
+    run_into(
+        Some(&stdout),
+        sandbox,
+        node,
+        &step,
+        exec,
+        input,
+        TIMEOUT_SECONDS,
+    )?;
+    Ok(stdout.finish())
 }
 
 /// Without `stdout`, an error quotes the standard output too.
@@ -154,26 +144,15 @@ fn run_into(
         .stderr(printed.writer().map_err(io_error)?)
         .spawn()
         .map_err(io_error)?;
-    let begun = Instant::now();
-    let status = loop {
-        match child.try_wait().map_err(io_error)? {
-            Some(status) => break Some(status),
-            None if begun.elapsed() > Duration::from_secs(u64::from(seconds)) => {
-                // Killing it kills the process in the node.
-                let _ = child.kill();
-                let _ = child.wait();
-                break None;
-            }
-            // Long steps are polled less often.
-            None => thread::sleep((begun.elapsed() / 64).clamp(MIN_PAUSE, MAX_PAUSE)),
-        }
-    };
+    let timeout = Duration::from_secs(seconds.into());
+    let (status, timed_out) =
+        wait_or_kill(&mut child, |ran| (ran > timeout).then_some(())).map_err(io_error)?;
+    let status = timed_out.is_none().then_some(status);
     tracing::debug!(node, step, ?status, "a setup command ended");
     if status.is_some_and(|status| status.success()) {
         return Ok(());
     }
-    let output = printed.finish().map_err(io_error)?;
-    let output = output.trim().to_owned();
+    let output = printed.finish().trim().to_owned();
     let (step, node) = (step.to_owned(), node.to_owned());
     Err(match status {
         Some(status) => Error::Setup {

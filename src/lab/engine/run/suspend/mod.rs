@@ -25,7 +25,7 @@ use crate::{
         boot::{await_api, topology},
         setup::run_step,
     },
-    state::{self, load, save, session::Session},
+    state::{self, load, session::Session},
 };
 
 /// The time limit of a script on a node, which the student may have broken.
@@ -41,6 +41,13 @@ pub static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 /// reported since then can't be trusted.
 pub fn is_interrupted() -> bool {
     INTERRUPTED.load(Ordering::SeqCst)
+}
+
+/// Never returns if a signal is ending the process, so that nothing is graded or saved meanwhile.
+pub(crate) fn yield_to_signal() {
+    while is_interrupted() {
+        thread::park();
+    }
 }
 
 /// A lab's running nodes, and its files.
@@ -66,7 +73,7 @@ impl Nodes<'_> {
         self.on_each_node(include_str!("leave.sh"), |_| Vec::new());
         let dir = self.session.grader_dir();
         let left = grade::runner::leave(self.sandbox, &dir, self.topology, baseline, lab)?;
-        Ok(save(&path, &left)?)
+        Ok(self.session.save_file(&path, &left)?)
     }
 
     /// After booting: brings back what worked on leaving, and adds the break to `baseline`.
@@ -92,7 +99,8 @@ impl Nodes<'_> {
             let dir = self.session.grader_dir();
             grade::runner::resume(self.sandbox, &dir, self.topology, baseline, left, booted_at)
         })?;
-        save(&self.session.baseline_path(), baseline)?;
+        self.session
+            .save_file(&self.session.baseline_path(), baseline)?;
         // From here on, a reboot is the student's own.
         self.on_each_node("rm -rf $saved", |_| Vec::new());
         match fs::remove_file(&path) {

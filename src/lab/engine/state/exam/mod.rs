@@ -38,7 +38,7 @@ use crate::state::{
 };
 
 /// How to draw an exam.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Options {
     pub seed: u64,
     /// The variables that are set instead of drawn.

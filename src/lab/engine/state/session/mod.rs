@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use lab_format::{Lab, Name, state_file};
 
-use crate::state::{self, private};
+use crate::state::{self, Durability, private};
 
 /// The name of the record while the session's other files are being deleted.
 const DELETING: &str = "deleting";
@@ -49,20 +49,6 @@ pub const CONTROL_PLANE_PROGRAMS: [&str; 3] = [
     "kube-controller-manager",
     "kube-scheduler",
 ];
-
-impl BinaryOverrides {
-    /// The flags that select these programs, with their values.
-    pub fn flags(&self) -> BTreeMap<String, &Path> {
-        let mut flags = BTreeMap::new();
-        for (name, path) in &self.binaries {
-            match CONTROL_PLANE_PROGRAMS.contains(&name.as_str()) {
-                true => flags.insert("--control-plane".into(), path.parent().unwrap_or(path)),
-                false => flags.insert(format!("--{name}"), path.as_path()),
-            };
-        }
-        flags
-    }
-}
 
 /// The saved state of a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -194,6 +180,7 @@ pub struct Session {
     dir: PathBuf,
     /// kubedrill's home directory, which contains `dir`.
     home: PathBuf,
+    durability: Durability,
 }
 
 /// Held by the process that runs the session, and released when it exits.
@@ -266,6 +253,16 @@ impl Session {
             name: name.clone(),
             dir: parent.join(SESSIONS).join(name),
             home: home.to_owned(),
+            durability: Durability::Synced,
+        }
+    }
+
+    /// The same session for a run that will be deleted, whose state need not survive a power cut.
+    #[must_use]
+    pub fn temporary(self) -> Self {
+        Self {
+            durability: Durability::Cached,
+            ..self
         }
     }
 
@@ -442,7 +439,21 @@ impl Session {
     /// # Errors
     /// The file can't be written.
     pub fn save(&self, record: &Record) -> Result<(), Error> {
-        Ok(state::save(&self.record_path(), record)?)
+        Ok(self.save_file(&self.record_path(), record)?)
+    }
+
+    /// Like [`state::save`], for one of this session's files.
+    pub(crate) fn save_file(
+        &self,
+        path: &Path,
+        value: &impl Serialize,
+    ) -> Result<(), state::Error> {
+        self.write_file(path, &state::encode(path, value)?)
+    }
+
+    /// Like [`state::write`], for one of this session's private files.
+    pub(crate) fn write_file(&self, path: &Path, bytes: &[u8]) -> Result<(), state::Error> {
+        state::write_with(self.durability, path, bytes, private::FILE_MODE)
     }
 
     /// Locks the session for this process, creating its directory if necessary.

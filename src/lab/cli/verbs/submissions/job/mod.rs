@@ -66,8 +66,8 @@ fn refuse_local_options(args: &Grade, has_secret: bool) -> Result<(), Error> {
             "it grades all shards; --shards sets their number",
         );
     }
-    if let Some(flag) = args.binaries.overrides().flags().keys().next() {
-        return refuse(flag, "it uses the built-in programs");
+    if let Some(flag) = args.binaries.any_flag() {
+        return refuse(&flag, "it uses the built-in programs");
     }
     if args.job.submissions_claim == args.job.results_claim {
         let message = "--submissions-claim and --results-claim must differ: the first is read-only";
