@@ -12,6 +12,7 @@ mod grade;
 mod job;
 mod report;
 mod tools;
+mod verbs;
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -24,12 +25,13 @@ use engine::{class::Code, state::session};
 pub use self::codes::{Codes, CodesFormat};
 pub use self::course::{Drill, List, ListState};
 pub use self::desk::Desk;
+pub use self::disk::Disk;
 pub use self::exam::Exam;
 pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub use self::report::{Report, ReportFormat};
 pub use self::tools::Tools;
-pub use disk::Disk;
+pub use self::verbs::{AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb, Verb, command};
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -48,69 +50,6 @@ pub struct Args {
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
-}
-
-#[derive(Debug, Subcommand)]
-pub enum Verb {
-    /// Start a lab and open a root shell on its first node
-    Start(Start),
-    /// Do short drills against a par time, your weakest topics first
-    Drill(Drill),
-    /// Take an exam: several labs against the clock, graded at the end
-    Exam(Exam),
-    /// Do labs and exams in your browser
-    Desk(Desk),
-    /// Open another root shell on a node of a running lab
-    Shell(Shell),
-    /// Show the tasks of a running lab, or one of them
-    Task(Task),
-    /// Grade a running lab, or one of its tasks
-    Check(Check),
-    /// Show the next hint for a task
-    Hint(Hint),
-    /// Show how to solve a running lab, or one of its tasks
-    Solution(Solution),
-    /// Start a running lab over, with the same values
-    Reset(LabSelector),
-    /// Stop a lab and delete its files
-    Stop(LabSelector),
-    /// List or delete the largest files of a lab or an exam, also if the disk is full
-    Disk(Disk),
-    #[command(flatten)]
-    HostAccess(host_access::HostAccess),
-    /// List the labs, drills and exams with your results
-    List(List),
-    /// Watch a solution run step by step
-    Play(Play),
-    /// Grade submitted scripts and manifests, each in its own cluster
-    Grade(Grade),
-    /// Print the codes with which students practise on their own values
-    Codes(Codes),
-    /// Merge the results of a class into a gradebook or a web page
-    Report(Report),
-    /// Test that labs grade their solutions and wrong turns correctly
-    Verify(Verify),
-    /// Check lab files for errors without running them
-    Lint(Lint),
-    /// Print the JSON schema of a lab file, an exam pack or a report
-    Schema(Schema),
-    /// Create a small working lab to start from, or copy one
-    New(New),
-    /// Turn a scenario from another platform into a lab
-    #[command(subcommand)]
-    Import(import::Import),
-    /// Manage real container images, which labs prefer to the built-in ones
-    #[command(subcommand)]
-    Image(Image),
-    /// List or download the programs that some labs need, such as Helm
-    Tools {
-        #[command(subcommand)]
-        command: Option<Tools>,
-    },
-    /// Check whether this machine can run labs
-    Doctor,
-    /// Print the script with which a shell completes commands and the names of labs
-    Completion { shell: clap_complete::Shell },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]

@@ -30,7 +30,7 @@ mod verbs;
 
 use std::{ffi::OsString, process::ExitCode};
 
-use clap::Parser;
+use clap::FromArgMatches as _;
 use engine::{host, run::isolated, state::private};
 
 use crate::page::Page;
@@ -51,7 +51,8 @@ pub fn run(args: Vec<OsString>, labs: &'static str) -> ExitCode {
     if args.get(1).is_some_and(|word| word == isolated::SUBCOMMAND) {
         return finish(log::init().and_then(|()| verbs::run_isolated()));
     }
-    let args = match args::Args::try_parse_from(args) {
+    let matches = args::command().try_get_matches_from(args);
+    let args = match matches.and_then(|matches| args::Args::from_arg_matches(&matches)) {
         Ok(args) => args,
         Err(error) => {
             // Help and version go to standard output, errors to standard error.

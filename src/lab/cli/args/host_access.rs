@@ -6,7 +6,7 @@ use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
 pub enum HostAccess {
-    /// Print a kubeconfig with which programs on this machine reach a running lab
+    /// Print a kubeconfig for reaching a running lab from this machine
     Kubeconfig {
         /// The lab; optional if only one is running
         lab: Option<String>,
@@ -14,7 +14,7 @@ pub enum HostAccess {
         #[arg(long)]
         port: Option<u16>,
     },
-    /// Forward a port of 127.0.0.1 to a node of a running lab, until you press Ctrl-C
+    /// Forward a port of 127.0.0.1 to a node, until you press Ctrl-C
     #[command(allow_missing_positional = true)]
     Forward {
         /// The lab; optional if only one is running

@@ -38,7 +38,7 @@ use engine::{
 use lab_format::Name;
 
 use crate::{
-    args::Verb,
+    args::{AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb, Verb},
     error::{self, Error},
     find,
 };
@@ -52,34 +52,44 @@ pub use overview::run as overview;
 /// The command failed. An unsolved lab is a status, not an error.
 pub fn run(verb: Verb) -> Result<u8, Error> {
     match verb {
-        Verb::Start(args) => start::run(args),
-        Verb::Drill(args) => drill::run(&args),
-        Verb::Exam(args) => exam::run(&args),
-        Verb::Desk(args) => desk::run(args),
-        Verb::Shell(args) => shell::run(&args),
-        Verb::Task(args) => check::task(&args),
-        Verb::Check(args) => check::run(&args),
-        Verb::Hint(args) => check::send(args.lab.as_deref(), &Request::Hint(args.task)),
-        Verb::Solution(args) => check::solution(&args),
-        Verb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
-        Verb::Stop(args) => stop::run(&args),
-        Verb::Disk(args) => disk::run(&args),
-        Verb::HostAccess(command) => host_access::run(&command),
-        Verb::List(args) => list::run(&args),
-        Verb::Play(args) => play::run(&args),
-        Verb::Grade(args) => submissions::run(&args),
-        Verb::Codes(args) => codes::run(&args),
-        Verb::Report(args) => gradebook::run(&args),
-        Verb::Verify(args) => verify::run(&args),
-        Verb::Lint(args) => lint::run(&args),
-        Verb::Schema(args) => schema::run(&args),
-        Verb::New(args) if args.pack => new_pack::run(&args.dir),
-        Verb::New(args) => new::run(&args),
-        Verb::Import(command) => import::run(&command),
-        Verb::Image(command) => images::run(command),
-        Verb::Tools { command } => tools::run(command),
-        Verb::Doctor => doctor::run(),
-        Verb::Completion { shell } => completion::run(shell),
+        Verb::Learner(verb) => match verb {
+            LearnerVerb::List(args) => list::run(&args),
+            LearnerVerb::Start(args) => start::run(*args),
+            LearnerVerb::Drill(args) => drill::run(&args),
+            LearnerVerb::Exam(args) => exam::run(&args),
+            LearnerVerb::Desk(args) => desk::run(args),
+            LearnerVerb::Play(args) => play::run(&args),
+        },
+        Verb::Lab(verb) => match verb {
+            LabVerb::Task(args) => check::task(&args),
+            LabVerb::Check(args) => check::run(&args),
+            LabVerb::Hint(args) => check::send(args.lab.as_deref(), &Request::Hint(args.task)),
+            LabVerb::Solution(args) => check::solution(&args),
+            LabVerb::Shell(args) => shell::run(&args),
+            LabVerb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
+            LabVerb::Stop(args) => stop::run(&args),
+            LabVerb::Disk(args) => disk::run(&args),
+            LabVerb::HostAccess(command) => host_access::run(&command),
+        },
+        Verb::Author(verb) => match verb {
+            AuthorVerb::New(args) if args.pack => new_pack::run(&args.dir),
+            AuthorVerb::New(args) => new::run(&args),
+            AuthorVerb::Import(command) => import::run(&command),
+            AuthorVerb::Lint(args) => lint::run(&args),
+            AuthorVerb::Verify(args) => verify::run(&args),
+            AuthorVerb::Schema(args) => schema::run(&args),
+        },
+        Verb::Grader(verb) => match verb {
+            GraderVerb::Grade(args) => submissions::run(&args),
+            GraderVerb::Codes(args) => codes::run(&args),
+            GraderVerb::Report(args) => gradebook::run(&args),
+        },
+        Verb::Machine(verb) => match verb {
+            MachineVerb::Doctor => doctor::run(),
+            MachineVerb::Image(command) => images::run(command),
+            MachineVerb::Tools { command } => tools::run(command),
+            MachineVerb::Completion { shell } => completion::run(shell),
+        },
     }
 }
 
