@@ -25,6 +25,7 @@ mod overlay;
 mod pack_tests;
 mod probe;
 mod probes;
+pub mod programs;
 pub mod request;
 mod retry_budget;
 mod run;

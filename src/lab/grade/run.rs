@@ -10,7 +10,7 @@ use std::{
 use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
-use crate::{shell, verdict::Cause};
+use crate::{programs::Place, shell, verdict::Cause};
 
 /// How much of a command's output is kept.
 const MAX_OUTPUT_BYTES: u64 = 1 << 16;
@@ -37,7 +37,8 @@ const SANDBOX_FAILED: i32 = 125;
 
 /// Runs a script with a node's network and files, but none of its programs. Kills it after `seconds`.
 pub fn on_node(sandbox: &Sandbox, node: &str, script: String, seconds: u32) -> CommandOutput {
-    let mut command = match sandbox.inspect(node, shell::PROGRAMS, &Exec::bash(shell::READER)) {
+    let programs = Vec::from_iter(Place::Checks.programs());
+    let mut command = match sandbox.inspect(node, &programs, &Exec::bash(shell::READER)) {
         Ok(command) => command,
         Err(error) if Cause::of_sandbox(&error) == Cause::Cluster => {
             return CommandOutput::NotRun(error.to_string());

@@ -1,44 +1,9 @@
-//! The shell in which a probe's command runs: its programs, its functions and its kubeconfig.
+//! The shell in which a probe's command runs: its functions and its kubeconfig.
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use sandbox::Exec;
 use serde_json::json;
-
-/// The programs that come from kubedrill, whether or not the node has them.
-pub const PROGRAMS: &[&str] = &[
-    "apt-mark",
-    "crictl",
-    "curl",
-    "dig",
-    "dpkg-query",
-    "etcdctl",
-    "etcdutl",
-    "free",
-    "host",
-    "hostnamectl",
-    "ip",
-    "journalctl",
-    "kernel-report",
-    "kubeadm",
-    "kubectl",
-    "lsmod",
-    "nc",
-    "netcat",
-    "nft",
-    "nslookup",
-    "pgrep",
-    "ping",
-    "ps",
-    "scp",
-    "ss",
-    "ssh",
-    "swapon",
-    "sysctl",
-    "systemctl",
-    "timedatectl",
-    "wget",
-];
 
 /// Reads the script from standard input. In an argument or a file, a link on the node could lead a
 /// check to it, and the check's message would quote it. The script ends with NUL, so that one that was

@@ -4,6 +4,7 @@
 
 use std::net::Ipv4Addr;
 
+use grade::programs::Place;
 use kubeadm::{config::Config, phases::certs::Cert};
 use sandbox::{Account, Directory, File, NodeSpec};
 
@@ -39,7 +40,7 @@ pub fn prepare(
     uid: u32,
 ) -> Result<()> {
     node.programs
-        .extend(["etcd", "etcdctl", "etcdutl"].map(str::to_owned));
+        .extend(Place::Etcd.programs().map(str::to_owned));
     if uid != 0 {
         node.users.push(Account {
             name: "etcd".into(),

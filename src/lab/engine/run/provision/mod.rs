@@ -12,6 +12,7 @@ pub(crate) mod spare_key;
 
 use std::path::Path;
 
+use grade::programs::Place;
 use kubeadm::config::Config;
 use kubeadm::phases::{self, objects};
 use lab_format::model::{Installed, Lab, Spare};
@@ -32,54 +33,6 @@ pub const LAB_DIR: &str = "/run/kubedrill-lab";
 
 /// The name of the machine on which an exam's candidate sits.
 pub(crate) const BASE: &str = "base";
-
-/// The commands that kubedrill provides on every node.
-const PROGRAMS: &[&str] = &[
-    "service",
-    "systemctl",
-    "journalctl",
-    "df",
-    "hostnamectl",
-    "timedatectl",
-    "free",
-    "lsmod",
-    "modprobe",
-    "rmmod",
-    "swapoff",
-    "swapon",
-    "sysctl",
-    "ip",
-    "ss",
-    "nft",
-    "sudo",
-    "su",
-    "ssh",
-    "scp",
-    "ssh-keyscan",
-    "visudo",
-    "dig",
-    "host",
-    "nslookup",
-    "nc",
-    "netcat",
-    "ping",
-    "peer-link",
-    "curl",
-    "wget",
-    "reboot",
-    "poweroff",
-    "halt",
-    "shutdown",
-    "check",
-    "task",
-    "hint",
-    "solution",
-    "next",
-    "skip",
-    "flag",
-    "finish",
-    "kubedrill",
-];
 
 /// A script that kubedrill runs on a node while a lab starts.
 pub struct Step {
@@ -142,8 +95,7 @@ pub fn nodes(
 pub(crate) fn base(exam: &Session) -> SandboxSpec {
     let mut sandbox = SandboxSpec::new(exam.sandbox_dir());
     let mut node = NodeSpec::new(BASE, sandbox.subnet.host(2));
-    let programs = ["ssh", "scp", "sudo", "task", "flag", "finish", "kubedrill"];
-    node.programs = programs.map(String::from).into();
+    node.programs = Place::ExamBase.programs().map(str::to_owned).collect();
     node.hidden.extend(runtime::host_programs());
     node.binds.push(socket_bind(exam));
     node.files.extend(editors());
@@ -236,7 +188,7 @@ fn host_file(path: &str) -> String {
 /// A machine with only the commands that every node has.
 fn plain_node(session: &Session, overrides: &BinaryOverrides, machine: &Machine) -> NodeSpec {
     let mut node = NodeSpec::new(&machine.name, machine.address);
-    node.programs = PROGRAMS.iter().map(ToString::to_string).collect();
+    node.programs = Place::EveryNode.programs().map(str::to_owned).collect();
     node.binaries = overrides
         .binaries
         .iter()

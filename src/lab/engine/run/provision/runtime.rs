@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use grade::programs::Place;
 use kube_api::version::{NODE_FILE, Version};
 use lab_format::model::Installed;
 use mirror::debian;
@@ -9,9 +10,6 @@ use packages::preinstall::{Mark, System};
 use sandbox::{File, HostBind, NodeSpec};
 
 use crate::state::session::Session;
-
-/// The commands that Kubernetes machines have besides those of every node.
-const TOOLS: [&str; 4] = ["iptables", "iptables-save", "etcdctl", "etcdutl"];
 
 /// The user's image store, as nodes see it.
 pub(super) fn images_bind(session: &Session) -> HostBind {
@@ -42,7 +40,8 @@ pub(super) fn install_package_manager(node: &mut NodeSpec) {
 
 /// Installs the software of a control plane or a worker, and gives it the user's images.
 pub fn install(node: &mut NodeSpec, session: &Session, version: Version, installed: Installed) {
-    node.programs.extend(TOOLS.map(str::to_owned));
+    node.programs
+        .extend(Place::Kubernetes.programs().map(str::to_owned));
     node.binds.push(images_bind(session));
     node.hidden.extend(host_programs());
     let mut system = System::base();
@@ -77,7 +76,7 @@ pub fn install(node: &mut NodeSpec, session: &Session, version: Version, install
 pub(super) fn host_programs() -> impl Iterator<Item = PathBuf> {
     let directories = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
     let names = packages::PROGRAMS.into_iter();
-    let names = names.filter(|name| !TOOLS.contains(name));
+    let names = names.filter(|name| !Place::Kubernetes.programs().any(|own| own == *name));
     names.flat_map(move |name| directories.map(|directory| Path::new(directory).join(name)))
 }
 
