@@ -40,8 +40,8 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "containerd" => |args| finish(runtime::run(&words(&args[1..]))),
         "coredns" | "dig" | "host" | "nslookup" => |args| finish(named(coredns::run, &args)),
         "crictl" => |args| crictl::run(&words(&args[1..])),
-        "etcd" => |args| with_etcd_version(etcd, args),
-        "etcdctl" => |args| with_etcd_version(etcd_ctl::run_etcdctl, args),
+        "etcd" => |args| with_etcd_version(etcd_daemon::run, args),
+        "etcdctl" => |args| with_etcd_version(etcdctl, args),
         "etcdutl" => |args| with_etcd_version(etcd_ctl::run_etcdutl, args),
         "kube-apiserver" => apiserver::run_apiserver,
         "kube-controller-manager" => controllers::run,
@@ -172,8 +172,8 @@ fn sandbox(args: Vec<OsString>) -> ExitCode {
     sandbox::run_internal(args, systemd::enable_at_first_boot)
 }
 
-fn etcd(args: Vec<OsString>) -> ExitCode {
-    etcd_proxy::run(&args).unwrap_or_else(|| etcd_server::run(args))
+fn etcdctl(args: Vec<OsString>) -> ExitCode {
+    etcd_ctl::run_etcdctl(args, etcd_legacy::v2_ctl::run)
 }
 
 /// Runs one of etcd's programs as the selected minor version.

@@ -1,5 +1,5 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
-    etcd_server::fuzz::gateway(input);
+    etcd_daemon::fuzz::gateway(input);
 });

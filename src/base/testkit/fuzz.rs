@@ -1,7 +1,40 @@
 //! Repeatable mutations of test input.
 
+use std::{env, fs, panic, path::Path};
+
 /// The largest 64-bit varint; its prefixes are also extreme fixed-width numbers.
 const EXTREME: [u8; 10] = [255, 255, 255, 255, 255, 255, 255, 255, 255, 1];
+
+/// Runs a fuzz target on `tests/fuzz/corpus/NAME` and on mutations of it, whose number
+/// `KUBEDRILL_FUZZ_RUNS` overrides. The target returns whether the input reached its last stage.
+pub fn run(name: &str, target: fn(&[u8]) -> bool, default_runs: u64) {
+    let package = env::var("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
+    let files = fs::read_dir(
+        Path::new(&package)
+            .join("../../../tests/fuzz/corpus")
+            .join(name),
+    );
+    let mut corpus = Vec::from_iter(
+        files
+            .unwrap()
+            .map(|file| fs::read(file.unwrap().path()).unwrap()),
+    );
+    corpus.sort();
+    assert!(corpus.iter().filter(|input| target(input)).count() > 0);
+    let runs = env::var("KUBEDRILL_FUZZ_RUNS").map_or(default_runs, |runs| runs.parse().unwrap());
+    let mut accepted = 0;
+    for (seed, original) in (0..runs).zip(corpus.iter().cycle()) {
+        let input = mutate(original, seed);
+        let Ok(is_accepted) = panic::catch_unwind(|| target(&input)) else {
+            let path = env::temp_dir().join(format!("fuzz-{name}-{seed}"));
+            fs::write(&path, input).unwrap();
+            panic!("add {} to tests/fuzz/corpus/{name}", path.display());
+        };
+        accepted += u64::from(is_accepted);
+    }
+    println!("{name}: {accepted} of {runs} mutations reached the last stage");
+    assert!(accepted >= runs / 100, "the mutations test too little");
+}
 
 /// A copy of `input` with 1 to 32 changes that depend only on `seed`.
 pub fn mutate(input: &[u8], mut seed: u64) -> Vec<u8> {

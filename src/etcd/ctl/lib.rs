@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 /// Writes a line to standard error. Unlike `eprintln!` it doesn't panic on a closed pipe.
+#[macro_export]
 macro_rules! tell {
     ($($text:tt)*) => {{
         let line = format!($($text)*);
@@ -14,7 +15,7 @@ macro_rules! tell {
     }};
 }
 
-mod client;
+pub mod client;
 mod command;
 mod concurrency;
 mod etcdutl;
@@ -22,26 +23,26 @@ mod exit;
 mod flags;
 mod json;
 mod log;
-mod password;
+pub mod password;
 mod print;
 mod snapshot;
 mod staging;
 mod table;
-mod v2;
 
-pub use client::client_records;
+pub use etcdutl::backup;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// Runs `etcdctl`; `args[0]` is the name it was called by.
-pub fn run_etcdctl(args: Vec<OsString>) -> ExitCode {
+/// Runs `etcdctl`; `args[0]` is the name it was called by. `run_v2` takes over if
+/// `ETCDCTL_API` is 2.
+pub fn run_etcdctl(args: Vec<OsString>, run_v2: fn(Vec<OsString>) -> ExitCode) -> ExitCode {
     let api = std::env::var("ETCDCTL_API")
         .ok()
         .filter(|_| !etcd_version::since_3_6());
     match api.as_deref() {
         None | Some("" | "3") => ExitCode::from(flags::run(&command::tables::ETCDCTL, args)),
-        Some("2") => v2::run(args),
+        Some("2") => run_v2(args),
         Some(other) => {
             tell!("unsupported API version: {other}");
             ExitCode::FAILURE

@@ -1,6 +1,6 @@
 //! HTTP responses that match those of Go's `net/http`.
 
-use axum::{body::Body, response::Response};
+use axum_core::{body::Body, response::Response};
 use http::{HeaderValue, StatusCode, header};
 
 /// Like Go's `http.Error`: the message and a newline.

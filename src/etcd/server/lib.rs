@@ -1,23 +1,26 @@
-//! One etcd 3.5 member: raft, storage, peers, gRPC and HTTP.
+//! The core of an etcd member: raft, storage, peers, and the path of a client's request.
+//!
+//! This crate is fully optimised, which makes it slow to compile. Code that runs rarely belongs in
+//! `etcd/daemon`. An `async fn` is compiled in the crate that awaits it: those that only the daemon
+//! calls cost little here, and the request path must be handed out as boxed futures.
 
 #![forbid(unsafe_code)]
 
 pub mod answer;
 mod clock;
 mod error;
-pub mod flags;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 pub mod http;
 pub mod log;
-mod member_metrics;
+pub mod member_metrics;
 mod network;
+mod notify;
 mod progress;
 mod raft;
-mod rpc;
+pub mod rpc;
 mod rt;
-mod run;
-mod schema;
+pub mod schema;
 pub mod server;
 #[cfg(test)]
 mod testing;
@@ -26,4 +29,4 @@ mod token;
 pub mod transport;
 mod v2_stats;
 
-pub use run::{notify_ready, run};
+pub use notify::notify_ready;

@@ -177,6 +177,25 @@ pub fn field(value: impl Serialize) -> Value {
     serde_json::to_value(value).unwrap_or_else(|error| Value::String(error.to_string()))
 }
 
+/// A field's value in the logging macros. They pass trait objects, so that the conversion is
+/// compiled once for each type, and not for each message.
+pub trait FieldValue {
+    /// Converts the value as [`field`] does.
+    fn to_json(&self) -> Value;
+}
+
+impl<T: Serialize> FieldValue for T {
+    fn to_json(&self) -> Value {
+        field(self)
+    }
+}
+
+/// Writes one line for the logging macros.
+pub fn write_fields(level: Level, caller: &str, message: &str, fields: &[(&str, &dyn FieldValue)]) {
+    let fields = Vec::from_iter(fields.iter().map(|(key, value)| (*key, value.to_json())));
+    write(level, None, caller, message, &fields);
+}
+
 /// Writes one line. Prefer the macros [`crate::debug!`], [`crate::info!`],
 /// [`crate::warn!`] and [`crate::error!`].
 ///
@@ -267,7 +286,7 @@ fn now() -> String {
 macro_rules! log_line {
     ($level:expr, $caller:expr, $message:expr $(, $key:literal => $value:expr)* $(,)?) => {
         if $crate::log::enabled($level) {
-            $crate::log::write($level, None, $caller, ::core::convert::AsRef::<str>::as_ref(&$message), &[$(($key, $crate::log::field(&$value))),*]);
+            $crate::log::write_fields($level, $caller, ::core::convert::AsRef::<str>::as_ref(&$message), &[$(($key, &&$value)),*]);
         }
     };
 }

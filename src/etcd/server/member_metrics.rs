@@ -13,13 +13,14 @@ use parking_lot::Mutex;
 use wire::etcdserverpb::InternalRaftRequest;
 
 /// The process-wide metrics.
-pub(crate) struct Metrics {
+pub struct Metrics {
     pub(crate) wal_fsync: Histogram,
     pub(crate) wal_write: Histogram,
     pub(crate) wal_write_bytes: Cell,
     pub(crate) backend_commit: Histogram,
     pub(crate) backend_defrag: Histogram,
-    pub(crate) backend_snapshot: Histogram,
+    /// How long it took to send a snapshot to a client.
+    pub backend_snapshot: Histogram,
     pub(crate) defrag_inflight: Cell,
     pub(crate) hash: Histogram,
     pub(crate) hash_rev: Histogram,
@@ -47,7 +48,7 @@ pub(crate) struct Metrics {
 }
 
 /// Returns the metrics, registering them on first use.
-pub(crate) fn member_metrics() -> &'static Metrics {
+pub fn member_metrics() -> &'static Metrics {
     static METRICS: OnceLock<Metrics> = OnceLock::new();
     METRICS.get_or_init(Metrics::new)
 }

@@ -5,6 +5,7 @@
 //! with `.await`, and makes every `select!` biased.
 
 use std::{
+    any::Any,
     hash::{BuildHasher, RandomState},
     io,
     ops::Range,
@@ -116,7 +117,10 @@ pub(crate) async fn blocking<T: Send + 'static>(
         executor::sleep(executor::thread_delay()).await;
         return Ok(work());
     }
-    tokio::task::spawn_blocking(work).await
+    // The types are erased, so that tokio's task code is compiled once.
+    let work: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send> = Box::new(|| Box::new(work()));
+    let output = tokio::task::spawn_blocking(work).await?;
+    Ok(*output.downcast().expect("the work returns a T"))
 }
 
 /// Like [`blocking`], for work that borrows from its task. The other tasks move to another thread.

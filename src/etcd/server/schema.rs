@@ -13,27 +13,27 @@ use prost_types::{
 
 /// One field of a message.
 #[derive(Debug)]
-pub(crate) struct Field {
-    pub(crate) number: u32,
-    pub(crate) name: String,
+pub struct Field {
+    pub number: u32,
+    pub name: String,
     /// The name in camel case, which JSON may use too.
-    pub(crate) json_name: String,
-    pub(crate) kind: Type,
+    pub json_name: String,
+    pub kind: Type,
     /// The message or enum it holds; empty for others.
-    pub(crate) type_name: String,
-    pub(crate) repeated: bool,
+    pub type_name: String,
+    pub repeated: bool,
     /// The `oneof` it belongs to, with its message.
-    pub(crate) choice: Option<String>,
+    pub choice: Option<String>,
 }
 
 /// A message type, with its fields in declaration order.
 #[derive(Debug, Default)]
-pub(crate) struct Shape {
-    pub(crate) fields: Vec<Field>,
+pub struct Shape {
+    pub fields: Vec<Field>,
 }
 
 impl Shape {
-    pub(crate) fn by_name(&self, name: &str) -> Option<&Field> {
+    pub fn by_name(&self, name: &str) -> Option<&Field> {
         self.fields
             .iter()
             .find(|field| field.name == name || field.json_name == name)
@@ -42,16 +42,16 @@ impl Shape {
 
 /// One method.
 #[derive(Debug)]
-pub(crate) struct Method {
-    pub(crate) input: String,
-    pub(crate) output: String,
-    pub(crate) streams_in: bool,
-    pub(crate) streams_out: bool,
+pub struct Method {
+    pub input: String,
+    pub output: String,
+    pub streams_in: bool,
+    pub streams_out: bool,
 }
 
 /// The whole API. Names of types begin with a dot, as descriptors have them.
 #[derive(Debug, Default)]
-pub(crate) struct Schema {
+pub struct Schema {
     messages: HashMap<String, Shape>,
     /// Each enum's value names, by number.
     enums: HashMap<String, BTreeMap<i32, String>>,
@@ -61,24 +61,23 @@ pub(crate) struct Schema {
 
 impl Schema {
     /// The API of this server.
-    pub(crate) fn get() -> &'static Self {
+    pub fn get() -> &'static Self {
         static SCHEMA: OnceLock<Schema> = OnceLock::new();
         SCHEMA.get_or_init(|| {
-            let bytes: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/rpc.descriptors"));
-            // The build script generates these bytes, and a test checks that they decode.
-            Self::read(&FileDescriptorSet::decode(bytes).unwrap_or_default())
+            // These bytes are generated, and a test checks that they decode.
+            Self::read(&FileDescriptorSet::decode(wire::DESCRIPTORS).unwrap_or_default())
         })
     }
 
-    pub(crate) fn message(&self, name: &str) -> Option<&Shape> {
+    pub fn message(&self, name: &str) -> Option<&Shape> {
         self.messages.get(name)
     }
 
-    pub(crate) fn enum_name(&self, type_name: &str, number: i32) -> Option<&str> {
+    pub fn enum_name(&self, type_name: &str, number: i32) -> Option<&str> {
         self.enums.get(type_name)?.get(&number).map(String::as_str)
     }
 
-    pub(crate) fn enum_number(&self, type_name: &str, name: &str) -> Option<i32> {
+    pub fn enum_number(&self, type_name: &str, name: &str) -> Option<i32> {
         self.enums
             .get(type_name)?
             .iter()
@@ -86,7 +85,7 @@ impl Schema {
             .map(|(number, _)| *number)
     }
 
-    pub(crate) fn method(&self, path: &str) -> Option<&Method> {
+    pub fn method(&self, path: &str) -> Option<&Method> {
         self.methods.get(path)
     }
 

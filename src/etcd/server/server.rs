@@ -43,8 +43,8 @@ pub use crate::network::{
 };
 pub use crate::v2_stats::FollowerStats;
 pub use auth::Caller;
-pub use config::{AutoCompaction, ClusterState, Config};
-pub(crate) use v2::Refused;
+pub use config::{AutoCompaction, ClusterState, Config, parse_cluster};
+pub use v2::Refused;
 
 use crate::progress::{Progress, RequestIds, Waiters};
 use crate::raft::events::{Event, RaftStatus};
@@ -242,6 +242,11 @@ impl Server {
             .send(event)
             .await
             .map_err(|_| EtcdError::Stopped)
+    }
+
+    /// The value of `raft.status` in `/debug/vars`. Fails once the member has stopped.
+    pub async fn raft_status_json(&self) -> Result<serde_json::Value, EtcdError> {
+        Ok(self.raft_status().await?.json)
     }
 
     pub(crate) async fn raft_status(&self) -> Result<RaftStatus, EtcdError> {

@@ -9,16 +9,17 @@ mod grpc;
 pub mod log;
 pub mod method;
 
-/// The messages, generated from `cri.proto`.
+/// The messages, which `.ci/protobuf` generates from `cri.proto`.
+#[allow(missing_docs)]
 pub mod v1 {
-    include!(concat!(env!("OUT_DIR"), "/runtime.v1.rs"));
+    include!("generated/runtime.v1.rs");
 }
 
 pub use grpc::{Client, Messages, decode, respond};
 pub use tonic::{Code, Status};
 
 /// `cri.proto` as an encoded `FileDescriptorSet`.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors"));
+pub const DESCRIPTORS: &[u8] = include_bytes!("generated/descriptors.bin");
 
 /// An error as grpc-go prints it.
 pub fn describe(status: Status) -> String {

@@ -70,8 +70,3 @@ pub fn wal(input: &[u8]) -> bool {
     open(input);
     open(&resealed)
 }
-
-/// The body of a request to the JSON gateway.
-pub fn gateway(input: &[u8]) -> bool {
-    !crate::http::gateway::parse_for_all_routes(&String::from_utf8_lossy(input)).is_empty()
-}

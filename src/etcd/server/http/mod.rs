@@ -1,11 +1,5 @@
-//! The HTTP listeners and handlers.
+//! Listeners and connections, and the HTTP endpoints of the peer port.
 
-pub mod client;
 pub mod descriptors;
-pub mod gateway;
-pub mod gauges;
-mod health;
 pub mod peer;
-pub mod pprof;
 pub mod serve;
-pub mod v2;

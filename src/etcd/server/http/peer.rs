@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
-use axum::{body::Body, extract::Request, response::Response};
+use axum_core::{body::Body, extract::Request, response::Response};
 use bytes::Bytes;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use prost::Message;
 use wire::etcdserverpb::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 
+use super::serve;
 use crate::answer;
 use crate::{
     server::{EtcdError, Server},
@@ -19,18 +20,20 @@ use crate::{
 /// Maximum request size in bytes.
 const QUESTION_LIMIT: usize = 1024 * 1024;
 
-/// The peer port's HTTP handler.
+/// Answers the requests on the peer port that are not gRPC. `transport` serves the `/raft` paths.
+pub fn handler(server: Server, transport: Arc<RaftTransport>) -> serve::Handler {
+    let peer = PeerHandler { server, transport };
+    serve::handler(move |request| peer.clone().handle(request))
+}
+
 #[derive(Clone)]
-pub struct PeerHandler {
-    /// The member.
-    pub server: Server,
-    /// Serves the `/raft` paths.
-    pub transport: Arc<RaftTransport>,
+struct PeerHandler {
+    server: Server,
+    transport: Arc<RaftTransport>,
 }
 
 impl PeerHandler {
-    /// Handles one request that is not gRPC.
-    pub async fn handle(self, request: Request) -> Response {
+    async fn handle(self, request: Request) -> Response {
         let path = request.uri().path().to_owned();
         if path == "/raft" || path.starts_with("/raft/") {
             return Arc::clone(&self.transport).handle(request).await;

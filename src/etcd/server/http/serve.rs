@@ -8,16 +8,16 @@ use std::{
     time::Duration,
 };
 
-use axum::{Router, extract::Request};
+use axum_core::{body::Body, extract::Request, response::Response};
 use go::url::Url;
-use http::header;
-use net::Stream;
-use net::http::{Handler, Server};
+use http::{Method, header};
+use hyper::body::Body as _;
+use net::http::Server;
 use net::tls::{Certificate, ServerConfig};
+use net::{BoxFuture, Stream};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, UnixListener};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tower::ServiceExt;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::{
@@ -181,30 +181,50 @@ pub enum UnexpectedTls {
 /// The first byte of a TLS handshake record.
 const TLS_HANDSHAKE: u8 = 0x16;
 
-/// What a listener serves.
-pub struct Routes {
-    /// A member's gRPC services, which bypass the router to save its allocations.
-    pub(crate) grpc: Option<rpc::Context>,
-    pub(crate) router: Router,
+/// Answers HTTP requests. Their extensions hold a [`Remote`] and an [`rpc::Backlog`].
+pub type Handler = Arc<dyn Fn(Request) -> BoxFuture<'static, Response> + Send + Sync>;
+
+/// Boxes an async function as a [`Handler`].
+pub fn handler<F>(handle: impl Fn(Request) -> F + Send + Sync + 'static) -> Handler
+where
+    F: Future<Output = Response> + Send + 'static,
+{
+    Arc::new(move |request| Box::pin(handle(request)))
 }
 
-impl From<Router> for Routes {
-    fn from(router: Router) -> Self {
-        Self { grpc: None, router }
+/// Adds `Content-Length` to the response if its size is known, and omits the body for `HEAD`.
+async fn respond(handler: Handler, request: Request) -> Response {
+    let is_head = request.method() == Method::HEAD;
+    let mut response = handler(request).await;
+    if let Some(size) = response.size_hint().exact() {
+        let length = response.headers_mut().entry(header::CONTENT_LENGTH);
+        length.or_insert(size.into());
     }
+    if is_head {
+        *response.body_mut() = Body::empty();
+    }
+    response
+}
+
+/// What a listener serves.
+pub struct Routes {
+    /// A member's gRPC services. With `None`, gRPC calls go to `http` too.
+    pub grpc: Option<rpc::Context>,
+    /// Answers all other requests.
+    pub http: Handler,
 }
 
 impl Routes {
-    fn handler(&self, remote: Remote) -> Handler {
+    fn handler(&self, remote: Remote) -> net::http::Handler {
         let backlog = rpc::Backlog::default();
         // One reference count per connection, instead of several that all threads share.
         let grpc = self
             .grpc
             .as_ref()
             .map(|grpc| grpc.for_connection(backlog.clone()));
-        let (grpc, router) = (grpc.map(Arc::new), self.router.clone());
+        let (grpc, http) = (grpc.map(Arc::new), self.http.clone());
         Arc::new(move |request| {
-            let mut request = request.map(axum::body::Body::new);
+            let mut request = request.map(Body::new);
             if let Some(grpc) = grpc.clone()
                 && is_grpc(&request)
             {
@@ -215,8 +235,7 @@ impl Routes {
             }
             request.extensions_mut().insert(remote.clone());
             request.extensions_mut().insert(backlog.clone());
-            let response = router.clone().oneshot(request);
-            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
+            Box::pin(respond(http.clone(), request))
         })
     }
 }
@@ -233,28 +252,35 @@ pub fn is_grpc(request: &Request) -> bool {
 }
 
 /// Serves connections until `stop.graceful`, then waits for those that are open.
-pub async fn serve(
+///
+/// The future is boxed so that the request path is compiled in this crate, which is optimised.
+pub fn serve(
     listener: Listener,
     tls: Option<TlsEndpoint>,
     unexpected_tls: UnexpectedTls,
     http2: Http2,
-    routes: impl Into<Routes>,
+    routes: Routes,
     stop: Stop,
-) {
-    let connections = TaskTracker::new();
+) -> BoxFuture<'static, ()> {
     let server = Arc::new(Connections {
         tls,
         unexpected_tls,
         server: Server::new(http2).with_inline_handlers(),
-        routes: routes.into(),
-        stop: stop.clone(),
+        routes,
+        stop,
     });
+    Box::pin(accept_until_stopped(listener, server))
+}
+
+async fn accept_until_stopped(listener: Listener, server: Arc<Connections>) {
+    let connections = TaskTracker::new();
+    let is_internal = server.unexpected_tls != UnexpectedTls::Close;
     loop {
         let next = async {
-            let permit = super::descriptors::acquire(unexpected_tls != UnexpectedTls::Close).await;
+            let permit = super::descriptors::acquire(is_internal).await;
             (permit, accept(&listener).await)
         };
-        let Some((permit, accepted)) = stop.graceful.run_until_cancelled(next).await else {
+        let Some((permit, accepted)) = server.stop.graceful.run_until_cancelled(next).await else {
             break;
         };
         match accepted {

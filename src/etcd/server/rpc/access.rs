@@ -6,7 +6,7 @@ use super::{Context, status};
 use crate::server::Caller;
 
 /// What a call requires.
-pub(super) enum Access {
+pub enum Access {
     /// Any user.
     User,
     /// The root role.
@@ -18,11 +18,8 @@ pub(super) enum Access {
 }
 
 impl Context {
-    pub(super) async fn require_since_3_6(
-        &self,
-        caller: &Caller,
-        access: Access,
-    ) -> Result<(), Status> {
+    /// Fails unless the caller has this access. In 3.5, or without authentication, everyone has.
+    pub async fn require_since_3_6(&self, caller: &Caller, access: Access) -> Result<(), Status> {
         let store = self.server.store();
         if !etcd_version::since_3_6() || !store.auth_enabled() {
             return Ok(());

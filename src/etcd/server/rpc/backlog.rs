@@ -41,7 +41,7 @@ impl Budget {
 
 /// One connection's budgets; clones share them.
 #[derive(Clone)]
-pub(crate) struct Backlog {
+pub struct Backlog {
     /// Separate, so that large reads never make a write fail.
     pub(super) ranges: Budget,
     others: Budget,
@@ -70,7 +70,8 @@ impl Backlog {
         }
     }
 
-    pub(super) fn reserve_snapshot(&self) -> Result<OwnedSemaphorePermit, Status> {
+    /// Fails if the connection is already receiving too many snapshots.
+    pub fn reserve_snapshot(&self) -> Result<OwnedSemaphorePermit, Status> {
         let permit = self.snapshots.clone().try_acquire_owned();
         permit.map_err(|_| super::status(&EtcdError::TooManyRequests))
     }

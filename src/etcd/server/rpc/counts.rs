@@ -16,7 +16,7 @@ use tonic::Code;
 static TIMED: AtomicBool = AtomicBool::new(false);
 
 /// Enables latency histograms.
-pub(crate) fn time_calls() {
+pub fn time_calls() {
     TIMED.store(true, Ordering::Relaxed);
 }
 

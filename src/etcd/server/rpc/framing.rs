@@ -5,9 +5,9 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use axum::body::Body;
+use axum_core::body::Body;
 use bytes::{Buf as _, Bytes, BytesMut};
-use futures_util::stream::BoxStream;
+use futures_util::{Stream, StreamExt as _, stream::BoxStream};
 use http::{HeaderMap, HeaderValue};
 use http_body_util::BodyExt as _;
 use hyper::body::Frame;
@@ -21,7 +21,7 @@ const PREFIX_BYTES: usize = 5;
 const MAX_SEND_BYTES: usize = i32::MAX as usize;
 
 /// The request messages of a call.
-pub(super) struct Requests {
+pub struct Requests {
     body: Body,
     limit_bytes: usize,
     series: &'static Series,
@@ -106,7 +106,8 @@ impl Requests {
     }
 }
 
-pub(super) fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
+/// Decodes a request without its length prefix. The error is grpc-go's.
+pub fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
     T::decode(message).map_err(malformed)
 }
 
@@ -116,7 +117,7 @@ fn malformed(error: prost::DecodeError) -> Status {
 
 /// Encoded response messages that are sent together.
 #[derive(Default)]
-pub(super) struct Chunk {
+pub struct Chunk {
     data: Vec<u8>,
     messages: u64,
     /// Its share of the connection's backlog, held until it is written.
@@ -165,11 +166,26 @@ impl Chunk {
 pub(super) type Reply = Result<Responses, Status>;
 
 /// The response messages of a call.
-pub(super) enum Responses {
+pub enum Responses {
     /// `None` once it has been sent.
     One(Option<Chunk>),
     /// Polled only while the client has room for more. An error ends the call.
     Many(BoxStream<'static, Result<Chunk, Status>>),
+}
+
+impl Responses {
+    /// Encodes the only response. Fails if it has 2 GiB or more.
+    pub fn from_message(message: impl Message) -> Reply {
+        Ok(Self::One(Some(Chunk::encode(&message)?)))
+    }
+
+    /// Encodes each response when the client has room for it.
+    pub fn from_stream<T: Message>(
+        messages: impl Stream<Item = Result<T, Status>> + Send + 'static,
+    ) -> Reply {
+        let chunks = messages.map(|message| Chunk::encode(&message?));
+        Ok(Self::Many(Box::pin(chunks)))
+    }
 }
 
 /// The messages of a response, and then its status.

@@ -17,7 +17,8 @@ impl Context {
         super::range_stream::open(self, request).map(Response::new)
     }
 
-    pub(super) async fn range(
+    /// Serves `KV.Range` with the request's credentials.
+    pub async fn range(
         &self,
         request: &Request<RangeRequest>,
     ) -> Result<Response<RangeResponse>, Status> {
@@ -54,7 +55,8 @@ impl Context {
         )
     }
 
-    pub(super) async fn delete_range(
+    /// Serves `KV.DeleteRange` with the request's credentials.
+    pub async fn delete_range(
         &self,
         request: Request<DeleteRangeRequest>,
     ) -> Result<Response<DeleteRangeResponse>, Status> {
@@ -66,10 +68,8 @@ impl Context {
         )
     }
 
-    pub(super) async fn txn(
-        &self,
-        request: Request<TxnRequest>,
-    ) -> Result<Response<TxnResponse>, Status> {
+    /// Serves `KV.Txn` with the request's credentials.
+    pub async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         respond(
             self.server

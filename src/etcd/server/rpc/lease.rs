@@ -20,7 +20,8 @@ fn not_found(error: &EtcdError) -> bool {
 }
 
 impl Context {
-    pub(super) async fn lease_grant(
+    /// Serves `Lease.LeaseGrant` with the request's credentials.
+    pub async fn lease_grant(
         &self,
         request: Request<LeaseGrantRequest>,
     ) -> Result<Response<LeaseGrantResponse>, Status> {

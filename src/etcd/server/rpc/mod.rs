@@ -1,16 +1,12 @@
-//! etcd's v3 gRPC services on a [`Server`] (`server/etcdserver/api/v3rpc`).
+//! gRPC dispatch, and the KV, Watch and Lease services (`server/etcdserver/api/v3rpc`).
 
 mod access;
-mod auth;
 mod backlog;
-mod cluster;
-mod concurrency;
 mod counts;
 mod framing;
 mod health;
 mod kv;
 mod lease;
-mod maintenance;
 mod range_stream;
 mod routes;
 mod watch;
@@ -21,8 +17,13 @@ use metrics::Cell;
 use parking_lot::RwLock;
 use tonic::{Code, Request, Status, metadata::MetadataMap};
 
-pub(crate) use backlog::Backlog;
-pub(crate) use counts::time_calls;
+pub use access::Access;
+pub use backlog::Backlog;
+pub use counts::time_calls;
+pub use framing::{Responses, decode};
+pub use health::Serving;
+pub use routes::{Handler, METHODS, Method, Services};
+pub use watch::Waker;
 
 use crate::server::{Caller, EtcdError, Server};
 
@@ -31,17 +32,24 @@ const GRPC_OVERHEAD: usize = 512 * 1024;
 /// Election timeouts without a leader after which streams that need one are ended.
 const MAX_NO_LEADER: u32 = 3;
 
+#[cfg(test)]
+pub(crate) static CORE_SERVICES: Services = &[&METHODS];
+
 /// What every service needs; clones share it.
 #[derive(Clone)]
 pub struct Context {
-    server: Server,
+    /// The member.
+    pub server: Server,
+    services: Services,
     /// Counts how often streams that need a leader must end.
     leader_losses: Arc<tokio::sync::watch::Sender<u64>>,
     watch_progress: Duration,
     request_limit: usize,
     requests: Arc<RequestCounts>,
-    serving: health::Serving,
-    backlog: Backlog,
+    /// The status that the health service reports.
+    pub serving: Serving,
+    /// The budgets of the connection that the call came in on.
+    pub backlog: Backlog,
     /// Cancelled when watch and keep-alive streams must end.
     closing: tokio_util::sync::CancellationToken,
 }
@@ -85,7 +93,7 @@ impl RequestCounts {
 impl Context {
     /// Starts monitoring the leader. `watch_progress` is the progress notification interval.
     #[must_use]
-    pub fn new(server: Server, watch_progress: Duration) -> Self {
+    pub fn new(server: Server, watch_progress: Duration, services: Services) -> Self {
         let leader_losses = Arc::new(tokio::sync::watch::Sender::new(0));
         let config = server.config();
         let request_limit = config.max_request_bytes.saturating_add(GRPC_OVERHEAD);
@@ -98,22 +106,23 @@ impl Context {
         Self {
             closing: server.stopping().child_token(),
             server,
+            services,
             leader_losses,
             watch_progress,
             request_limit,
             requests: Arc::default(),
-            serving: health::Serving::new(),
+            serving: Serving::new(),
             backlog: Backlog::default(),
         }
     }
 
     /// Ends all watch and keep-alive streams, so that their connections can close.
-    pub(crate) fn close_streams(&self) {
+    pub fn close_streams(&self) {
         self.closing.cancel();
     }
 
     /// A clone that charges unread responses to one connection.
-    pub(crate) fn for_connection(&self, backlog: Backlog) -> Self {
+    pub fn for_connection(&self, backlog: Backlog) -> Self {
         Self {
             backlog,
             ..self.clone()
@@ -122,12 +131,12 @@ impl Context {
 
     /// The checks of etcd's unary interceptor. `learner` is whether a learner may serve the
     /// request.
-    fn admit_unary(&self, metadata: &MetadataMap, learner: bool) -> Result<(), Status> {
+    pub fn admit_unary(&self, metadata: &MetadataMap, learner: bool) -> Result<(), Status> {
         self.admit("unary", metadata, learner).map(drop)
     }
 
     /// The same for a stream; true if it must end when there is no leader.
-    fn admit_stream(&self, metadata: &MetadataMap, learner: bool) -> Result<bool, Status> {
+    pub fn admit_stream(&self, metadata: &MetadataMap, learner: bool) -> Result<bool, Status> {
         self.admit("stream", metadata, learner)
     }
 
@@ -163,7 +172,7 @@ impl Context {
     }
 
     /// Completes when streams that require a leader must be closed.
-    async fn leader_lost(&self, needed: bool) {
+    pub async fn leader_lost(&self, needed: bool) {
         if needed {
             let mut losses = self.leader_losses.subscribe();
             if losses.changed().await.is_ok() {
@@ -179,7 +188,7 @@ impl Context {
 pub(crate) struct CommonName(pub(crate) String);
 
 /// Identifies the caller from a request's metadata and connection.
-fn caller<T>(request: &Request<T>) -> Caller {
+pub fn caller<T>(request: &Request<T>) -> Caller {
     let metadata = request.metadata();
     // etcd accepts both names: one from its own clients, the other from HTTP.
     let token = metadata
@@ -193,14 +202,14 @@ fn caller<T>(request: &Request<T>) -> Caller {
 }
 
 /// Converts the result of a unary call.
-fn respond<T>(result: Result<T, EtcdError>) -> Result<tonic::Response<T>, Status> {
+pub fn respond<T>(result: Result<T, EtcdError>) -> Result<tonic::Response<T>, Status> {
     result
         .map(tonic::Response::new)
         .map_err(|error| status(&error))
 }
 
 /// Converts an error to a gRPC status.
-fn status(error: &EtcdError) -> Status {
+pub fn status(error: &EtcdError) -> Status {
     Status::new(Code::from_i32(error.code()), error.to_string())
 }
 

@@ -28,7 +28,7 @@ pub(super) fn open(context: &Context, request: Request<RangeRequest>) -> Result<
     let request = request.into_inner();
     check(&request)?;
     let (chunks, stream) = mpsc::channel(1);
-    tokio::spawn(async move {
+    crate::rt::spawn(async move {
         if let Err(error) = send(&server, &caller, request, &chunks).await {
             // The client may be gone.
             let _ = chunks.send(Err(status(&error))).await;

@@ -34,11 +34,11 @@ const TAKE: usize = 64;
 
 /// Wakes the task of a stream.
 #[derive(Default)]
-pub(super) struct Waker(Notify);
+pub struct Waker(Notify);
 
 impl Waker {
     /// Completes when responses are ready.
-    pub(super) async fn notified(&self) {
+    pub async fn notified(&self) {
         self.0.notified().await;
     }
 }

@@ -171,3 +171,18 @@ impl Default for Config {
         }
     }
 }
+
+/// Reads `--initial-cluster` (`a=http://h:1,a=http://h:2,b=…`) into pairs sorted
+/// as the reference prints them.
+///
+/// # Errors
+/// As [`go::url::parse_member_url`].
+pub fn parse_cluster(text: &str) -> Result<Vec<(String, String)>, String> {
+    let mut pairs = Vec::new();
+    for part in text.split(',').filter(|part| !part.is_empty()) {
+        let (name, url) = part.split_once('=').unwrap_or((part, ""));
+        pairs.push((name.to_owned(), go::url::parse_member_url(url)?.to_string()));
+    }
+    pairs.sort_by_key(|(name, url)| format!("{name}={url}"));
+    Ok(pairs)
+}

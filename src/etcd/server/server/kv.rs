@@ -242,7 +242,7 @@ impl Server {
     }
 
     /// Proposes a request with the caller's identity, and waits until this member has applied it.
-    pub(crate) fn propose(
+    pub fn propose(
         &self,
         caller: &Caller,
         request: InternalRaftRequest,

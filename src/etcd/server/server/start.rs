@@ -104,7 +104,9 @@ impl Server {
         }
         server.log_start();
         server.log_purging();
-        server.clone().run(boot, events, waiting_reads)?;
+        let tasks = server.run(boot, events, waiting_reads)?;
+        server.spawn_housekeeping(&tasks);
+        rt::spawn(server.clone().end(tasks));
         Ok(server)
     }
 
@@ -171,11 +173,11 @@ impl Server {
     }
 
     fn run(
-        self,
+        &self,
         boot: Bootstrapped,
         events: mpsc::Receiver<Event>,
         waiting_reads: mpsc::UnboundedReceiver<super::reads::Waiting>,
-    ) -> Result<(), EtcdError> {
+    ) -> Result<rt::Tasks, EtcdError> {
         let thread_error =
             |error: std::io::Error| EtcdError::Start(format!("cannot start a thread: {error}"));
         let config = &self.0.config;
@@ -248,8 +250,7 @@ impl Server {
                 stopping: self.0.stopping.clone(),
             },
         );
-        rt::spawn(self.end(tasks));
-        Ok(())
+        Ok(tasks)
     }
 
     fn raft_node(
@@ -281,6 +282,12 @@ impl Server {
         tasks.spawn(self.clone().compact_regularly());
         tasks.spawn(self.clone().feed_watches());
         tasks.spawn(self.clone().expire_leases());
+    }
+
+    /// Starts the tasks that run rarely. Because of `inline`, they are compiled in the crate that
+    /// starts the member, without optimisation.
+    #[inline]
+    fn spawn_housekeeping(&self, tasks: &rt::Tasks) {
         tasks.spawn(self.clone().sync_v2());
         tasks.spawn(self.clone().monitor_versions());
         tasks.spawn(self.clone().monitor_downgrade());

@@ -1,8 +1,5 @@
-mod crash;
 mod fast_paths;
-mod interop;
 mod network;
-mod process;
 mod sim;
 
 use std::{path::Path, sync::Arc, time::Duration};

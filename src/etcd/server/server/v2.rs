@@ -18,7 +18,7 @@ const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Why a v2 request failed.
 #[derive(Debug)]
-pub(crate) enum Refused {
+pub enum Refused {
     /// The v2 store returned an error.
     Store(v2::Error),
     /// The request didn't reach the store, or its outcome is unknown.
@@ -33,25 +33,25 @@ impl From<v2::Error> for Refused {
 
 impl Server {
     /// The body of `/v2/stats/self`.
-    pub(crate) fn v2_self_stats(&self) -> String {
+    pub fn v2_self_stats(&self) -> String {
         self.0.v2_stats.self_json(&self.0.config.name)
     }
 
     /// The body of `/v2/stats/leader`; `None` unless this member is the leader.
-    pub(crate) fn v2_leader_stats(&self) -> Option<String> {
+    pub fn v2_leader_stats(&self) -> Option<String> {
         let stats = &self.0.v2_stats;
         self.is_leader()
             .then(|| stats.leader_json(self.transport().follower_stats()))
     }
 
     /// The wall clock as entries of the v2 API carry it.
-    pub(crate) fn v2_now(&self) -> v2::Nanos {
+    pub fn v2_now(&self) -> v2::Nanos {
         i64::try_from(self.0.clock.wall() * 1_000_000).unwrap_or(i64::MAX)
     }
 
     /// Handles any v2 request except a watch. `HEAD` and non-quorum `GET` are served locally;
     /// everything else is proposed.
-    pub(crate) async fn do_v2(&self, mut request: pb::Request) -> Result<Arc<v2::Event>, Refused> {
+    pub async fn do_v2(&self, mut request: pb::Request) -> Result<Arc<v2::Event>, Refused> {
         if request.method == "GET" && request.quorum {
             request.method = "QGET".into();
         }
@@ -74,7 +74,7 @@ impl Server {
     }
 
     /// Begins a watch of the v2 store.
-    pub(crate) fn watch_v2(
+    pub fn watch_v2(
         &self,
         request: &pb::Request,
         wake: Arc<dyn Wake>,

@@ -2,7 +2,7 @@
 
 use std::{io, sync::Arc};
 
-use axum::{body::Body, extract::Request, response::Response};
+use axum_core::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, Bytes};
 use etcd_version::major_minor;
 use futures_util::StreamExt;

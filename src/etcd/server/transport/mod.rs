@@ -20,7 +20,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use axum::body::Body;
+use axum_core::body::Body;
 use http::{HeaderValue, Method, Request};
 use http_body_util::{BodyExt, Limited};
 use metrics::Cell;
@@ -155,6 +155,12 @@ struct Shared {
 }
 
 impl Shared {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        // Boxed, so that tokio's task code is compiled once.
+        let task: BoxFuture<'static, ()> = Box::pin(task);
+        self.runtime.spawn(task);
+    }
+
     /// Builds a request with the headers that identify this member.
     fn request(
         &self,

@@ -68,11 +68,9 @@ impl Peer {
                 proposals: proposals.clone(),
                 messages: messages.clone(),
             };
-            shared.runtime.spawn(reader.run(cancel.clone()));
+            shared.spawn(reader.run(cancel.clone()));
         }
-        shared
-            .runtime
-            .spawn(probe::run(peer.target.clone(), cancel.clone()));
+        shared.spawn(probe::run(peer.target.clone(), cancel.clone()));
         crate::info!("rafthttp/peer.go:137", "started remote peer", "remote-peer-id" => format!("{id:x}"));
         peer
     }
@@ -135,7 +133,6 @@ impl Peer {
         let (target, cancel) = (self.target.clone(), self.cancel.clone());
         self.target
             .shared
-            .runtime
             .spawn(target.send_snapshot(message, db, cancel));
     }
 
@@ -175,7 +172,7 @@ impl Drop for Peer {
 fn deliver(shared: &Arc<Shared>, cancel: &CancellationToken) -> mpsc::Sender<Message> {
     let (sender, mut queue) = mpsc::channel(RECEIVE_BUFFER);
     let (inbox, cancel) = (Arc::clone(&shared.inbox), cancel.clone());
-    shared.runtime.spawn(async move {
+    shared.spawn(async move {
         let work = async {
             while let Some(message) = queue.recv().await {
                 if let Err(error) = inbox.process(message).await {

@@ -3,7 +3,7 @@
 
 use std::{io, sync::Arc, time::Duration};
 
-use axum::body::Body;
+use axum_core::body::Body;
 use bytes::{BufMut, Bytes, BytesMut};
 use http::{Method, Response, StatusCode};
 use net::http::Incoming;
@@ -57,8 +57,8 @@ impl Pipeline {
             "local-member-id" => format!("{:x}", target.shared.identity.member_id),
             "remote-peer-id" => format!("{:x}", target.id),
         );
-        let runtime = target.shared.runtime.clone();
-        runtime.clone().spawn(async move {
+        let shared = target.shared.clone();
+        shared.clone().spawn(async move {
             let slots = Arc::new(Semaphore::new(CONNECTIONS));
             loop {
                 let next = async {
@@ -72,7 +72,7 @@ impl Pipeline {
                     break;
                 };
                 let (target, cancel) = (target.clone(), cancel.clone());
-                runtime.spawn(async move {
+                shared.spawn(async move {
                     tokio::select! {
                         () = cancel.cancelled() => {}
                         () = target.post_message(message) => {}

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use axum::body::Body;
+use axum_core::body::Body;
 use http::Method;
 use tokio::time;
 use tokio_util::sync::CancellationToken;

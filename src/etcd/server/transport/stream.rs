@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use axum::body::Body;
+use axum_core::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
 use http::{Method, StatusCode};
@@ -78,9 +78,7 @@ impl StreamWriter {
             ),
             failed: super::sent_failures(id),
         };
-        shared
-            .runtime
-            .spawn(task.run(message_queue, attach_queue, cancel));
+        shared.spawn(task.run(message_queue, attach_queue, cancel));
         Self {
             messages,
             attach,

@@ -2,7 +2,6 @@
 
 use std::{io, path::PathBuf};
 
-use axum::Router;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time;
@@ -10,7 +9,7 @@ use wire::raftpb::{Entry, MessageType};
 
 use super::*;
 use crate::{
-    http::serve::{Http2, Stop, UnexpectedTls, bind, serve},
+    http::serve::{Http2, Routes, Stop, UnexpectedTls, bind, handler, serve},
     server::IncomingSnapshot,
 };
 
@@ -114,9 +113,8 @@ async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -
             Arc::clone(&inbox) as Arc<dyn RaftInbox>,
         )
         .expect("started once");
-    let handler = network.transport().expect("started");
-    let router = Router::new()
-        .fallback(move |request: axum::extract::Request| Arc::clone(&handler).handle(request));
+    let endpoints = network.transport().expect("started");
+    let http = handler(move |request| Arc::clone(&endpoints).handle(request));
     let stop = Stop::default();
     let http2 = Http2 {
         max_concurrent_streams: 100,
@@ -127,7 +125,7 @@ async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -
         None,
         UnexpectedTls::BadRequest,
         http2,
-        router,
+        Routes { grpc: None, http },
         stop.clone(),
     ));
     Member {

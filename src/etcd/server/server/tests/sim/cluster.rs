@@ -230,7 +230,11 @@ async fn run_process(at: usize, config: Config) -> Option<EtcdError> {
             machine: at,
             pid,
             server: server.clone(),
-            rpc: crate::rpc::Context::new(server.clone(), Duration::from_millis(200)),
+            rpc: crate::rpc::Context::new(
+                server.clone(),
+                Duration::from_millis(200),
+                crate::rpc::CORE_SERVICES,
+            ),
         };
         world(|world| world.machines[at].member = Some(member));
         server.stopped().await

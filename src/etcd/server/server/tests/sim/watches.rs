@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use axum::body::Body;
+use axum_core::body::Body;
 use bytes::Buf as _;
 use http_body_util::BodyExt as _;
 use prost::Message as _;

@@ -1,0 +1,5 @@
+//! Tests that run members as processes.
+
+mod crash;
+mod interop;
+mod process;
