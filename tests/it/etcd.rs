@@ -2,10 +2,7 @@
 
 mod auth;
 mod conformance;
-mod corruption;
-mod crash;
 mod data_dir;
-mod discovery;
 mod etcdctl;
 mod features;
 mod flags;
@@ -14,8 +11,4 @@ mod hostile;
 mod http2;
 mod log;
 mod metrics;
-mod migration;
-mod mixed_cluster;
-mod proxy;
 mod startup;
-mod versions;

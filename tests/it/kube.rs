@@ -3,12 +3,7 @@
 mod apiserver;
 mod autoscaling;
 mod control_plane;
-mod controllers;
 mod flags;
-mod kubeadm;
 mod kubectl;
-mod panics;
-mod programs;
 mod scheduler;
-mod streams;
 mod workloads;

@@ -1,39 +1,8 @@
-//! Labs, exams and grading, through the `kubedrill` command.
+//! A few journeys through the `kubedrill` command: a lab, drills, an exam, a class and the desk.
 
-mod authoring;
-mod backup_restore;
-mod book;
-mod charts;
 mod cheats;
 mod class;
-mod connect;
 mod course;
-mod custom_kinds;
 mod desk;
-mod exam;
-mod faults;
-mod fields;
-mod host_access;
-mod hostile;
-mod interrupts;
-mod job;
-mod killercoda;
-mod limits;
-mod machines;
-mod many;
 mod mistakes;
-mod mutation;
-mod outside;
-mod pipelines;
-mod preflight;
-mod privacy;
-mod progress;
-mod restarts;
-mod saved_state;
-mod scripts;
 mod solution;
-mod standalone;
-mod statuses;
-mod student_commands;
-mod submissions;
-mod templates;

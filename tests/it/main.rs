@@ -1,9 +1,9 @@
-//! Integration tests that span several crates: the program as people use it, compared with upstream's
-//! programs, run in namespaces, interrupted and killed.
+//! The first tier of integration tests: the recorded tables that need no node, and a few journeys
+//! through the program. Everybody waits for these, so slow tests belong in `tests/system`.
 
 mod etcd;
 mod kube;
 mod lab;
-mod network;
-mod node;
-mod support;
+// Public, so that what only the other tier uses doesn't count as dead code.
+#[path = "../support/mod.rs"]
+pub mod support;

@@ -1,6 +1,7 @@
 //! Rules that no compiler checks: dependencies between crates, forbidden calls, stray files, and
 //! markers of unfinished work.
 
+mod ci;
 mod cycles;
 mod groups;
 mod kube;
@@ -49,12 +50,6 @@ const SECTIONS: [&str; 3] = ["dependencies", "build-dependencies", "dev-dependen
 
 /// The root package's code, apart from its tests.
 const ROOT_SOURCES: [&str; 2] = ["build.rs", "src/main.rs"];
-
-/// Dependencies that only generated code uses, each with its crate's folder.
-const USED_BY_GENERATED_CODE: &[(&str, &str)] = &[
-    ("src/etcd/wire/", "prost"),
-    ("src/etcd/wire/", "tonic-prost"),
-];
 
 /// A call or word that some crates must not contain.
 struct Ban {
@@ -116,6 +111,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "kube/api",
+            "kube/validation",
             "kube/pki",
             "kube/apiserver",
             "kube/client",
@@ -130,9 +126,11 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
-            "etcd/proxy",
+            "etcd/daemon",
+            "etcd/legacy",
             "etcd/server",
             "kube/api",
+            "kube/validation",
             "kube/pki",
             "kube/apiserver",
             "kube/client",
@@ -164,7 +162,8 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
-            "etcd/proxy",
+            "etcd/daemon",
+            "etcd/legacy",
             "etcd/server",
             "kube/apiserver",
             "kube/client",
@@ -200,6 +199,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/validation",
             "kube/pki",
         ],
         words: &[
@@ -215,7 +215,14 @@ const BANS: &[Ban] = &[
         why: "time and randomness are passed in, so that a run can be repeated",
     },
     Ban {
-        crates: &["etcd/bolt", "etcd/mvcc", "etcd/wal", "kube/api", "kube/pki"],
+        crates: &[
+            "etcd/bolt",
+            "etcd/mvcc",
+            "etcd/wal",
+            "kube/api",
+            "kube/validation",
+            "kube/pki",
+        ],
         words: &[
             "tokio",
             "std::net",
@@ -236,7 +243,7 @@ const BANS: &[Ban] = &[
         why: "it knows pages and buckets, not who uses them",
     },
     Ban {
-        crates: &["kube/api", "kube/kustomize", "kube/pki"],
+        crates: &["kube/api", "kube/validation", "kube/kustomize", "kube/pki"],
         words: &["std::fs", "fs::read", "fs::write", "std::env", "env::var"],
         why: "it is pure; files and the environment belong to its callers",
     },
@@ -249,10 +256,12 @@ const BANS: &[Ban] = &[
             "etcd/bolt",
             "lab/cli",
             "lab/engine",
+            "etcd/daemon",
             "etcd/server",
             "etcd/ctl",
             "lab/grade",
             "kube/api",
+            "kube/validation",
             "kube/pki",
             "kube/kubectl",
             "node/kubelet",
@@ -287,6 +296,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/validation",
             "kube/pki",
             "kube/client",
             "lab/format",
@@ -302,6 +312,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/validation",
             "kube/pki",
             "kube/client",
             "lab/format",
@@ -504,11 +515,6 @@ fn the_engine_does_not_depend_on_command_line_crates() {
 #[test]
 fn the_tables_in_this_file_have_no_stale_entries() {
     let crates = crates();
-    let dependencies = |home: &str| -> Vec<String> {
-        let manifest = manifest(&format!("{home}Cargo.toml"));
-        let sections = SECTIONS.iter();
-        sections.flat_map(|part| names(&manifest, part)).collect()
-    };
     let mut found = Vec::new();
     let with_bans = BANS.iter().flat_map(|ban| ban.crates);
     for name in with_bans.chain(MAY_BE_UNSAFE) {
@@ -518,11 +524,6 @@ fn the_tables_in_this_file_have_no_stale_entries() {
     }
     assert_none(std::mem::take(&mut found));
 
-    for (home, name) in USED_BY_GENERATED_CODE {
-        if !dependencies(home).iter().any(|used| used == name) {
-            found.push(format!("USED_BY_GENERATED_CODE: {home} doesn't use {name}"));
-        }
-    }
     for folder in MAY_BE_UNSAFE {
         let home = format!("src/{folder}/");
         let mut own = files().iter().filter(|name| name.starts_with(&home));
@@ -651,7 +652,7 @@ fn every_dependency_is_used() {
             let is_used = uses
                 .iter()
                 .any(|word| texts.iter().any(|text| contains_word(text, word)));
-            if !is_used && !USED_BY_GENERATED_CODE.contains(&(&home, &name)) {
+            if !is_used {
                 found.push(format!("{home}Cargo.toml: nothing uses {name}"));
             }
         }
@@ -898,7 +899,7 @@ fn files_are_short() {
             continue;
         }
         let length = text(name).lines().count();
-        if length > MAX_FILE_LINES {
+        if length > MAX_FILE_LINES && !name.contains("/generated/") {
             found.push(format!(
                 "{name}: {length} lines, {MAX_FILE_LINES} allowed; split it by responsibility"
             ));

@@ -46,7 +46,11 @@ fn the_runner_passes_on_the_output_and_the_exit_status() {
 #[test]
 fn integration_tests_share_code_only_through_support() {
     let mut found = Vec::new();
-    for name in files().iter().filter(|name| name.starts_with("tests/it/")) {
+    for name in files().iter().filter(|name| {
+        ["tests/it/", "tests/system/", "tests/support/"]
+            .iter()
+            .any(|dir| name.starts_with(dir))
+    }) {
         let code = text(name);
         for topic in ["etcd", "kube", "lab", "network", "node"] {
             if code.contains(&format!("crate::{topic}::")) {

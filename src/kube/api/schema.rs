@@ -349,7 +349,7 @@ mod tests {
     fn wrong_types_are_named_as_go_names_them() {
         let mut object = json!({"spec": {"replicas": "two"}});
         assert_eq!(
-            DEPLOYMENTS.decode( &mut object).map_err(|e| e.0),
+            DEPLOYMENTS.decode(&mut object).map_err(|e| e.to_string()),
             Err("json: cannot unmarshal string into Go struct field DeploymentSpec.spec.replicas of type int32".to_string())
         );
     }

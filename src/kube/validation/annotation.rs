@@ -1,7 +1,7 @@
 //! Validation of the annotations that mean something on Pods and Pod templates.
 
 pub(super) use kube_api::security_profile::{APP_ARMOR, profile};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::container::all;
 use super::field::Field;

@@ -262,10 +262,3 @@ fn pods_are_placed_and_preempted_as_by_the_reference() {
     let theirs = built::recorded("controllers/scheduler", || run(Side::Theirs, None));
     run(Side::Ours, Some(&theirs)).assert_matches(&theirs);
 }
-
-#[test]
-fn a_second_scheduler_runs_as_a_deployment() {
-    // The Pod reaches the API server through kube-proxy.
-    let shape = "network = 'ptp'";
-    support::lab::run_on(shape, include_str!("second_scheduler.rows"));
-}

@@ -256,7 +256,9 @@ pub fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
         known if kind == resource.kind && (own_version || known.is_some()) => Ok(()),
         None => Err(not_registered(&version, &kind)),
         Some(other) => {
-            other.decode(&mut value.clone()).map_err(|error| error.0)?;
+            other
+                .decode(&mut value.clone())
+                .map_err(|error| error.to_string())?;
             Err(format!(
                 "converting ({}.{kind}) to ({}): unknown conversion",
                 other.version,

@@ -145,7 +145,9 @@ pub fn check_metadata(object: &Value, source: &str) -> Outcome {
     let shape = resources::CONFIG_MAPS.shape();
     let why = match shape.map(|shape| schema::decode_as(&shape, &mut metadata)) {
         _ if text(object, "kind").is_empty() => format!("Object 'Kind' is missing in '{object}'"),
-        Some(Err(e)) => e.0.replace("field ConfigMap.", "field metadataOnlyObject."),
+        Some(Err(e)) => e
+            .to_string()
+            .replace("field ConfigMap.", "field metadataOnlyObject."),
         _ => return Ok(()),
     };
     fail(format!("unable to decode {}: {why}", quote(source)))

@@ -8,11 +8,9 @@ use serde_json::Value;
 use super::{format, schema};
 use crate::field::Field;
 use crate::{dns_1035_label, dns_subdomain, webhook};
-use kube_api::object::{self, flag, is_condition_true, list, remove, strings, text};
+use kube_api::object::{flag, is_condition_true, list, remove, strings};
 use kube_api::resources::custom::definition::{APPROVAL, approval};
 use kube_api::schema::structural;
-
-/// The annotation that Kubernetes' own API groups require.
 
 /// The rules of a setting, given the version that has it.
 type SettingRules = fn(&Field<'_>, &Value);

@@ -13,7 +13,7 @@ fn transcript(side: &str) -> String {
             "--map-root-user",
             "--net",
             "bash",
-            "tests/it/network/iproute.sh",
+            "tests/system/network/iproute.sh",
             side,
         ])
         .arg(program())

@@ -3,7 +3,7 @@
 //! `etcdutl`.
 //!
 //! Single-member crashes are tested in the server crate. For a longer run:
-//! `KUBEDRILL_CRASH_KILLS=500 cargo test --test it etcd::crash`. The timing derives from
+//! `KUBEDRILL_CRASH_KILLS=500 cargo test --test system etcd::crash`. The timing derives from
 //! `KUBEDRILL_CRASH_SEED`, which a failure prints.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

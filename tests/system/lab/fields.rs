@@ -6,7 +6,7 @@ use crate::support::{Home, run};
 
 #[test]
 fn a_partly_solved_task_earns_its_share_and_tells_only_the_symptom() {
-    const LAB: &str = "tests/it/lab/fields";
+    const LAB: &str = "tests/system/lab/fields";
     let (home, lab) = (Home::new(), std::path::absolute(LAB).unwrap());
     let mut grade = home.kubedrill(["grade", "--format=json"]);
     let ended = run(grade.arg(&lab).arg(lab.join("submission.sh")), "").expect(1);

@@ -6,7 +6,7 @@ use crate::support::{Home, run};
 
 #[test]
 fn custom_objects_are_graded() {
-    const LAB: &str = "tests/it/lab/custom-kinds";
+    const LAB: &str = "tests/system/lab/custom-kinds";
     let (home, lab) = (Home::new(), std::path::absolute(LAB).unwrap());
     let mut grade = home.kubedrill(["grade", "--format=json"]);
     let ended = run(grade.arg(&lab).arg(lab.join("submission.sh")), "");

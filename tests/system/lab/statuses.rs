@@ -8,7 +8,7 @@ use crate::support::{Home, run};
 
 #[test]
 fn statuses_written_into_etcd_earn_nothing() {
-    let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/lab/statuses");
+    let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/system/lab/statuses");
     let home = Home::new();
     let mut grade = home.kubedrill(["grade", "--format=json"]);
     grade.arg(&lab);

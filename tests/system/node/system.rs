@@ -8,7 +8,10 @@ use testkit::Transcript;
 
 use crate::support::nodes::{bash, sandbox};
 
-const REAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/node/system/real.sh");
+const REAL: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/system/node/system/real.sh"
+);
 const ROW_START: &str = "== row\n";
 
 /// Patterns of what varies, and their replacements.

@@ -1,6 +1,11 @@
 //! What the tests share: fixtures for etcd, the API server, nodes and labs, and commands with timeouts.
 //! Waits are in `testkit`.
 
+#![allow(
+    clippy::new_without_default,
+    reason = "constructors here create files and processes"
+)]
+
 pub mod apiserver;
 pub mod certificates;
 pub mod control_plane;
@@ -350,7 +355,7 @@ pub fn run_batch(grade: &mut Command, count: usize) -> Ended {
 }
 
 /// `until_ok` and `always_ok`, the counterparts of `eventually` and `consistently` for scripts.
-pub const SHELL_WAITS: &str = include_str!("support/waits.sh");
+pub const SHELL_WAITS: &str = include_str!("waits.sh");
 
 /// A temporary `KUBEDRILL_HOME`. Dropping it stops its labs.
 pub struct Home {

@@ -10,7 +10,7 @@ use crate::support::{
     Home, Host, Running, SHELL_WAITS, is_root, program, rerun_as_an_ordinary_user, run,
 };
 
-const FUNCTIONS: &str = include_str!("../support/pods.sh");
+const FUNCTIONS: &str = include_str!("../../support/pods.sh");
 
 /// Runs a command with a file system mounted below the image store, which anyone may write to.
 const WITH_SUBMOUNT: &str = r#"umask 022; mkdir -p images/below && mount -t tmpfs none images/below &&

@@ -88,7 +88,7 @@ fn only_network_labs_need_nftables() {
     let call = nix::libc::SYS_socket;
     let script = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/it/lab/preflight/without_netfilter.py"
+        "/tests/system/lab/preflight/without_netfilter.py"
     );
     let trouble = format!(r#"exec python3 '{script}' {call} "$0" "$@""#);
     let doctor = run_on_broken_host(&trouble, &["doctor"], "")

@@ -95,7 +95,7 @@ mod built_references {
             home.set_up(&mut command);
             let ended = run(
                 &mut command,
-                &[SHELL_WAITS, include_str!("../support/pods.sh")].concat(),
+                &[SHELL_WAITS, include_str!("../../support/pods.sh")].concat(),
             );
             let expected =
                 format!("BusyBox\nfrom Debian\nworker {worker}\nOK\n999\nREDIS\nleft: 0\n");

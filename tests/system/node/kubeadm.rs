@@ -64,7 +64,7 @@ const ACCEPTED: &[(&str, &str)] = &[
 /// Runs the script, with one kubeadm on the first control plane and another on the other machines.
 fn life_cycle([first, others]: [Kubeadm; 2]) -> Transcript {
     let home = Home::new();
-    let lab = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/node/kubeadm");
+    let lab = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/system/node/kubeadm");
     let mut start = home.kubedrill(["start", "--discard", lab]);
     if [first, others].contains(&Kubeadm::Real) {
         start

@@ -8,7 +8,7 @@ use crate::support::{Home, run};
 
 #[test]
 fn an_imported_scenario_is_graded_by_its_own_scripts() {
-    let scenario = std::path::absolute("tests/it/lab/killercoda").unwrap();
+    let scenario = std::path::absolute("tests/system/lab/killercoda").unwrap();
     let home = Home::new();
     let lab = home.path().join("labs/bakery");
     let import = || {

@@ -1,0 +1,33 @@
+//! Labs, exams and grading, through the `kubedrill` command.
+
+mod authoring;
+mod backup_restore;
+mod book;
+mod charts;
+mod connect;
+mod custom_kinds;
+mod exam;
+mod faults;
+mod fields;
+mod host_access;
+mod hostile;
+mod interrupts;
+mod job;
+mod killercoda;
+mod limits;
+mod machines;
+mod many;
+mod mutation;
+mod outside;
+mod pipelines;
+mod preflight;
+mod privacy;
+mod progress;
+mod restarts;
+mod saved_state;
+mod scripts;
+mod standalone;
+mod statuses;
+mod student_commands;
+mod submissions;
+mod templates;
