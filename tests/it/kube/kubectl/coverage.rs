@@ -42,7 +42,7 @@ fn every_verb_and_format_has_a_row() {
     let rows = ["objects", "files", "generators", "verbs", "kustomize"]
         .map(|name| read(&format!("{name}.rows")))
         .concat()
-        + &read("../streams/kubectl.rows").replace("\nk ", "\n");
+        + &read("../../../system/kube/streams/kubectl.rows").replace("\nk ", "\n");
     let rows = rows
         .replace("-n NS ", "")
         .replace("PATH=DIR ", "")

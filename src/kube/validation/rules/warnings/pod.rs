@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use super::{
     REMOVED, annotation, claim_spec, node_key, node_label, node_term, removed_plugins, whole_bytes,
 };
-use crate::address::warn_unless_canonical;
-use crate::annotation::{APP_ARMOR, CONTAINER_SECCOMP, POD_SECCOMP, profile};
-use crate::container::all;
-use crate::field::Field;
+use crate::rules::address::warn_unless_canonical;
+use crate::rules::annotation::{APP_ARMOR, CONTAINER_SECCOMP, POD_SECCOMP, profile};
+use crate::rules::container::all;
+use crate::rules::field::Field;
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";

@@ -6,8 +6,8 @@
 use serde_json::Value;
 
 use super::{format, schema};
-use crate::field::Field;
-use crate::{dns_1035_label, dns_subdomain, webhook};
+use crate::rules::field::Field;
+use crate::rules::{dns_1035_label, dns_subdomain, webhook};
 use kube_api::object::{flag, is_condition_true, list, remove, strings};
 use kube_api::resources::custom::definition::{APPROVAL, approval};
 use kube_api::schema::structural;

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::format;
-use crate::field::{Field, check};
-use crate::format_value;
+use crate::rules::field::{Field, check};
+use crate::rules::format_value;
 use kube_api::jsonpath::to_text;
 use kube_api::object::{flag, list, strings, text};
 use kube_api::schema::structural::{self, INT_OR_STRING, LIST_TYPE};

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use kube_api::names::{dns_label, dns_subdomain, path_segment};
 use kube_api::resources::{self, Resource};
 
-use crate::{
+use crate::rules::{
     NameFormat, Rules, api_service, autoscaler, budget, claim, class, config, custom, endpoints,
     event, flow_control, ingress, job, job_status, namespace, network_policy, node,
     persistent_volume, pod, pod_status, pod_update, policy, quota, rbac, service, service_cidr,

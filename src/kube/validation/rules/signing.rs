@@ -209,14 +209,14 @@ mod tests {
     use super::request;
     use serde_json::{Value, json};
 
-    const GOOD: &str = include_str!("../pki/signing/two-groups.csr");
+    const GOOD: &str = include_str!("../../pki/signing/two-groups.csr");
 
     fn said(change: impl FnOnce(&mut Value)) -> Vec<String> {
         let text = go::base64::encode(GOOD);
         let mut object = json!({"spec": {"request": text, "usages": ["client auth"],
             "signerName": "kubernetes.io/kube-apiserver-client"}});
         change(&mut object["spec"]);
-        let errors = crate::check(&object, None, &request);
+        let errors = crate::rules::check(&object, None, &request);
         errors.iter().map(ToString::to_string).collect()
     }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{format, value};
-use crate::field::{Field, check};
+use crate::rules::field::{Field, check};
 use kube_api::object::{entries, flag, map, strings};
 use kube_api::schema::structural::{
     self, EMBEDDED, IMPLICIT_FIELDS, INT_OR_STRING, LIST_KEYS, LIST_TYPE, MAP_TYPE,
