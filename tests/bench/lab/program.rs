@@ -110,7 +110,7 @@ impl Shell {
         // If kubedrill has failed already, its output says why.
         let _ = writeln!(
             self.input,
-            "(eval {}); echo; echo {END}$?",
+            "(eval {}); printf '\\n{END}%s\\n' $?",
             grade::quote(script)
         );
         let mut printed = String::new();

@@ -85,7 +85,8 @@ pub(crate) struct Measurement {
 
 /// Prints a [`Measurement`] as JSON.
 pub(crate) fn run(size: Size) -> Result<()> {
-    if !mirror::is_node() {
+    // The load must never reach a real cluster. On a lab's node, process 1 is kubedrill.
+    if !std::fs::read_link("/proc/1/exe").is_ok_and(|init| init == mirror::program("init")) {
         return Err("only the benchmark `control-plane` runs this".into());
     }
     let mut runtime = tokio::runtime::Builder::new_current_thread();
