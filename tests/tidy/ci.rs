@@ -7,7 +7,7 @@ use super::{root, text};
 #[test]
 fn a_changed_path_selects_its_topics() {
     for (path, wanted, unwanted) in [
-        ("tests/it/lab.rs", "etcd::crash", "lab"),
+        ("tests/it/lab/mod.rs", "etcd::crash", "lab"),
         ("src/addons/cni/lib.rs", "network", "+browser"),
         ("src/base/go/lib.rs", "+proofs", "+schemas"),
         (
@@ -15,6 +15,7 @@ fn a_changed_path_selects_its_topics() {
             "node::kubelet",
             "node",
         ),
+        ("tests/system/lab/mod.rs", "lab", "lab::mod"),
         ("tests/system/lab/deleted.rs", "lab", "lab::deleted"),
     ] {
         let output = Command::new(root().join(".ci/affected"))
@@ -34,7 +35,9 @@ fn topics_name_modules_and_checks_that_exist() {
         let module = Vec::from_iter(name.split("::").take(2)).join("/");
         let exists = match name.strip_prefix('+') {
             Some(check) => common.contains(&format!("check_{check}()")),
-            None => root().join(format!("tests/system/{module}.rs")).exists(),
+            None => [".rs", "/mod.rs"]
+                .iter()
+                .any(|end| root().join(format!("tests/system/{module}{end}")).exists()),
         };
         assert!(exists, ".ci/topics: {name} doesn't exist");
     }

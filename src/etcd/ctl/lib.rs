@@ -1,7 +1,7 @@
 //! `etcdctl` and `etcdutl`, with one file per command.
 //!
 //! Standard output, standard error and exit statuses match those of the selected minor release, as
-//! checked by the side-by-side suite (`tests/it/etcd/etcdctl.rs`). Only the help texts are
+//! checked by the side-by-side suite (`tests/it/etcd/etcdctl/`). Only the help texts are
 //! our own, in the original layout.
 
 #![forbid(unsafe_code)]

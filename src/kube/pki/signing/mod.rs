@@ -306,7 +306,7 @@ mod tests {
     use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair};
 
     /// From `openssl req -new` with the subject `/CN=jane/O=dev/O=ops`.
-    const TWO_GROUPS: &str = include_str!("signing/two-groups.csr");
+    const TWO_GROUPS: &str = include_str!("two-groups.csr");
 
     fn authority() -> (String, String) {
         let mut params = CertificateParams::default();
@@ -378,7 +378,7 @@ mod tests {
     #[test]
     fn a_node_cannot_add_a_second_name() {
         // The subject is `/O=system:nodes/CN=system:node:a/CN=system:kube-controller-manager`.
-        let request = Request::parse(include_bytes!("signing/two-names.csr")).unwrap();
+        let request = Request::parse(include_bytes!("two-names.csr")).unwrap();
         assert_eq!(request.common_name, "system:kube-controller-manager");
         let usages = ["client auth", "digital signature"];
         assert!(request.accepted(KUBELET_CLIENT, &usages).is_err());

@@ -242,7 +242,7 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-const WEB: &str = include_str!("kubectl/web.yaml");
+const WEB: &str = include_str!("web.yaml");
 
 fn server_with_files() -> Session {
     let server = Session::start();
@@ -259,7 +259,7 @@ fn server_with_files() -> Session {
         &WEB.replace("image: nginx:1", "imagee: x\n        image: nginx:1"),
     );
     write("widgets.yaml", &read("widgets.yaml"));
-    write("pod.yaml", include_str!("kubectl/pod.yaml"));
+    write("pod.yaml", include_str!("pod.yaml"));
     write(
         "unknown.yaml",
         "apiVersion: foo/v1\nkind: Bar\nmetadata: {name: x}\n",

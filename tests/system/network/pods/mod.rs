@@ -13,7 +13,7 @@ use crate::support::{Host, rerun_as_an_ordinary_user};
 
 #[test]
 fn flannel_and_calico_install_from_their_urls() {
-    run_on("network = 'none'", include_str!("pods/install.rows"));
+    run_on("network = 'none'", include_str!("install.rows"));
 }
 
 #[test]
@@ -81,6 +81,6 @@ mod built_references {
                 .write_file("controlplane", &file.mode(0o755))
                 .expect("a node");
         }
-        lab.rows(include_str!("pods/reference.rows"));
+        lab.rows(include_str!("reference.rows"));
     }
 }

@@ -35,7 +35,7 @@ struct Chart {
 
 macro_rules! files {
     ($($dir:literal / $path:literal),* $(,)?) => {
-        &[$(($path, include_str!(concat!("charts/", $dir, "/", $path)))),*]
+        &[$(($path, include_str!(concat!($dir, "/", $path)))),*]
     };
 }
 

@@ -84,7 +84,7 @@ impl Column {
             source if *source == Source::Name || self.name == "Attacher" => "name",
             _ => "",
         };
-        let mut known = include_str!("table/descriptions.txt").lines();
+        let mut known = include_str!("descriptions.txt").lines();
         let description = match &self.source {
             Source::Path(path) => Some(format!("The value of {path}.")),
             Source::Custom(entry) => Some(match text(entry, "description") {

@@ -145,7 +145,7 @@ const FLAGS: Table = Table {
         ("tls-private-key-file", Kind::Value),
         ("token-auth-file", Kind::Value),
     ],
-    other_flags: include_str!("flags/kube-apiserver.txt"),
+    other_flags: include_str!("../flags/kube-apiserver.txt"),
 };
 
 /// Runs `kube-apiserver`.
