@@ -15,13 +15,13 @@ use crate::keys;
 use crate::{secret_text, text_or};
 
 /// The annotation that names a Secret's Certificate.
-pub const OWNER: &str = "cert-manager.io/certificate-name";
+pub(crate) const OWNER: &str = "cert-manager.io/certificate-name";
 /// The annotation with a hash of the Secret's data and of the `spec` that it was issued for.
 const ISSUED: &str = "cert-manager.io/issued-hash";
 const HOUR_SECONDS: i64 = 3600;
 
 /// A Certificate whose `spec` is valid.
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     certificate: &'a Value,
     params: CertificateParams,
     algorithm: Algorithm,
@@ -31,7 +31,7 @@ pub struct Request<'a> {
 
 /// The times of an issued certificate, in Unix seconds.
 #[derive(Debug, PartialEq)]
-pub struct Times {
+pub(crate) struct Times {
     pub not_before: i64,
     pub not_after: i64,
     pub renewal: i64,
@@ -48,7 +48,7 @@ fn seconds(spec: &Value, field: &str, default: i64) -> Result<i64, String> {
 
 impl<'a> Request<'a> {
     /// Checks a Certificate.
-    pub fn parse(certificate: &'a Value) -> Result<Self, String> {
+    pub(crate) fn parse(certificate: &'a Value) -> Result<Self, String> {
         let spec = &certificate["spec"];
         let duration_seconds = seconds(spec, "duration", 90 * 24 * HOUR_SECONDS)?;
         let renew_before_seconds = seconds(spec, "renewBefore", duration_seconds / 3)?;
@@ -87,7 +87,7 @@ impl<'a> Request<'a> {
     }
 
     /// The times of the certificate in the Secret, or why a new one is needed.
-    pub fn check(&self, secret: Option<&Value>, now: i64) -> Result<Times, Problem> {
+    pub(crate) fn check(&self, secret: Option<&Value>, now: i64) -> Result<Times, Problem> {
         let because = |reason, why: &str| (reason, format!("Issuing certificate as Secret {why}"));
         let secret = secret.ok_or_else(|| because("DoesNotExist", "does not exist"))?;
         let pem = secret_text(secret, "tls.crt");
@@ -117,7 +117,12 @@ impl<'a> Request<'a> {
     }
 
     /// The Secret with a new certificate.
-    pub fn issue(&self, signer: &Signer, old: Option<&Value>, now: i64) -> Result<Value, String> {
+    pub(crate) fn issue(
+        &self,
+        signer: &Signer,
+        old: Option<&Value>,
+        now: i64,
+    ) -> Result<Value, String> {
         let spec = &self.certificate["spec"];
         let kept = old.filter(|_| text(spec, "privateKey.rotationPolicy") == "Never");
         let key = match kept.and_then(|old| pki::key::read(&secret_text(old, "tls.key")).ok()) {
@@ -161,7 +166,7 @@ impl<'a> Request<'a> {
     }
 
     /// Adds the `secretTemplate`, and the annotations that describe the certificate.
-    pub fn add_metadata(&self, secret: &mut Value) {
+    pub(crate) fn add_metadata(&self, secret: &mut Value) {
         let spec = &self.certificate["spec"];
         for field in ["labels", "annotations"] {
             for (key, value) in entries(&spec["secretTemplate"], field) {

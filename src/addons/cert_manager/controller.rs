@@ -32,7 +32,7 @@ struct Controller {
 }
 
 /// Runs forever.
-pub async fn run(client: Client, clock: Clock, cluster_namespace: String) {
+pub(crate) async fn run(client: Client, clock: Clock, cluster_namespace: String) {
     let changed = Arc::new(Notify::new());
     let watch = |resource: &Arc<Resource>| {
         let (informer, changed) = (Informer::new(resource, ""), changed.clone());

@@ -4,7 +4,7 @@ use kube_api::object::{self, annotation, list, text};
 use serde_json::{Value, json};
 
 /// One Certificate for each entry of `spec.tls`, if the Ingress names an issuer.
-pub fn certificates(ingress: &Value) -> Vec<Value> {
+pub(crate) fn certificates(ingress: &Value) -> Vec<Value> {
     let (kind, name) = match ["issuer", "cluster-issuer"]
         .map(|key| annotation(ingress, &format!("cert-manager.io/{key}")))
     {

@@ -10,7 +10,7 @@ use x509_parser::pem::parse_x509_pem;
 use crate::secret_text;
 
 /// What signs an issuer's certificates.
-pub enum Signer {
+pub(crate) enum Signer {
     /// The certificate's own key.
     SelfSigned,
     Authority {
@@ -23,10 +23,10 @@ pub enum Signer {
 }
 
 /// Why something isn't ready: the reason and the message of its condition.
-pub type Problem = (&'static str, String);
+pub(crate) type Problem = (&'static str, String);
 
 /// An issuer's signer. `secret` looks up a Secret by name.
-pub fn signer(
+pub(crate) fn signer(
     issuer: &Value,
     secret: impl Fn(&str) -> Option<Arc<Value>>,
 ) -> Result<Signer, Problem> {

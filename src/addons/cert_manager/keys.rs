@@ -5,7 +5,7 @@ use pki::key::Algorithm;
 use serde_json::Value;
 
 /// Reads a Certificate's `privateKey`.
-pub fn algorithm(settings: &Value) -> Result<Algorithm, String> {
+pub(crate) fn algorithm(settings: &Value) -> Result<Algorithm, String> {
     match (
         text(settings, "algorithm"),
         int(settings, "size").unwrap_or(0),

@@ -22,7 +22,7 @@ use tokio::{
 const RESYNC: Duration = Duration::from_secs(10);
 
 /// Runs a daemon until it fails or is terminated. Its routes and rules outlive it.
-pub fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode {
+pub(crate) fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
@@ -41,7 +41,7 @@ pub fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode 
 }
 
 /// Logs an error.
-pub fn exit_code(outcome: Result<(), String>) -> ExitCode {
+pub(crate) fn exit_code(outcome: Result<(), String>) -> ExitCode {
     let Err(message) = outcome else {
         return ExitCode::SUCCESS;
     };
@@ -50,7 +50,7 @@ pub fn exit_code(outcome: Result<(), String>) -> ExitCode {
 }
 
 /// A daemon's view of the cluster.
-pub struct Agent {
+pub(crate) struct Agent {
     pub client: Client,
     /// The name of its node.
     pub node: String,
@@ -61,7 +61,7 @@ pub struct Agent {
 impl Agent {
     /// Connects to the API, and from then on keeps the routes up to date. `variable` holds the
     /// node's name.
-    pub async fn start(program: &str, variable: &str) -> Result<Self, String> {
+    pub(crate) async fn start(program: &str, variable: &str) -> Result<Self, String> {
         let node =
             std::env::var(variable).map_err(|_| format!("env variable {variable} must be set"))?;
         let client = Client::new(Config::in_cluster(program).map_err(|error| error.to_string())?);
@@ -95,7 +95,7 @@ impl Agent {
     }
 
     /// A chain that masquerades the local Pods' traffic, unless it goes to one of `pod_networks`.
-    pub fn masquerade(&self, pod_networks: &[Ipv4Net]) -> Chain {
+    pub(crate) fn masquerade(&self, pod_networks: &[Ipv4Net]) -> Chain {
         // After kube-proxy, which has a mark to clear.
         let mut chain = Chain::nat("postrouting", Hook::Postrouting, 110);
         for network in pod_networks {
@@ -114,7 +114,7 @@ impl Agent {
 
 /// Waits a few seconds for kube-proxy, which starts at the same time. A connection that is opened
 /// before the API's Service works would hang until it times out.
-pub async fn await_service(client: &Client) {
+pub(crate) async fn await_service(client: &Client) {
     const POLL_INTERVAL: Duration = Duration::from_millis(25);
     let url = client.url();
     for _ in 0..200 {

@@ -9,15 +9,15 @@ use std::{
 
 use serde_json::{Value, json};
 
-pub const SOCKET: &str = "/run/calico/felix.sock";
+pub(crate) const SOCKET: &str = "/run/calico/felix.sock";
 /// Written before the socket is created.
-pub const POD_CIDR_FILE: &str = "/run/calico/pod-cidr";
+pub(crate) const POD_CIDR_FILE: &str = "/run/calico/pod-cidr";
 
 /// The CNI configuration is installed before calico-node starts, so the first Pods have to wait.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub fn connect() -> Result<UnixStream, String> {
+pub(crate) fn connect() -> Result<UnixStream, String> {
     let began = Instant::now();
     loop {
         match UnixStream::connect(SOCKET) {
@@ -35,12 +35,12 @@ pub fn connect() -> Result<UnixStream, String> {
     }
 }
 
-pub fn pod_cidr() -> Result<String, String> {
+pub(crate) fn pod_cidr() -> Result<String, String> {
     std::fs::read_to_string(POD_CIDR_FILE)
         .map_err(|error| format!("open {POD_CIDR_FILE}: {}", go::errno(&error)))
 }
 
-pub fn send_request(mut stream: UnixStream, request: &Value) -> Result<(), String> {
+pub(crate) fn send_request(mut stream: UnixStream, request: &Value) -> Result<(), String> {
     let mut response = String::new();
     stream
         .set_read_timeout(Some(RESPONSE_TIMEOUT))
@@ -55,6 +55,6 @@ pub fn send_request(mut stream: UnixStream, request: &Value) -> Result<(), Strin
 }
 
 /// Waits until this node enforces what the API has now.
-pub fn sync() -> Result<(), String> {
+pub(crate) fn sync() -> Result<(), String> {
     send_request(connect()?, &json!({}))
 }

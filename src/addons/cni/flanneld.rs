@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::agent::{self, Agent};
 
 /// Tells the CNI plugin this node's subnet.
-pub const SUBNET_FILE: &str = "/run/flannel/subnet.env";
+pub(crate) const SUBNET_FILE: &str = "/run/flannel/subnet.env";
 const CONFIG_FILE: &str = "/etc/kube-flannel/net-conf.json";
 
 /// The `flanneld` program.

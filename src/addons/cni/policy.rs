@@ -17,9 +17,9 @@ use network::nft::{
 use serde_json::Value;
 
 /// The names of the links to Calico's Pods start with this.
-pub const LINK_PREFIX: &str = "cali";
+pub(crate) const LINK_PREFIX: &str = "cali";
 /// A Pod's address in CIDR notation, set before its containers start.
-pub const ADDRESS_ANNOTATION: &str = "cni.projectcalico.org/podIP";
+pub(crate) const ADDRESS_ANNOTATION: &str = "cni.projectcalico.org/podIP";
 
 struct Direction {
     /// As in `policyTypes`.
@@ -57,7 +57,7 @@ static DIRECTIONS: [Direction; 2] = [
 ];
 
 /// The table for the node with this name, from all of the cluster's objects.
-pub fn compile(
+pub(crate) fn compile(
     node: &str,
     pods: &[Arc<Value>],
     namespaces: &[Arc<Value>],

@@ -14,7 +14,7 @@ use crate::name;
 const MAX_DEPTH: u8 = 10;
 
 #[derive(Clone)]
-pub struct Request {
+pub(crate) struct Request {
     pub query: Message,
     pub client: SocketAddr,
     pub is_tcp: bool,
@@ -24,16 +24,16 @@ pub struct Request {
 
 impl Request {
     /// The question's name, normalized.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         self.query.name.to_ascii_lowercase()
     }
 
-    pub fn protocol(&self) -> &'static str {
+    pub(crate) fn protocol(&self) -> &'static str {
         if self.is_tcp { "tcp" } else { "udp" }
     }
 
     /// The largest response that the client accepts.
-    pub fn limit_bytes(&self) -> usize {
+    pub(crate) fn limit_bytes(&self) -> usize {
         match &self.query.edns {
             _ if self.is_tcp => MAX_BYTES,
             Some(edns) => edns.udp_packet_size.max(512).into(),
@@ -42,7 +42,7 @@ impl Request {
     }
 
     /// The same request for an alias's target; `None` if there have been too many aliases.
-    pub fn for_alias(&self, target: &str) -> Option<Self> {
+    pub(crate) fn for_alias(&self, target: &str) -> Option<Self> {
         let mut request = self.clone();
         request.query.name = name::absolute(target);
         request.depth += 1;
@@ -51,7 +51,7 @@ impl Request {
 }
 
 /// A query that no plugin has a response for.
-pub struct Failure {
+pub(crate) struct Failure {
     pub rcode: RCODE,
     /// What the plugin `errors` logs.
     pub error: Option<String>,
@@ -72,18 +72,18 @@ impl From<String> for Failure {
     }
 }
 
-pub type Pending<'a> = BoxFuture<'a, Result<Message, Failure>>;
+pub(crate) type Pending<'a> = BoxFuture<'a, Result<Message, Failure>>;
 
-pub trait Plugin: Send + Sync {
+pub(crate) trait Plugin: Send + Sync {
     fn serve<'a>(&'a self, request: &'a Request, next: Next<'a>) -> Pending<'a>;
 }
 
 /// A plugin with its name.
-pub type NamedPlugin = (&'static str, Arc<dyn Plugin>);
+pub(crate) type NamedPlugin = (&'static str, Arc<dyn Plugin>);
 
 /// The plugins after the current one.
 #[derive(Clone, Copy)]
-pub struct Next<'a> {
+pub(crate) struct Next<'a> {
     pub server: &'a Server,
     pub zone: &'a str,
     current: &'static str,
@@ -91,7 +91,7 @@ pub struct Next<'a> {
 }
 
 impl<'a> Next<'a> {
-    pub fn serve(self, request: &'a Request) -> Pending<'a> {
+    pub(crate) fn serve(self, request: &'a Request) -> Pending<'a> {
         match self.rest {
             [(current, plugin), rest @ ..] => plugin.serve(
                 request,
@@ -109,14 +109,14 @@ impl<'a> Next<'a> {
 }
 
 /// The zones at one address.
-pub struct Server {
+pub(crate) struct Server {
     /// `IP:PORT`, or `:PORT` for all addresses.
     pub address: String,
     pub zones: BTreeMap<String, Vec<NamedPlugin>>,
 }
 
 impl Server {
-    pub async fn answer(&self, request: &Request) -> Message {
+    pub(crate) async fn answer(&self, request: &Request) -> Message {
         let name = request.name();
         let zones = self
             .zones

@@ -6,7 +6,7 @@ use crate::chain::Server;
 use crate::corefile::{self, Block, Corefile, PLUGINS, Result};
 use crate::plugins::{self, BlockSettings, GlobalSettings};
 
-pub fn build(file: &Corefile, default_port: i64) -> Result<(Vec<Server>, GlobalSettings)> {
+pub(crate) fn build(file: &Corefile, default_port: i64) -> Result<(Vec<Server>, GlobalSettings)> {
     let sites = file
         .blocks
         .iter()
@@ -58,7 +58,7 @@ fn block_settings(block: &Block, default_port: i64) -> Result<BlockSettings> {
 }
 
 /// `ZONE:PORT`, or `ZONE:PORT on IP`.
-pub fn describe(zone: &str, address: &str) -> String {
+pub(crate) fn describe(zone: &str, address: &str) -> String {
     match address.split_once(':') {
         Some((host, port)) if !host.is_empty() => format!("{zone}:{port} on {host}"),
         _ => format!("{zone}{address}"),

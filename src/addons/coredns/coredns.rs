@@ -31,7 +31,7 @@ struct Instance {
     lameduck: Duration,
 }
 
-pub async fn run(mut args: &[String]) -> Result<u8> {
+pub(crate) async fn run(mut args: &[String]) -> Result<u8> {
     let mut options = Options {
         path: "Corefile".into(),
         port: 53,

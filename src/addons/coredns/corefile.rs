@@ -8,10 +8,10 @@ use serde_json::json;
 
 use crate::name;
 
-pub type Result<T> = std::result::Result<T, String>;
+pub(crate) type Result<T> = std::result::Result<T, String>;
 
 /// All plugins of CoreDNS, in the order in which they are set up and see a query.
-pub const PLUGINS: &str = "root metadata geoip cancel tls proxyproto quic grpc_server https https3 \
+pub(crate) const PLUGINS: &str = "root metadata geoip cancel tls proxyproto quic grpc_server https https3 \
     timeouts multisocket reload nsid bufsize bind debug trace ready health pprof prometheus errors \
     log dnstap local dns64 any chaos loadbalance tsig cache rewrite acl header dnssec autopath \
     minimal template transfer hosts route53 azure clouddns k8s_external kubernetes file auto \
@@ -74,20 +74,20 @@ fn expand_variables(mut text: &str) -> String {
 
 /// A server block.
 #[derive(Default)]
-pub struct Block {
+pub(crate) struct Block {
     pub keys: Vec<String>,
     /// The tokens of all uses of each plugin.
     tokens: BTreeMap<String, Vec<Token>>,
 }
 
-pub struct Corefile {
+pub(crate) struct Corefile {
     path: String,
     pub blocks: Vec<Block>,
 }
 
 impl Corefile {
     /// Unless `checks_names`, any word may name a plugin.
-    pub fn parse(path: &str, text: &str, checks_names: bool) -> Result<Self> {
+    pub(crate) fn parse(path: &str, text: &str, checks_names: bool) -> Result<Self> {
         let mut file = Self {
             path: path.into(),
             blocks: Vec::new(),
@@ -186,7 +186,7 @@ impl Corefile {
     }
 
     /// The uses of a plugin in a block.
-    pub fn directives(&self, block: &Block, plugin: &str) -> Vec<Directive> {
+    pub(crate) fn directives(&self, block: &Block, plugin: &str) -> Vec<Directive> {
         let mut rest = block.tokens.get(plugin).map_or(&[][..], Vec::as_slice);
         let mut all = Vec::new();
         while let Some(mut directive) = self.take_line(&mut rest) {
@@ -222,7 +222,7 @@ impl Corefile {
     }
 
     /// The hash that the plugin `reload` logs: that of Caddy's tokens as JSON.
-    pub fn sha512(&self) -> String {
+    pub(crate) fn sha512(&self) -> String {
         let token = |token: &Token| json!({"File": "", "Line": token.line, "Text": token.text});
         let blocks = self.blocks.iter().map(|block| {
             let tokens = block
@@ -243,7 +243,7 @@ fn skip_if(rest: &mut &[Token], text: &str) -> bool {
 }
 
 /// One use of a plugin, or one line in its block.
-pub struct Directive {
+pub(crate) struct Directive {
     /// `FILE:LINE`.
     pub location: String,
     pub name: String,
@@ -254,7 +254,7 @@ pub struct Directive {
 
 impl Directive {
     /// The name and the arguments, for slice patterns.
-    pub fn words(&self) -> Vec<&str> {
+    pub(crate) fn words(&self) -> Vec<&str> {
         [&self.name]
             .into_iter()
             .chain(&self.args)
@@ -262,15 +262,15 @@ impl Directive {
             .collect()
     }
 
-    pub fn error(&self, message: &str) -> String {
+    pub(crate) fn error(&self, message: &str) -> String {
         format!("{} - Error during parsing: {message}", self.location)
     }
 
-    pub fn arg_count_error(&self) -> String {
+    pub(crate) fn arg_count_error(&self) -> String {
         self.arg_count_error_after(self.args.last().unwrap_or(&self.name))
     }
 
-    pub fn arg_count_error_after(&self, word: &str) -> String {
+    pub(crate) fn arg_count_error_after(&self, word: &str) -> String {
         self.error(&format!(
             "Wrong argument count or unexpected line ending after '{word}'"
         ))
@@ -278,7 +278,7 @@ impl Directive {
 
     /// The error for an option that matched no pattern. `known` lists the plugin's options, and
     /// `refused` those that only the real one has.
-    pub fn option_error(&self, known: &str, refused: &str) -> String {
+    pub(crate) fn option_error(&self, known: &str, refused: &str) -> String {
         let is_among = |names: &str| names.split(' ').any(|name| name == self.name);
         if is_among(known) {
             self.arg_count_error()
@@ -289,33 +289,33 @@ impl Directive {
         }
     }
 
-    pub fn unsupported_option(&self) -> String {
+    pub(crate) fn unsupported_option(&self) -> String {
         self.error(&unsupported(&self.name))
     }
 
     /// The zones in the arguments; the root if there are none.
-    pub fn zones_or_root(&self) -> Vec<String> {
+    pub(crate) fn zones_or_root(&self) -> Vec<String> {
         zones(&self.args, &[".".into()])
     }
 }
 
-pub fn unsupported(what: &str) -> String {
+pub(crate) fn unsupported(what: &str) -> String {
     format!("'{what}' is not supported by kubedrill's built-in CoreDNS")
 }
 
-pub fn integer(text: &str) -> Result<i64> {
+pub(crate) fn integer(text: &str) -> Result<i64> {
     go::strconv::atoi(text).map_err(|error| error.to_string())
 }
 
 /// A negative duration becomes zero.
-pub fn duration(text: &str) -> Result<Duration> {
+pub(crate) fn duration(text: &str) -> Result<Duration> {
     Ok(Duration::from_nanos(
         go::parse_duration(text)?.try_into().unwrap_or(0),
     ))
 }
 
 /// The valid zones in `args`, normalized; `default` if there are no arguments.
-pub fn zones(args: &[String], default: &[String]) -> Vec<String> {
+pub(crate) fn zones(args: &[String], default: &[String]) -> Vec<String> {
     if args.is_empty() {
         return default.to_vec();
     }
@@ -325,7 +325,7 @@ pub fn zones(args: &[String], default: &[String]) -> Vec<String> {
 }
 
 /// Parses `[dns://]ZONE[:PORT]`. An IPv4 network stands for its reverse zones.
-pub fn parse_key(key: &str) -> Result<(Vec<String>, Option<i64>)> {
+pub(crate) fn parse_key(key: &str) -> Result<(Vec<String>, Option<i64>)> {
     let key = key.strip_prefix("dns://").unwrap_or(key);
     if let (Some(scheme), _) = go::url::split_scheme(key) {
         return Err(unsupported(&format!("{scheme}://")));

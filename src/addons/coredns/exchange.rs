@@ -9,14 +9,14 @@ use tokio::net::{TcpStream, UdpSocket};
 
 use crate::message::{MAX_BYTES, Message};
 
-pub struct Error {
+pub(crate) struct Error {
     /// `None` if the socket never connected.
     pub local: Option<SocketAddr>,
     pub cause: io::Error,
 }
 
 /// Responses that are malformed or have another ID are ignored.
-pub fn exchange(
+pub(crate) fn exchange(
     server: SocketAddr,
     query: &Message,
     is_tcp: bool,
@@ -72,13 +72,13 @@ async fn send_query(
     }
 }
 
-pub async fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+pub(crate) async fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut bytes).await?;
     Ok(bytes)
 }
 
-pub async fn write_frame(stream: &mut TcpStream, bytes: &[u8]) -> io::Result<()> {
+pub(crate) async fn write_frame(stream: &mut TcpStream, bytes: &[u8]) -> io::Result<()> {
     stream
         .write_all(&[&(bytes.len() as u16).to_be_bytes(), bytes].concat())
         .await

@@ -26,10 +26,10 @@ use crate::message::Message;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Work that lasts as long as its configuration.
-pub type Task = BoxFuture<'static, ()>;
+pub(crate) type Task = BoxFuture<'static, ()>;
 
 /// Resolves `[HOST]:PORT`.
-pub fn resolve(address: &str) -> io::Result<SocketAddrV4> {
+pub(crate) fn resolve(address: &str) -> io::Result<SocketAddrV4> {
     let host = if address.starts_with(':') {
         "0.0.0.0"
     } else {
@@ -64,11 +64,15 @@ fn bind_tcp(address: &str) -> Result<TcpListener, String> {
 }
 
 /// Produces the status and the text of a page.
-pub type PageHandler =
+pub(crate) type PageHandler =
     Box<dyn Fn() -> BoxFuture<'static, (http::StatusCode, String)> + Send + Sync>;
 
 /// Serves one page over HTTP.
-pub fn serve_http(address: &str, path: &'static str, page: PageHandler) -> Result<Task, String> {
+pub(crate) fn serve_http(
+    address: &str,
+    path: &'static str,
+    page: PageHandler,
+) -> Result<Task, String> {
     let handler: Handler = Arc::new(move |request| {
         let page = (request.uri().path() == path).then(&page);
         Box::pin(async move {
@@ -89,7 +93,7 @@ pub fn serve_http(address: &str, path: &'static str, page: PageHandler) -> Resul
 }
 
 /// Serves DNS over TCP and UDP.
-pub fn serve_dns(server: Server) -> Result<[Task; 2], String> {
+pub(crate) fn serve_dns(server: Server) -> Result<[Task; 2], String> {
     let address = &server.address;
     let listener = bind_tcp(address).map_err(|error| format!("Listen: {error}"))?;
     let socket = bind(address, SockType::Datagram).and_then(|fd| UdpSocket::from_std(fd.into()));

@@ -6,7 +6,7 @@ use simple_dns::{CLASS, Packet, PacketFlag, QCLASS, Question, RCODE, ResourceRec
 use crate::name;
 use crate::record::{self, Record};
 
-pub const MAX_BYTES: usize = 65535;
+pub(crate) const MAX_BYTES: usize = 65535;
 
 const FLAGS: [(PacketFlag, &str); 7] = [
     (PacketFlag::RESPONSE, "qr"),
@@ -19,17 +19,17 @@ const FLAGS: [(PacketFlag, &str); 7] = [
 ];
 
 /// The response codes by number.
-pub const RCODES: [&str; 11] = [
+pub(crate) const RCODES: [&str; 11] = [
     "NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "YXRRSET",
     "NXRRSET", "NOTAUTH", "NOTZONE",
 ];
 
-pub fn rcode_name(rcode: RCODE) -> &'static str {
+pub(crate) fn rcode_name(rcode: RCODE) -> &'static str {
     RCODES.get(rcode as usize).unwrap_or(&"RESERVED")
 }
 
 #[derive(Clone)]
-pub struct Message {
+pub(crate) struct Message {
     pub id: u16,
     pub flags: PacketFlag,
     pub rcode: RCODE,
@@ -47,7 +47,7 @@ pub struct Message {
 
 impl Message {
     /// A recursive query with a random ID.
-    pub fn query(name: &str, kind: u16) -> Self {
+    pub(crate) fn query(name: &str, kind: u16) -> Self {
         Self {
             id: u16::from_be_bytes(component::random()),
             flags: PacketFlag::RECURSION_DESIRED,
@@ -64,7 +64,7 @@ impl Message {
     }
 
     /// A response without records.
-    pub fn reply(&self, rcode: RCODE) -> Self {
+    pub(crate) fn reply(&self, rcode: RCODE) -> Self {
         let kept = PacketFlag::RECURSION_DESIRED | PacketFlag::CHECKING_DISABLED;
         Self {
             id: self.id,
@@ -76,14 +76,14 @@ impl Message {
     }
 
     /// An authoritative response.
-    pub fn answer(&self, answers: Vec<Record>) -> Self {
+    pub(crate) fn answer(&self, answers: Vec<Record>) -> Self {
         let mut reply = self.reply(RCODE::NoError);
         reply.flags |= PacketFlag::AUTHORITATIVE_ANSWER;
         reply.answers = answers;
         reply
     }
 
-    pub fn parse(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let packet = Packet::parse(bytes).ok()?;
         let [question] = &packet.questions[..] else {
             return None;
@@ -112,7 +112,7 @@ impl Message {
     }
 
     /// Like CoreDNS, compresses names only if the message is too large, and then drops records.
-    pub fn encode(&self, limit_bytes: usize) -> Vec<u8> {
+    pub(crate) fn encode(&self, limit_bytes: usize) -> Vec<u8> {
         let all = self.answers.len() + self.authority.len() + self.additional.len();
         let plain = self.packet(all).build_bytes_vec().unwrap_or_default();
         if plain.len() <= limit_bytes {
@@ -160,14 +160,14 @@ impl Message {
         packet
     }
 
-    pub fn records_mut(&mut self) -> impl Iterator<Item = &mut Record> {
+    pub(crate) fn records_mut(&mut self) -> impl Iterator<Item = &mut Record> {
         self.answers
             .iter_mut()
             .chain(&mut self.authority)
             .chain(&mut self.additional)
     }
 
-    pub fn flag_names(&self) -> Vec<&'static str> {
+    pub(crate) fn flag_names(&self) -> Vec<&'static str> {
         FLAGS
             .iter()
             .filter(|(flag, _)| self.flags.contains(*flag))
@@ -176,18 +176,18 @@ impl Message {
     }
 
     /// The DO bit. `simple-dns` 0.13 puts the high byte of the EDNS flags in `version`.
-    pub fn wants_dnssec(&self) -> bool {
+    pub(crate) fn wants_dnssec(&self) -> bool {
         self.edns
             .as_ref()
             .is_some_and(|edns| edns.version & 0x80 != 0)
     }
 
-    pub fn has_soa(&self) -> bool {
+    pub(crate) fn has_soa(&self) -> bool {
         self.authority.iter().any(|one| one.kind() == record::SOA)
     }
 
     /// CoreDNS's class of a response: `success`, `denial` or `error`.
-    pub fn response_class(&self) -> &'static str {
+    pub(crate) fn response_class(&self) -> &'static str {
         match self.rcode {
             RCODE::NoError if self.answers.is_empty() && self.has_soa() => "denial",
             RCODE::NoError => "success",

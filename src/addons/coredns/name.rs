@@ -4,21 +4,21 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use simple_dns::Name;
 
-pub fn absolute(name: &str) -> String {
+pub(crate) fn absolute(name: &str) -> String {
     format!("{}.", name.strip_suffix('.').unwrap_or(name))
 }
 
 /// Absolute and in lower case.
-pub fn normalize(name: &str) -> String {
+pub(crate) fn normalize(name: &str) -> String {
     absolute(name).to_ascii_lowercase()
 }
 
-pub fn join(labels: &str, zone: &str) -> String {
+pub(crate) fn join(labels: &str, zone: &str) -> String {
     format!("{labels}.{}", zone.trim_start_matches('.'))
 }
 
 /// Why a name can't be sent, in BIND's words.
-pub fn syntax_error(name: &str) -> Option<&'static str> {
+pub(crate) fn syntax_error(name: &str) -> Option<&'static str> {
     let name = name.strip_suffix('.').unwrap_or(name);
     if !name.is_empty() && name.split('.').any(str::is_empty) {
         Some("empty label")
@@ -29,12 +29,12 @@ pub fn syntax_error(name: &str) -> Option<&'static str> {
     }
 }
 
-pub fn to_wire(name: &str) -> Name<'static> {
+pub(crate) fn to_wire(name: &str) -> Name<'static> {
     Name::new_unchecked(name.trim_end_matches('.')).into_owned()
 }
 
 /// Whether a name is the zone or below it. Both must be normalized.
-pub fn is_in_zone(name: &str, zone: &str) -> bool {
+pub(crate) fn is_in_zone(name: &str, zone: &str) -> bool {
     zone == "."
         || name
             .strip_suffix(zone)
@@ -42,7 +42,7 @@ pub fn is_in_zone(name: &str, zone: &str) -> bool {
 }
 
 /// The most specific zone that contains a normalized name.
-pub fn closest_zone<'a>(name: &str, zones: &'a [String]) -> Option<&'a str> {
+pub(crate) fn closest_zone<'a>(name: &str, zones: &'a [String]) -> Option<&'a str> {
     zones
         .iter()
         .map(String::as_str)
@@ -50,12 +50,12 @@ pub fn closest_zone<'a>(name: &str, zones: &'a [String]) -> Option<&'a str> {
         .max_by_key(|zone| zone.len())
 }
 
-pub fn is_reverse(name: &str) -> bool {
+pub(crate) fn is_reverse(name: &str) -> bool {
     name.ends_with(".in-addr.arpa.") || name.ends_with(".ip6.arpa.")
 }
 
 /// The name of an address's PTR record.
-pub fn reverse(address: IpAddr) -> String {
+pub(crate) fn reverse(address: IpAddr) -> String {
     match address {
         IpAddr::V4(ip) => format!(
             "{}.in-addr.arpa.",
@@ -74,7 +74,7 @@ pub fn reverse(address: IpAddr) -> String {
 }
 
 /// The inverse of [`reverse`].
-pub fn from_reverse(name: &str) -> Option<IpAddr> {
+pub(crate) fn from_reverse(name: &str) -> Option<IpAddr> {
     if let Some(octets) = name.strip_suffix(".in-addr.arpa.") {
         let reversed: Ipv4Addr = octets.parse().ok()?;
         return Some(Ipv4Addr::from(reversed.to_bits().swap_bytes()).into());
@@ -85,7 +85,7 @@ pub fn from_reverse(name: &str) -> Option<IpAddr> {
 }
 
 /// The words after `keyword` on each such line of a `resolv.conf`.
-pub fn resolver_lines<'a>(text: &'a str, keyword: &str) -> Vec<Vec<&'a str>> {
+pub(crate) fn resolver_lines<'a>(text: &'a str, keyword: &str) -> Vec<Vec<&'a str>> {
     let lines = text.lines().map(str::split_whitespace);
     lines
         .filter_map(|mut words| (words.next()? == keyword).then(|| words.collect()))
@@ -93,7 +93,7 @@ pub fn resolver_lines<'a>(text: &'a str, keyword: &str) -> Vec<Vec<&'a str>> {
 }
 
 /// The name servers in a `resolv.conf`.
-pub fn servers(text: &str) -> Vec<IpAddr> {
+pub(crate) fn servers(text: &str) -> Vec<IpAddr> {
     let lines = resolver_lines(text, "nameserver");
     lines
         .iter()

@@ -7,22 +7,22 @@ use simple_dns::{CharacterString, Name, QTYPE};
 
 use crate::name;
 
-pub const A: u16 = 1;
-pub const NS: u16 = 2;
-pub const CNAME: u16 = 5;
-pub const SOA: u16 = 6;
-pub const PTR: u16 = 12;
-pub const HINFO: u16 = 13;
-pub const MX: u16 = 15;
-pub const TXT: u16 = 16;
-pub const AAAA: u16 = 28;
-pub const SRV: u16 = 33;
-pub const IXFR: u16 = 251;
-pub const AXFR: u16 = 252;
-pub const ANY: u16 = 255;
+pub(crate) const A: u16 = 1;
+pub(crate) const NS: u16 = 2;
+pub(crate) const CNAME: u16 = 5;
+pub(crate) const SOA: u16 = 6;
+pub(crate) const PTR: u16 = 12;
+pub(crate) const HINFO: u16 = 13;
+pub(crate) const MX: u16 = 15;
+pub(crate) const TXT: u16 = 16;
+pub(crate) const AAAA: u16 = 28;
+pub(crate) const SRV: u16 = 33;
+pub(crate) const IXFR: u16 = 251;
+pub(crate) const AXFR: u16 = 252;
+pub(crate) const ANY: u16 = 255;
 const CAA: u16 = 257;
 
-pub fn type_name(kind: u16) -> String {
+pub(crate) fn type_name(kind: u16) -> String {
     match QTYPE::try_from(kind) {
         Ok(QTYPE::TYPE(kind)) => format!("{kind:?}"),
         Ok(kind) => format!("{kind:?}"),
@@ -31,20 +31,20 @@ pub fn type_name(kind: u16) -> String {
 }
 
 /// Ignores case.
-pub fn parse_type(text: &str) -> Option<u16> {
+pub(crate) fn parse_type(text: &str) -> Option<u16> {
     (A..=CAA)
         .find(|kind| QTYPE::try_from(*kind).is_ok() && type_name(*kind).eq_ignore_ascii_case(text))
 }
 
 #[derive(Clone, PartialEq)]
-pub struct Record {
+pub(crate) struct Record {
     pub name: String,
     pub ttl: u32,
     pub data: RData<'static>,
 }
 
 impl Record {
-    pub fn address(name: &str, ttl: u32, address: IpAddr) -> Self {
+    pub(crate) fn address(name: &str, ttl: u32, address: IpAddr) -> Self {
         let data = match address {
             IpAddr::V4(ip) => RData::A(ip.into()),
             IpAddr::V6(ip) => RData::AAAA(ip.into()),
@@ -57,7 +57,7 @@ impl Record {
     }
 
     /// `data` is written as in a zone file. `None` if it is malformed, or its type is not supported.
-    pub fn new(name: &str, ttl: u32, kind: u16, data: &str) -> Option<Self> {
+    pub(crate) fn new(name: &str, ttl: u32, kind: u16, data: &str) -> Option<Self> {
         let host = |text: &str| {
             name::syntax_error(text)
                 .is_none()
@@ -101,7 +101,7 @@ impl Record {
     }
 
     /// Parses `NAME [TTL] [IN] TYPE DATA`.
-    pub fn parse(line: &str) -> Option<Self> {
+    pub(crate) fn parse(line: &str) -> Option<Self> {
         let (owner, mut rest) = line.trim().split_once(char::is_whitespace)?;
         let mut ttl = 3600;
         while name::syntax_error(owner).is_none() {
@@ -124,12 +124,12 @@ impl Record {
         None
     }
 
-    pub fn kind(&self) -> u16 {
+    pub(crate) fn kind(&self) -> u16 {
         self.data.type_code().into()
     }
 
     /// The data as a zone file has it.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         match &self.data {
             RData::A(a) => Ipv4Addr::from(a.address).to_string(),
             RData::AAAA(a) => Ipv6Addr::from(a.address).to_string(),
@@ -157,7 +157,7 @@ impl Record {
     }
 
     /// The name that the record points to.
-    pub fn target_mut(&mut self) -> Option<&mut Name<'static>> {
+    pub(crate) fn target_mut(&mut self) -> Option<&mut Name<'static>> {
         Some(match &mut self.data {
             RData::CNAME(rdata::CNAME(name))
             | RData::NS(rdata::NS(name))

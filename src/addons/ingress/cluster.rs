@@ -10,23 +10,23 @@ use serde_json::Value;
 use crate::table::Endpoint;
 
 /// The label that ties an EndpointSlice to its Service.
-pub const SERVICE_NAME: &str = "kubernetes.io/service-name";
+pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// The time of the snapshot, in RFC 3339.
     pub now: String,
     kinds: BTreeMap<String, BTreeMap<String, Arc<Value>>>,
 }
 
 impl Cluster {
-    pub fn new(now: String) -> Self {
+    pub(crate) fn new(now: String) -> Self {
         Self {
             now,
             kinds: BTreeMap::new(),
         }
     }
 
-    pub fn insert(&mut self, kind: &str, item: Arc<Value>) {
+    pub(crate) fn insert(&mut self, kind: &str, item: Arc<Value>) {
         self.kinds
             .entry(kind.into())
             .or_default()
@@ -34,12 +34,12 @@ impl Cluster {
     }
 
     /// `key` is `namespace/name`, or the name of a cluster-scoped object.
-    pub fn get(&self, kind: &str, key: &str) -> Option<&Value> {
+    pub(crate) fn get(&self, kind: &str, key: &str) -> Option<&Value> {
         Some(self.kinds.get(kind)?.get(key)?)
     }
 
     /// The objects of a kind, ordered by key.
-    pub fn all(&self, kind: &str) -> impl Iterator<Item = &Value> + use<'_> {
+    pub(crate) fn all(&self, kind: &str) -> impl Iterator<Item = &Value> + use<'_> {
         self.kinds
             .get(kind)
             .into_iter()
@@ -48,14 +48,14 @@ impl Cluster {
     }
 
     /// The objects of a kind, ordered by age and then by key. Both APIs settle conflicts that way.
-    pub fn oldest_first(&self, kind: &str) -> Vec<&Value> {
+    pub(crate) fn oldest_first(&self, kind: &str) -> Vec<&Value> {
         let mut all = Vec::from_iter(self.all(kind));
         all.sort_by_key(|item| text(item, "metadata.creationTimestamp"));
         all
     }
 
     /// The ready IPv4 endpoints of a Service, each with its EndpointSlice.
-    pub fn ready_endpoints(&self, service: &Value) -> Vec<(&Value, &Value)> {
+    pub(crate) fn ready_endpoints(&self, service: &Value) -> Vec<(&Value, &Value)> {
         let mut ready = Vec::new();
         for slice in self.all("EndpointSlice") {
             if object::label(slice, SERVICE_NAME) == object::name(service)
@@ -75,7 +75,7 @@ impl Cluster {
 
     /// The ready endpoints behind a TCP port, given by number or name; `None` if the Service has
     /// no such port.
-    pub fn endpoints(&self, service: &Value, wanted: &Value) -> Option<Vec<Endpoint>> {
+    pub(crate) fn endpoints(&self, service: &Value, wanted: &Value) -> Option<Vec<Endpoint>> {
         let field = if wanted.is_string() { "name" } else { "port" };
         let mut ports = list(service, "spec.ports").iter();
         let port = ports
@@ -102,7 +102,7 @@ impl Cluster {
     }
 
     /// The certificate in the Secret `namespace/name`, or why it can't be used.
-    pub fn certificate(&self, key: &str) -> Result<KeyPair, String> {
+    pub(crate) fn certificate(&self, key: &str) -> Result<KeyPair, String> {
         let secret = self
             .get("Secret", key)
             .ok_or_else(|| format!("Secret {key:?} does not exist"))?;
@@ -118,7 +118,7 @@ impl Cluster {
 }
 
 /// Where clients reach a Service: at its load balancer, or else at its cluster IP.
-pub fn address(service: &Value) -> Option<&str> {
+pub(crate) fn address(service: &Value) -> Option<&str> {
     let external = at(service, "status.loadBalancer.ingress")[0]["ip"].as_str();
     external.or(at(service, "spec.clusterIP")
         .as_str()
@@ -126,6 +126,6 @@ pub fn address(service: &Value) -> Option<&str> {
 }
 
 /// The port number in a field.
-pub fn port(item: &Value, field: &str) -> Option<u16> {
+pub(crate) fn port(item: &Value, field: &str) -> Option<u16> {
     int(item, field)?.try_into().ok()
 }

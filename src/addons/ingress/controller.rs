@@ -21,7 +21,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// The pause between translations, which batches a burst of changes.
 const BATCH_DELAY: Duration = Duration::from_millis(10);
 
-pub struct Controller {
+pub(crate) struct Controller {
     /// What to watch besides Services, EndpointSlices and Secrets.
     pub kinds: Vec<Arc<Resource>>,
     /// Opens once the first table is being served.
@@ -31,7 +31,7 @@ pub struct Controller {
 
 impl Controller {
     /// Returns only if a port can't be opened. `name` is the source of Events.
-    pub async fn run(self, name: &'static str, client: Client) -> Result<(), String> {
+    pub(crate) async fn run(self, name: &'static str, client: Client) -> Result<(), String> {
         let (events, mut versions) = (
             Recorder::start(client.clone(), component::Clock::System, name),
             BTreeSet::new(),

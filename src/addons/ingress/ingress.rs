@@ -20,7 +20,7 @@ const ANNOTATION_PREFIX: &str = "nginx.ingress.kubernetes.io/";
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The controller's flags.
-pub struct Settings {
+pub(crate) struct Settings {
     pub controller_class: String,
     pub ingress_class: String,
     pub watch_without_class: bool,
@@ -56,7 +56,7 @@ struct Translator<'a> {
 }
 
 /// Generates ingress-nginx's self-signed default certificate.
-pub fn fake_certificate() -> Result<KeyPair, Box<dyn std::error::Error>> {
+pub(crate) fn fake_certificate() -> Result<KeyPair, Box<dyn std::error::Error>> {
     let mut params = rcgen::CertificateParams::new(["ingress.local".to_owned()])?;
     let mut subject = rcgen::DistinguishedName::new();
     subject.push(rcgen::DnType::OrganizationName, "Acme Co");
@@ -72,7 +72,7 @@ pub fn fake_certificate() -> Result<KeyPair, Box<dyn std::error::Error>> {
     )?)
 }
 
-pub fn translate(cluster: &Cluster, settings: &Settings) -> Plan {
+pub(crate) fn translate(cluster: &Cluster, settings: &Settings) -> Plan {
     let mut translator = Translator {
         cluster,
         settings,

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::table::Table;
 
 #[derive(Clone, Copy, Debug)]
-pub enum Verb {
+pub(crate) enum Verb {
     Create,
     /// A merge patch.
     Patch,
@@ -17,7 +17,7 @@ pub enum Verb {
 }
 
 #[derive(Default)]
-pub struct Plan {
+pub(crate) struct Plan {
     pub table: Table,
     /// The verb, kind and object of each request. Empty once the API is up to date.
     pub writes: Vec<(Verb, &'static str, Value)>,
@@ -31,12 +31,12 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn warn(&mut self, kind: &str, item: &Value, message: &str) {
+    pub(crate) fn warn(&mut self, kind: &str, item: &Value, message: &str) {
         self.warnings
             .insert(format!("{kind} {}: {message}", object::key(item)));
     }
 
-    pub fn set_status(&mut self, kind: &'static str, item: &Value, status: Value) {
+    pub(crate) fn set_status(&mut self, kind: &'static str, item: &Value, status: Value) {
         if item["status"] != status {
             let mut item = item.clone();
             item["status"] = status;
@@ -45,7 +45,7 @@ impl Plan {
     }
 
     /// Makes sure that an object exists and has the desired fields. Other fields are left alone.
-    pub fn ensure(&mut self, kind: &'static str, existing: Option<&Value>, desired: Value) {
+    pub(crate) fn ensure(&mut self, kind: &'static str, existing: Option<&Value>, desired: Value) {
         match existing {
             None => self.writes.push((Verb::Create, kind, desired)),
             Some(existing) if contains(existing, &desired) => {}

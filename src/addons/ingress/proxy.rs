@@ -18,7 +18,7 @@ use crate::table::{Api, Backend, Port};
 const MAX_TRIES: usize = 3;
 
 /// The client of a connection.
-pub struct Peer {
+pub(crate) struct Peer {
     pub address: IpAddr,
     /// The TLS server name; empty if there is none.
     pub server_name: String,
@@ -31,7 +31,7 @@ struct Upstream<'a> {
     address: Option<&'a str>,
 }
 
-pub async fn handle(port: &Port, peer: &Peer, request: Request<Incoming>) -> Response<Body> {
+pub(crate) async fn handle(port: &Port, peer: &Peer, request: Request<Incoming>) -> Response<Body> {
     let (mut request, body) = request.into_parts();
     let target = request
         .uri

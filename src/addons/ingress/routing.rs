@@ -19,14 +19,14 @@ use crate::table::{
 const ESCAPED_IN_PATHS: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'%').add(b'<').add(b'>').add(b'?').add(b'`');
 
-pub enum Target<'a> {
+pub(crate) enum Target<'a> {
     /// With the location.
     Redirect(StatusCode, HeaderValue),
     /// With the timeout.
     Backend(&'a Backend, Option<Duration>),
 }
 
-pub struct Decision<'a> {
+pub(crate) struct Decision<'a> {
     pub target: Target<'a>,
     pub response_edits: Vec<&'a HeaderEdit>,
 }
@@ -42,7 +42,7 @@ struct Url {
 }
 
 impl Port {
-    pub fn scheme(&self) -> &'static str {
+    pub(crate) fn scheme(&self) -> &'static str {
         if self.is_tls { "https" } else { "http" }
     }
 
@@ -56,7 +56,7 @@ impl Port {
 
     /// The certificate for a TLS server name, which is empty if the client sent none. `None` fails
     /// the handshake.
-    pub fn certificate(&self, server_name: &str) -> Option<&KeyPair> {
+    pub(crate) fn certificate(&self, server_name: &str) -> Option<&KeyPair> {
         let all = &self.host(server_name)?.certificates;
         all.iter()
             .find(|pair| Names::from_der(&pair.cert[0]).covers(server_name))
@@ -67,7 +67,7 @@ impl Port {
     ///
     /// # Errors
     /// The status of the error page to send.
-    pub fn route(
+    pub(crate) fn route(
         &self,
         server_name: &str,
         request: &mut Parts,
@@ -193,7 +193,7 @@ impl Action {
 }
 
 impl HeaderEdit {
-    pub fn apply(&self, headers: &mut HeaderMap) {
+    pub(crate) fn apply(&self, headers: &mut HeaderMap) {
         match self {
             Self::Set(name, value) => _ = headers.insert(name, value.clone()),
             Self::Add(name, value) => _ = headers.append(name, value.clone()),
@@ -271,7 +271,7 @@ impl Url {
 
 /// Decodes a path and resolves `.`, `..` and repeated slashes, as nginx does before matching.
 /// `None` if it is relative or leaves the root.
-pub fn normalize(path: &str) -> Option<String> {
+pub(crate) fn normalize(path: &str) -> Option<String> {
     let decoded = unescape(path.strip_prefix('/')?);
     let mut segments = Vec::new();
     for segment in decoded.split('/') {

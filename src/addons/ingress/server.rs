@@ -50,7 +50,7 @@ impl ResolvesServerCert for SharedConfig {
 }
 
 #[derive(Default)]
-pub struct Sockets(BTreeMap<u16, (Arc<SharedConfig>, JoinHandle<()>)>);
+pub(crate) struct Sockets(BTreeMap<u16, (Arc<SharedConfig>, JoinHandle<()>)>);
 
 impl Sockets {
     /// Serves exactly this table. A port that is gone, or changes its owner or protocol, closes
@@ -58,7 +58,7 @@ impl Sockets {
     ///
     /// # Errors
     /// A port is taken.
-    pub async fn serve(&mut self, mut table: Table) -> Result<(), String> {
+    pub(crate) async fn serve(&mut self, mut table: Table) -> Result<(), String> {
         for (number, (current, task)) in std::mem::take(&mut self.0) {
             let old = current.get();
             let is_same = |new: &Port| new.owner == old.owner && new.is_tls == old.is_tls;
@@ -88,7 +88,7 @@ impl Sockets {
 }
 
 /// Listens on all of the Pod's addresses.
-pub async fn bind(port: u16) -> Result<TcpListener, String> {
+pub(crate) async fn bind(port: u16) -> Result<TcpListener, String> {
     let bound = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).await;
     bound.map_err(|error| format!("listen tcp :{port}: bind: {}", go::errno(&error)))
 }

@@ -15,16 +15,16 @@ use regex_lite::Regex;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What to serve, by the port that this process listens on.
-pub type Table = BTreeMap<u16, Port>;
+pub(crate) type Table = BTreeMap<u16, Port>;
 
 /// The APIs differ in wildcards, in misdirected requests and in the headers that are added.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Api {
+pub(crate) enum Api {
     Ingress,
     Gateway,
 }
 
-pub struct Port {
+pub(crate) struct Port {
     pub api: Api,
     /// The Gateway's UID; empty for Ingresses.
     pub owner: String,
@@ -36,7 +36,7 @@ pub struct Port {
 
 /// A virtual host. A request goes to the most specific one, and never falls back to another.
 #[derive(Clone, Default)]
-pub struct Host {
+pub(crate) struct Host {
     /// May start with `*.`; empty matches all.
     pub name: String,
     /// The first one is the default.
@@ -46,7 +46,7 @@ pub struct Host {
 }
 
 #[derive(Clone)]
-pub struct Route {
+pub(crate) struct Route {
     /// May start with `*.`; empty matches all.
     pub hostname: String,
     pub path: Pattern,
@@ -59,7 +59,7 @@ pub struct Route {
 
 impl Route {
     /// A route that looks only at the path.
-    pub fn new(path: Pattern, action: Arc<Action>) -> Self {
+    pub(crate) fn new(path: Pattern, action: Arc<Action>) -> Self {
         Self {
             hostname: String::new(),
             path,
@@ -72,7 +72,7 @@ impl Route {
 }
 
 #[derive(Clone)]
-pub enum Pattern {
+pub(crate) enum Pattern {
     Exact(String),
     /// Whole path segments, without a trailing slash.
     Segments(String),
@@ -81,11 +81,11 @@ pub enum Pattern {
 }
 
 impl Pattern {
-    pub fn segments(prefix: &str) -> Self {
+    pub(crate) fn segments(prefix: &str) -> Self {
         Self::Segments(prefix.trim_end_matches('/').into())
     }
 
-    pub fn matches(&self, text: &str) -> bool {
+    pub(crate) fn matches(&self, text: &str) -> bool {
         match self {
             Self::Exact(value) => text == value,
             Self::Segments(prefix) => text
@@ -99,7 +99,7 @@ impl Pattern {
 
 /// What to do with a request.
 #[derive(Default)]
-pub struct Action {
+pub(crate) struct Action {
     pub filters: Vec<Filter>,
     /// Without any weight here, the response is a 500.
     pub backends: Vec<Backend>,
@@ -109,7 +109,7 @@ pub struct Action {
     pub requests: AtomicU32,
 }
 
-pub enum Filter {
+pub(crate) enum Filter {
     RequestHeaders(Vec<HeaderEdit>),
     ResponseHeaders(Vec<HeaderEdit>),
     Rewrite(Option<HeaderValue>, PathEdit),
@@ -118,13 +118,13 @@ pub enum Filter {
     RequireTls,
 }
 
-pub enum HeaderEdit {
+pub(crate) enum HeaderEdit {
     Set(HeaderName, HeaderValue),
     Add(HeaderName, HeaderValue),
     Remove(HeaderName),
 }
 
-pub enum PathEdit {
+pub(crate) enum PathEdit {
     Keep,
     Replace(String),
     /// Replaces the matched [`Pattern::Segments`].
@@ -134,7 +134,7 @@ pub enum PathEdit {
 }
 
 /// An empty scheme or hostname keeps that of the request.
-pub struct Redirect {
+pub(crate) struct Redirect {
     pub status: StatusCode,
     pub scheme: String,
     pub hostname: String,
@@ -144,7 +144,7 @@ pub struct Redirect {
 }
 
 #[derive(Default)]
-pub struct Backend {
+pub(crate) struct Backend {
     /// For the access log.
     pub name: String,
     pub weight: u32,
@@ -155,7 +155,7 @@ pub struct Backend {
     pub requests: AtomicU32,
 }
 
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     /// `host:port`.
     pub address: String,
     /// Connects on demand.
@@ -163,7 +163,7 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    pub fn new(address: String) -> Self {
+    pub(crate) fn new(address: String) -> Self {
         let mut dialer = Dialer::tcp(&address, None);
         dialer.timeout = CONNECT_TIMEOUT;
         Self {
@@ -175,7 +175,7 @@ impl Endpoint {
 
 /// Whether a hostname pattern covers a name, or another pattern. A wildcard stands for exactly one
 /// label in an Ingress, and for one or more in the Gateway API.
-pub fn covers(api: Api, pattern: &str, name: &str) -> bool {
+pub(crate) fn covers(api: Api, pattern: &str, name: &str) -> bool {
     match pattern.strip_prefix('*') {
         Some(suffix) => name
             .strip_suffix(suffix)
@@ -185,7 +185,7 @@ pub fn covers(api: Api, pattern: &str, name: &str) -> bool {
 }
 
 /// Orders hostname patterns; the most specific one is the greatest.
-pub fn specificity(pattern: &str) -> (bool, usize) {
+pub(crate) fn specificity(pattern: &str) -> (bool, usize) {
     (
         !pattern.is_empty() && !pattern.starts_with('*'),
         pattern.len(),

@@ -10,7 +10,7 @@ use kube_api::{
 use network::nft::parse_cidr;
 use serde_json::{Value, json};
 
-pub const FLAGS: Table = Table {
+pub(crate) const FLAGS: Table = Table {
     own: &[
         ("cleanup", Kind::Switch),
         ("cluster-cidr", Kind::Value),
@@ -49,7 +49,7 @@ const TYPES: &[(&str, &str)] = &[
     ("nodePortAddresses", "[]string"),
 ];
 
-pub struct Config {
+pub(crate) struct Config {
     pub node: String,
     /// Empty to use the Pod's service account.
     pub kubeconfig: String,
@@ -68,7 +68,7 @@ pub struct Config {
 
 impl Config {
     /// With `--config`, the only other setting that counts is `--hostname-override`.
-    pub fn load(flags: &Flags) -> Result<Self, String> {
+    pub(crate) fn load(flags: &Flags) -> Result<Self, String> {
         let file = match flags.get("config") {
             Some(path) => read(path).map_err(|cause| format!("failed complete: {cause}"))?,
             None => from_flags(flags),

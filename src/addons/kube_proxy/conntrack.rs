@@ -26,14 +26,18 @@ const SOURCE: (u16, u16) = (1, 2);
 const DESTINATION: (u16, u16) = (2, 3);
 
 #[derive(Default)]
-pub struct Cleaner {
+pub(crate) struct Cleaner {
     /// The serving endpoints behind each UDP address, as of the last cleanup.
     routes: BTreeMap<SocketAddrV4, Vec<SocketAddrV4>>,
 }
 
 impl Cleaner {
     /// Call this after the rules have changed. It does nothing unless UDP Services are affected.
-    pub fn clean(&mut self, ports: &[ServicePort], node_port_ips: &[Ipv4Addr]) -> io::Result<()> {
+    pub(crate) fn clean(
+        &mut self,
+        ports: &[ServicePort],
+        node_port_ips: &[Ipv4Addr],
+    ) -> io::Result<()> {
         let mut routes = BTreeMap::new();
         for port in ports.iter().filter(|port| port.protocol == Protocol::Udp) {
             let serving = port.endpoints.iter().filter(|endpoint| endpoint.serving);

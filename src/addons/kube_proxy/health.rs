@@ -30,7 +30,7 @@ struct State {
 }
 
 #[derive(Default)]
-pub struct Health {
+pub(crate) struct Health {
     state: Arc<Mutex<State>>,
     check_servers: BTreeMap<u16, JoinHandle<()>>,
 }
@@ -39,10 +39,10 @@ pub struct Health {
 type Route = fn(&State, u16, &str) -> Option<Response<Body>>;
 
 /// A request for `/sync`. Answer it once the kernel has the rules for what the API has now.
-pub type SyncRequest = oneshot::Sender<()>;
+pub(crate) type SyncRequest = oneshot::Sender<()>;
 
 impl Health {
-    pub fn start(config: &Config, sync_requests: mpsc::Sender<SyncRequest>) -> Self {
+    pub(crate) fn start(config: &Config, sync_requests: mpsc::Sender<SyncRequest>) -> Self {
         let health = Health::default();
         health.serve(config.healthz_address, "Healthz server failed", healthz);
         let others = health.handler(config.metrics_address, |_, _, path| match path {
@@ -58,11 +58,11 @@ impl Health {
         health
     }
 
-    pub fn sync_failed(&self) {
+    pub(crate) fn sync_failed(&self) {
         self.state.lock().healthy = false;
     }
 
-    pub fn synced(&mut self, ports: &[ServicePort]) {
+    pub(crate) fn synced(&mut self, ports: &[ServicePort]) {
         let mut state = State {
             healthy: true,
             last_updated: component::now(),

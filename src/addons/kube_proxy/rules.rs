@@ -17,7 +17,7 @@ use network::nft::{
 
 use super::services::ServicePort;
 
-pub const TABLE: &str = "kube-proxy";
+pub(crate) const TABLE: &str = "kube-proxy";
 const SERVICE_KEY: &[Field] = &[Destination, Field::Protocol, Field::Port];
 const NODE_PORT_KEY: &[Field] = &[Field::Protocol, Field::Port];
 const HAIRPIN_KEY: &[Field] = &[Source, Destination, Field::Protocol, Field::Port];
@@ -26,7 +26,7 @@ const DNAT_PRIORITY: i32 = -100;
 const SNAT_PRIORITY: i32 = 100;
 
 /// What the rules depend on besides the Services.
-pub struct Settings {
+pub(crate) struct Settings {
     pub node_ip: Ipv4Addr,
     pub node_port_ips: Vec<Ipv4Addr>,
     /// Where Pods' traffic comes from; `None` if that is unknown.
@@ -49,7 +49,7 @@ struct Builder<'a> {
     affinity_sets: Vec<Set>,
 }
 
-pub fn table(ports: &[ServicePort], settings: &Settings) -> Table {
+pub(crate) fn table(ports: &[ServicePort], settings: &Settings) -> Table {
     let mut builder = Builder::new(settings);
     builder.add_dispatch_chains();
     for ip in &settings.node_port_ips {

@@ -12,7 +12,7 @@ use network::nft::{Protocol, parse_cidr};
 use serde_json::Value;
 
 /// One port of a Service that has an IPv4 cluster IP.
-pub struct ServicePort {
+pub(crate) struct ServicePort {
     /// `namespace/name`.
     pub service: String,
     /// May be empty if it is the only port.
@@ -33,7 +33,7 @@ pub struct ServicePort {
     pub endpoints: Vec<Endpoint>,
 }
 
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     pub address: SocketAddrV4,
     pub ready: bool,
     pub serving: bool,
@@ -44,13 +44,13 @@ pub struct Endpoint {
 }
 
 impl ServicePort {
-    pub fn external_addresses(&self) -> Vec<Ipv4Addr> {
+    pub(crate) fn external_addresses(&self) -> Vec<Ipv4Addr> {
         [&self.external_ips[..], &self.load_balancer_ips].concat()
     }
 
     /// The targets under the traffic policy `Cluster`. Topology hints count only if every ready
     /// endpoint has them, and some point here. (`pkg/proxy/topology.go`, 1.37.)
-    pub fn cluster_targets(&self) -> Vec<SocketAddrV4> {
+    pub(crate) fn cluster_targets(&self) -> Vec<SocketAddrV4> {
         let ready = || self.endpoints.iter().filter(|endpoint| endpoint.ready);
         let level = (0..2).find(|&level| {
             ready().all(|endpoint| endpoint.hints[level].is_some())
@@ -60,7 +60,7 @@ impl ServicePort {
     }
 
     /// The targets under the traffic policy `Local`.
-    pub fn local_targets(&self) -> Vec<SocketAddrV4> {
+    pub(crate) fn local_targets(&self) -> Vec<SocketAddrV4> {
         self.targets(&|endpoint| endpoint.local)
     }
 
@@ -78,7 +78,7 @@ impl ServicePort {
     }
 }
 
-pub fn service_ports(
+pub(crate) fn service_ports(
     services: &[Arc<Value>],
     slices: &[Arc<Value>],
     node: &Value,

@@ -14,19 +14,19 @@ use crate::pool::{Pool, Request, parse_range};
 
 const NAMESPACE: &str = "metallb-system";
 /// The annotation that names the pool of a Service's address.
-pub const FROM_POOL: &str = "metallb.io/ip-allocated-from-pool";
+pub(crate) const FROM_POOL: &str = "metallb.io/ip-allocated-from-pool";
 /// The query for the speakers' Pods.
-pub const SPEAKERS: &str = "labelSelector=app%3Dmetallb,component%3Dspeaker\
+pub(crate) const SPEAKERS: &str = "labelSelector=app%3Dmetallb,component%3Dspeaker\
                             &fieldSelector=metadata.namespace%3Dmetallb-system";
 
-pub struct MetalLb {
+pub(crate) struct MetalLb {
     pools: Arc<Informer>,
     advertisements: Arc<Informer>,
     nodes: Arc<Informer>,
 }
 
 impl MetalLb {
-    pub fn watch(watcher: &mut Watcher) -> Self {
+    pub(crate) fn watch(watcher: &mut Watcher) -> Self {
         let custom = |kind, plural| {
             let resource = Resource::custom("metallb.io/v1beta1", kind, plural, json!({}));
             Arc::new(resource)
@@ -38,13 +38,13 @@ impl MetalLb {
         }
     }
 
-    pub fn pools(&self) -> Vec<Pool> {
+    pub(crate) fn pools(&self) -> Vec<Pool> {
         let pools = self.pools.in_namespace(NAMESPACE);
         pools.iter().map(|pool| read_pool(pool)).collect()
     }
 
     /// Whether a node may announce the addresses of a pool.
-    pub fn is_advertised(&self, pool: &Pool, node: &str) -> bool {
+    pub(crate) fn is_advertised(&self, pool: &Pool, node: &str) -> bool {
         let pool = self.pools.get(&format!("{NAMESPACE}/{}", pool.name));
         let advertisements = self.advertisements.in_namespace(NAMESPACE);
         pool.zip(self.nodes.get(node)).is_some_and(|(pool, node)| {
@@ -93,7 +93,7 @@ fn advertises(advertisement: &Value, pool: &Value, node: &Value) -> bool {
 }
 
 /// What a Service asks for, also with MetalLB's current or former annotations.
-pub fn request(service: &Value) -> Request<'_> {
+pub(crate) fn request(service: &Value) -> Request<'_> {
     let annotation = |name: &str| {
         let values = ["metallb.io", "metallb.universe.tf"]
             .map(|prefix| object::annotation(service, &format!("{prefix}/{name}")));

@@ -7,7 +7,7 @@ use kube_api::object::{list, text};
 use serde_json::Value;
 
 #[derive(Clone)]
-pub struct Pool {
+pub(crate) struct Pool {
     pub name: String,
     pub ranges: Vec<RangeInclusive<Ipv4Addr>>,
     /// Whether it serves Services that ask for neither it nor one of its addresses.
@@ -17,16 +17,16 @@ pub struct Pool {
 }
 
 /// What a Service asks for. Empty fields leave the choice open.
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub address: &'a str,
     pub pool: &'a str,
 }
 
 /// An address and its pool, or why there is none.
-pub type Outcome<'a> = Result<(Ipv4Addr, &'a Pool), String>;
+pub(crate) type Outcome<'a> = Result<(Ipv4Addr, &'a Pool), String>;
 
 /// Parses `FIRST-LAST` or a CIDR.
-pub fn parse_range(range: &str) -> Option<RangeInclusive<Ipv4Addr>> {
+pub(crate) fn parse_range(range: &str) -> Option<RangeInclusive<Ipv4Addr>> {
     if let Some((first, last)) = range.split_once('-') {
         return Some(first.trim().parse().ok()?..=last.trim().parse().ok()?);
     }
@@ -37,7 +37,7 @@ pub fn parse_range(range: &str) -> Option<RangeInclusive<Ipv4Addr>> {
 
 impl Pool {
     /// A pool that is named after its only range.
-    pub fn of_range(range: &str) -> Option<Self> {
+    pub(crate) fn of_range(range: &str) -> Option<Self> {
         Some(Self {
             name: range.into(),
             ranges: vec![parse_range(range)?],
@@ -46,14 +46,14 @@ impl Pool {
         })
     }
 
-    pub fn contains(&self, ip: Ipv4Addr) -> bool {
+    pub(crate) fn contains(&self, ip: Ipv4Addr) -> bool {
         self.ranges.iter().any(|range| range.contains(&ip))
             && !(self.avoids_ends && matches!(ip.octets()[3], 0 | 255))
     }
 }
 
 impl Request<'_> {
-    pub fn of(service: &Value) -> Request<'_> {
+    pub(crate) fn of(service: &Value) -> Request<'_> {
         Request {
             address: text(service, "spec.loadBalancerIP"),
             pool: "",
@@ -86,13 +86,13 @@ impl Request<'_> {
     }
 }
 
-pub fn assigned_address(service: &Value) -> Option<Ipv4Addr> {
+pub(crate) fn assigned_address(service: &Value) -> Option<Ipv4Addr> {
     let ingress = list(service, "status.loadBalancer.ingress").first()?;
     text(ingress, "ip").parse().ok()
 }
 
 /// The Services that lack a valid address, each with what it gets.
-pub fn allocate<'a>(
+pub(crate) fn allocate<'a>(
     services: &'a [Arc<Value>],
     pools: &'a [Pool],
     request: fn(&Value) -> Request<'_>,

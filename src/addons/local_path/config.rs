@@ -12,7 +12,7 @@ const DEFAULT_TIMEOUT_S: u32 = 120;
 /// The whole file.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub struct Config {
+pub(crate) struct Config {
     /// If not empty, it runs instead of the ConfigMap's script `setup`.
     pub setup_command: String,
     /// If not empty, it runs instead of the ConfigMap's script `teardown`.
@@ -26,7 +26,7 @@ pub struct Config {
 /// The directories that hold the volumes of a class.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub struct Paths {
+pub(crate) struct Paths {
     node_path_map: Vec<NodePaths>,
     shared_file_system_path: String,
 }
@@ -40,7 +40,7 @@ struct NodePaths {
 
 impl Config {
     /// Reads and checks the text of the file.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let config: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         (config.storage_class_configs.values())
             .chain([&config.paths])
@@ -50,7 +50,7 @@ impl Config {
     }
 
     /// How long a helper Pod may take.
-    pub fn timeout_s(&self) -> u32 {
+    pub(crate) fn timeout_s(&self) -> u32 {
         match self.cmd_timeout_seconds {
             0 => DEFAULT_TIMEOUT_S,
             seconds => seconds,
@@ -58,7 +58,7 @@ impl Config {
     }
 
     /// The directories for a StorageClass.
-    pub fn paths(&self, class: &str) -> Result<&Paths, String> {
+    pub(crate) fn paths(&self, class: &str) -> Result<&Paths, String> {
         let paths = match self.storage_class_configs.get(class) {
             Some(paths) => paths,
             None if self.storage_class_configs.is_empty() => &self.paths,
@@ -104,12 +104,12 @@ impl Paths {
     }
 
     /// Whether all nodes have the same file system there.
-    pub fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         !self.shared_file_system_path.is_empty()
     }
 
     /// The directory for a new volume: `wanted`, or if that is empty, any that the node has.
-    pub fn choose(&self, node: &str, wanted: &str) -> Result<&str, String> {
+    pub(crate) fn choose(&self, node: &str, wanted: &str) -> Result<&str, String> {
         if self.is_shared() {
             return Ok(&self.shared_file_system_path);
         }
@@ -132,7 +132,7 @@ impl Paths {
 }
 
 /// An absolute path without `.`, `..` and needless slashes.
-pub fn clean(path: &str) -> String {
+pub(crate) fn clean(path: &str) -> String {
     let mut cleaned = PathBuf::new();
     for component in Path::new(path).components() {
         match component {

@@ -15,14 +15,14 @@ const MAX_NAME_CHARS: usize = 128;
 
 /// What a helper Pod does to a directory.
 #[derive(Clone, Copy)]
-pub enum Action {
+pub(crate) enum Action {
     Create,
     Delete,
 }
 
 impl Action {
     /// The word for it in names and messages.
-    pub fn verb(self) -> &'static str {
+    pub(crate) fn verb(self) -> &'static str {
         match self {
             Self::Create => "create",
             Self::Delete => "delete",
@@ -31,7 +31,7 @@ impl Action {
 }
 
 /// The Pod for an action. `template` is the text of `helperPod.yaml`.
-pub fn pod(
+pub(crate) fn pod(
     template: &str,
     action: Action,
     volume: &Value,
@@ -127,7 +127,7 @@ fn append(object: &mut Value, path: &str, item: Value) {
 }
 
 /// Runs the Pod to its end, and deletes it. One that an earlier run left behind is taken over.
-pub async fn run(client: &Client, pod: &Value, timeout_s: u32) -> Result<(), String> {
+pub(crate) async fn run(client: &Client, pod: &Value, timeout_s: u32) -> Result<(), String> {
     let (namespace, name) = (object::namespace(pod), object::name(pod));
     match client.create(&PODS, namespace, pod.clone()).await {
         Err(error) if !error.is_conflict() => return Err(error.to_string()),

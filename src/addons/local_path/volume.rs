@@ -7,17 +7,17 @@ use serde_json::{Value, json};
 use crate::config::{Paths, clean};
 
 /// The annotation of a volume that names its provisioner.
-pub const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
+pub(crate) const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 /// The annotation of a volume that names the node with its directory.
 const NODE: &str = "local.path.provisioner/selected-node";
 
 /// The name of the volume for a claim.
-pub fn name_for(claim: &Value) -> String {
+pub(crate) fn name_for(claim: &Value) -> String {
     format!("pvc-{}", object::uid(claim))
 }
 
 /// The volume to create. `node` is null unless the scheduler has selected one.
-pub fn for_claim(
+pub(crate) fn for_claim(
     claim: &Value,
     class: &Value,
     node: &Value,
@@ -130,12 +130,12 @@ fn affinity(class: &Value, node: &Value) -> Value {
 }
 
 /// The node that has a volume's directory; empty if any will do.
-pub fn node(volume: &Value) -> &str {
+pub(crate) fn node(volume: &Value) -> &str {
     object::annotation(volume, NODE)
 }
 
 /// A volume's directory; empty if it is of another type.
-pub fn path(volume: &Value) -> &str {
+pub(crate) fn path(volume: &Value) -> &str {
     let host_path = at(volume, "spec.hostPath.path").as_str();
     host_path.unwrap_or(text(volume, "spec.local.path"))
 }

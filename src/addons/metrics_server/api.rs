@@ -117,7 +117,7 @@ fn parameter(request: &Parts, name: &str) -> String {
 }
 
 /// The server.
-pub struct Api {
+pub(crate) struct Api {
     access: Access,
     scraper: Arc<Scraper>,
     /// When a failed probe may be logged again.
@@ -125,7 +125,7 @@ pub struct Api {
 }
 
 impl Api {
-    pub fn new(access: Access, scraper: Arc<Scraper>) -> Api {
+    pub(crate) fn new(access: Access, scraper: Arc<Scraper>) -> Api {
         Api {
             access,
             scraper,
@@ -149,7 +149,7 @@ impl Api {
     }
 
     /// Answers a request. `chain` has the client's certificates.
-    pub async fn respond(&self, request: &Parts, chain: &[Certificate]) -> Response<Body> {
+    pub(crate) async fn respond(&self, request: &Parts, chain: &[Certificate]) -> Response<Body> {
         let answer = self.route(request, chain).await;
         answer.unwrap_or_else(|Failure(code, reason, message)| {
             let status = json!({"kind": "Status", "apiVersion": "v1", "metadata": {},

@@ -22,7 +22,7 @@ const CACHE_TTL: Duration = Duration::from_secs(10);
 const MAX_CACHED: usize = 256;
 
 /// Decides who is asking, and whether they may.
-pub struct Access {
+pub(crate) struct Access {
     client: Client,
     /// The data of the API server's ConfigMap.
     settings: Value,
@@ -37,7 +37,7 @@ pub struct Access {
 
 impl Access {
     /// Reads the API server's authentication settings. It may not be reachable at first.
-    pub async fn load(client: Client, flags: &Flags) -> Result<Access, String> {
+    pub(crate) async fn load(client: Client, flags: &Flags) -> Result<Access, String> {
         let mut attempts = 1;
         let settings = loop {
             match client.get(&CONFIG_MAPS, "kube-system", SETTINGS).await {
@@ -71,7 +71,11 @@ impl Access {
     }
 
     /// Returns a `UserInfo`; `None` if the credentials are invalid. `chain` is not yet verified.
-    pub async fn authenticate(&self, headers: &HeaderMap, chain: &[Certificate]) -> Option<Value> {
+    pub(crate) async fn authenticate(
+        &self,
+        headers: &HeaderMap,
+        chain: &[Certificate],
+    ) -> Option<Value> {
         if let Some(user) = self.proxied_user(headers, chain) {
             return Some(user);
         }
@@ -120,7 +124,7 @@ impl Access {
     }
 
     /// Whether a user may make a request. `spec` has the attributes of a SubjectAccessReview.
-    pub async fn allows(&self, user: &Value, mut spec: Value) -> Result<bool, String> {
+    pub(crate) async fn allows(&self, user: &Value, mut spec: Value) -> Result<bool, String> {
         let path = text(&spec, "nonResourceAttributes.path");
         let is_open = |open: &String| match open.strip_suffix('*') {
             Some(prefix) => path.starts_with(prefix),

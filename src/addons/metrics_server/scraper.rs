@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 
 /// How kubelets are scraped.
-pub struct Settings {
+pub(crate) struct Settings {
     resolution: Duration,
     timeout: Duration,
     tls: ClientConfig,
@@ -37,7 +37,10 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub fn from_flags(flags: &Flags, token_file: Option<PathBuf>) -> Result<Settings, String> {
+    pub(crate) fn from_flags(
+        flags: &Flags,
+        token_file: Option<PathBuf>,
+    ) -> Result<Settings, String> {
         let duration =
             |name, default_ms| Duration::from_millis(flags.duration_ms(name, default_ms));
         let resolution = duration("metric-resolution", 60_000);
@@ -129,7 +132,7 @@ struct Kubelet {
 }
 
 /// The nodes, the running Pods, and what they use.
-pub struct Scraper {
+pub(crate) struct Scraper {
     pub nodes: Arc<Informer>,
     pub pods: Arc<Informer>,
     settings: Settings,
@@ -138,7 +141,7 @@ pub struct Scraper {
 
 impl Scraper {
     /// Returns once the nodes and the Pods have been listed.
-    pub async fn start(client: &Client, settings: Settings) -> Arc<Scraper> {
+    pub(crate) async fn start(client: &Client, settings: Settings) -> Arc<Scraper> {
         let selector = kube_api::request::escape(&settings.node_selector);
         let scraper = Arc::new(Scraper {
             nodes: Informer::new(&NODES, &format!("labelSelector={selector}")),
@@ -211,19 +214,19 @@ impl Scraper {
     }
 
     /// Whether there is anything to serve.
-    pub fn has_metrics(&self) -> bool {
+    pub(crate) fn has_metrics(&self) -> bool {
         let kubelets = self.kubelets.lock();
         kubelets
             .values()
             .any(|(kubelet, _)| kubelet.usage.lock().node().is_some())
     }
 
-    pub fn node_usage(&self, node: &Value) -> Option<Usage> {
+    pub(crate) fn node_usage(&self, node: &Value) -> Option<Usage> {
         self.kubelet(object::name(node))?.usage.lock().node()
     }
 
     /// The usage of a Pod's running containers, by name.
-    pub fn pod_usage(&self, pod: &Value) -> Option<Vec<(String, Usage)>> {
+    pub(crate) fn pod_usage(&self, pod: &Value) -> Option<Vec<(String, Usage)>> {
         let kubelet = self.kubelet(text(pod, "spec.nodeName"))?;
         kubelet.usage.lock().pod(&object::key(pod))
     }

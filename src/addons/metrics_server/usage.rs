@@ -23,7 +23,7 @@ struct Point {
 
 /// The average CPU usage during a window, and the memory in use at its end.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Usage {
+pub(crate) struct Usage {
     pub end_ms: i64,
     pub window_ms: i64,
     pub nano_cores: u64,
@@ -45,7 +45,7 @@ impl Series {
 
 /// Why a kubelet was scraped.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Scrape {
+pub(crate) enum Scrape {
     /// `--metric-resolution` has passed.
     Regular,
     /// Something has no usage yet. Everything else keeps its window.
@@ -54,11 +54,11 @@ pub enum Scrape {
 
 /// The usage of one node and its containers.
 #[derive(Default)]
-pub struct NodeUsage(BTreeMap<Subject, Series>);
+pub(crate) struct NodeUsage(BTreeMap<Subject, Series>);
 
 impl NodeUsage {
     /// Takes the text of `/metrics/resource`. `now_ms` stands in for missing timestamps.
-    pub fn update(&mut self, text: &str, now_ms: i64, scrape: Scrape) {
+    pub(crate) fn update(&mut self, text: &str, now_ms: i64, scrape: Scrape) {
         let mut before = std::mem::take(&mut self.0);
         for (subject, point) in parse(text, now_ms) {
             let old = before.remove(&subject).filter(|old| {
@@ -89,16 +89,16 @@ impl NodeUsage {
     }
 
     /// Whether everything has a usage that can stay until the next regular scrape.
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.0.values().all(Series::is_settled)
     }
 
-    pub fn node(&self) -> Option<Usage> {
+    pub(crate) fn node(&self) -> Option<Usage> {
         self.0.get(&Subject::Node)?.usage
     }
 
     /// The running containers of the Pod `namespace/name`; `None` unless each has a usage.
-    pub fn pod(&self, key: &str) -> Option<Vec<(String, Usage)>> {
+    pub(crate) fn pod(&self, key: &str) -> Option<Vec<(String, Usage)>> {
         let first = Subject::Container(key.to_owned(), String::new());
         let mut containers = Vec::new();
         for (subject, series) in self.0.range(first..) {

@@ -1,19 +1,19 @@
 //! Command failures and exit statuses.
 
 /// Exit statuses, as `pkg/cobrautl/error.go` of the reference names them.
-pub mod code {
+pub(crate) mod code {
     /// The server, or the command itself, failed.
-    pub const ERROR: u8 = 1;
+    pub(crate) const ERROR: u8 = 1;
     /// Connecting failed.
-    pub const BAD_CONNECTION: u8 = 2;
+    pub(crate) const BAD_CONNECTION: u8 = 2;
     /// Standard input (of `txn` and `watch -i`) was invalid.
-    pub const INVALID_INPUT: u8 = 3;
+    pub(crate) const INVALID_INPUT: u8 = 3;
     /// A known flag was given a value that isn't supported.
-    pub const BAD_FEATURE: u8 = 4;
+    pub(crate) const BAD_FEATURE: u8 = 4;
     /// An operation was interrupted.
-    pub const INTERRUPTED: u8 = 5;
+    pub(crate) const INTERRUPTED: u8 = 5;
     /// The arguments are wrong.
-    pub const BAD_ARGS: u8 = 128;
+    pub(crate) const BAD_ARGS: u8 = 128;
 }
 
 /// A command failure.
@@ -56,4 +56,4 @@ impl Exit {
 }
 
 /// The result of a command.
-pub type Outcome = Result<(), Exit>;
+pub(crate) type Outcome = Result<(), Exit>;

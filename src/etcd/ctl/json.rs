@@ -3,11 +3,11 @@
 //! `<`, `>` and `&` escaped.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-pub use go::json::string;
+pub(crate) use go::json::string;
 
 /// An object under construction. Methods that end in `_omit` leave zero values out.
 #[derive(Debug)]
-pub struct Object {
+pub(crate) struct Object {
     out: String,
 }
 
@@ -19,7 +19,7 @@ impl Default for Object {
 
 impl Object {
     /// A field whose value is already JSON.
-    pub fn raw(mut self, name: &str, json: &str) -> Self {
+    pub(crate) fn raw(mut self, name: &str, json: &str) -> Self {
         if self.out.len() > 1 {
             self.out.push(',');
         }
@@ -30,12 +30,12 @@ impl Object {
     }
 
     /// Adds a number or boolean.
-    pub fn plain(self, name: &str, value: impl std::fmt::Display) -> Self {
+    pub(crate) fn plain(self, name: &str, value: impl std::fmt::Display) -> Self {
         self.raw(name, &value.to_string())
     }
 
     /// Adds a number or boolean, unless it is zero.
-    pub fn plain_omit<T: std::fmt::Display + Default + PartialEq>(
+    pub(crate) fn plain_omit<T: std::fmt::Display + Default + PartialEq>(
         self,
         name: &str,
         value: T,
@@ -48,12 +48,12 @@ impl Object {
     }
 
     /// Adds a string.
-    pub fn text(self, name: &str, value: &str) -> Self {
+    pub(crate) fn text(self, name: &str, value: &str) -> Self {
         self.raw(name, &string(value))
     }
 
     /// Adds a string, unless it is empty.
-    pub fn text_omit(self, name: &str, value: &str) -> Self {
+    pub(crate) fn text_omit(self, name: &str, value: &str) -> Self {
         if value.is_empty() {
             self
         } else {
@@ -62,7 +62,7 @@ impl Object {
     }
 
     /// Adds base64 bytes, unless they are empty.
-    pub fn bytes_omit(self, name: &str, value: &[u8]) -> Self {
+    pub(crate) fn bytes_omit(self, name: &str, value: &[u8]) -> Self {
         if value.is_empty() {
             self
         } else {
@@ -71,7 +71,12 @@ impl Object {
     }
 
     /// A list, unless it is empty.
-    pub fn list_omit<T>(self, name: &str, values: &[T], each: impl Fn(&T) -> String) -> Self {
+    pub(crate) fn list_omit<T>(
+        self,
+        name: &str,
+        values: &[T],
+        each: impl Fn(&T) -> String,
+    ) -> Self {
         if values.is_empty() {
             self
         } else {
@@ -80,7 +85,12 @@ impl Object {
     }
 
     /// A value that may be absent.
-    pub fn option<T>(self, name: &str, value: Option<&T>, each: impl Fn(&T) -> String) -> Self {
+    pub(crate) fn option<T>(
+        self,
+        name: &str,
+        value: Option<&T>,
+        each: impl Fn(&T) -> String,
+    ) -> Self {
         match value {
             Some(value) => self.raw(name, &each(value)),
             None => self,
@@ -88,14 +98,14 @@ impl Object {
     }
 
     /// The finished object.
-    pub fn end(mut self) -> String {
+    pub(crate) fn end(mut self) -> String {
         self.out.push('}');
         self.out
     }
 }
 
 /// A list of values.
-pub fn list<T>(values: &[T], each: impl Fn(&T) -> String) -> String {
+pub(crate) fn list<T>(values: &[T], each: impl Fn(&T) -> String) -> String {
     format!(
         "[{}]",
         values.iter().map(each).collect::<Vec<_>>().join(",")
@@ -103,6 +113,6 @@ pub fn list<T>(values: &[T], each: impl Fn(&T) -> String) -> String {
 }
 
 /// Bytes in base64.
-pub fn bytes(value: &[u8]) -> String {
+pub(crate) fn bytes(value: &[u8]) -> String {
     format!("\"{}\"", STANDARD.encode(value))
 }

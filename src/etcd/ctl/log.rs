@@ -6,7 +6,7 @@ use std::io::Write as _;
 
 /// Log severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Level {
+pub(crate) enum Level {
     /// Progress.
     Info,
     /// Something that may need attention.
@@ -30,21 +30,21 @@ impl Level {
 
 /// A named value on a log line, already written as JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Field {
+pub(crate) struct Field {
     name: &'static str,
     json: String,
 }
 
 impl Field {
     /// A string field.
-    pub fn text(name: &'static str, value: &str) -> Self {
+    pub(crate) fn text(name: &'static str, value: &str) -> Self {
         let mut json = String::new();
         push_zap_string(&mut json, value);
         Self { name, json }
     }
 
     /// A boolean.
-    pub fn boolean(name: &'static str, value: bool) -> Self {
+    pub(crate) fn boolean(name: &'static str, value: bool) -> Self {
         Self {
             name,
             json: value.to_string(),
@@ -52,7 +52,7 @@ impl Field {
     }
 
     /// A number.
-    pub fn number(name: &'static str, value: impl Into<i128>) -> Self {
+    pub(crate) fn number(name: &'static str, value: impl Into<i128>) -> Self {
         Self {
             name,
             json: value.into().to_string(),
@@ -60,7 +60,7 @@ impl Field {
     }
 
     /// A list of texts; the separator of zap's JSON is a bare comma.
-    pub fn texts(name: &'static str, values: &[String]) -> Self {
+    pub(crate) fn texts(name: &'static str, values: &[String]) -> Self {
         let mut json = String::from("[");
         for (index, value) in values.iter().enumerate() {
             if index > 0 {
@@ -88,19 +88,19 @@ fn push_zap_string(out: &mut String, value: &str) {
 
 /// Lines such as `{"level":"warn","ts":"…","logger":"client","caller":"…","msg":"…",…}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Json {
+pub(crate) struct Json {
     logger: &'static str,
 }
 
 impl Json {
     /// A logger of that name; an empty name is left out.
-    pub const fn new(logger: &'static str) -> Self {
+    pub(crate) const fn new(logger: &'static str) -> Self {
         Self { logger }
     }
 
     /// Writes a line to standard error. `caller` is the source location of the same message in
     /// etcd.
-    pub fn write(self, level: Level, caller: &str, message: &str, fields: &[Field]) {
+    pub(crate) fn write(self, level: Level, caller: &str, message: &str, fields: &[Field]) {
         let mut line = format!(
             "{{\"level\":\"{}\",\"ts\":\"{}\"",
             level.name(),
@@ -120,7 +120,7 @@ impl Json {
 }
 
 /// Writes a tab-separated line with the fields as JSON at its end, as `etcdutl` does.
-pub fn console(level: Level, caller: &str, message: &str, fields: &[Field]) {
+pub(crate) fn console(level: Level, caller: &str, message: &str, fields: &[Field]) {
     let mut line = format!(
         "{}\t{}\t{caller}\t{message}",
         now("%Y-%m-%dT%H:%M:%S"),

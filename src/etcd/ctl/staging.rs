@@ -19,7 +19,7 @@ impl FileError {
 }
 
 /// Staging directories, which etcd ignores until they are renamed.
-pub struct Staging {
+pub(crate) struct Staging {
     /// Becomes `member` in the data directory.
     pub member: PathBuf,
     /// Becomes the log's directory; it doesn't exist yet.
@@ -34,7 +34,7 @@ pub struct Staging {
 impl Staging {
     /// Creates `member.SUFFIX` with its `snap` directory. The log goes to `WAL_DIR.SUFFIX` if it has
     /// a directory of its own.
-    pub fn create(
+    pub(crate) fn create(
         data_dir: &Path,
         wal_dir: Option<&Path>,
         suffix: &str,
@@ -72,7 +72,7 @@ impl Staging {
     }
 
     /// Renames only the unfinished `member` directory into place.
-    pub fn keep_unfinished(&mut self) -> Result<(), FileError> {
+    pub(crate) fn keep_unfinished(&mut self) -> Result<(), FileError> {
         if let Some((part, member)) = self.renames.last() {
             fs::rename(part, member).map_err(|error| FileError::new("rename", part, error))?;
         }
@@ -81,7 +81,7 @@ impl Staging {
     }
 
     /// Renames the directories into place, rolling back on failure.
-    pub fn finish(&mut self) -> Result<(), FileError> {
+    pub(crate) fn finish(&mut self) -> Result<(), FileError> {
         sync_dir(&self.member.join("snap"))?;
         sync_dir(&self.member)?;
         for (count, (from, to)) in self.renames.iter().enumerate() {
@@ -119,7 +119,7 @@ impl Drop for Staging {
 }
 
 /// Normalises a path like Go's `filepath.Join`.
-pub fn clean(path: &Path) -> PathBuf {
+pub(crate) fn clean(path: &Path) -> PathBuf {
     let mut cleaned = PathBuf::new();
     for part in path.components() {
         match part {

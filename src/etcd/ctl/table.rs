@@ -9,7 +9,7 @@ const MAX_WIDTH: usize = 30;
 const TOO_LONG: u64 = 100_000;
 
 /// Draws a table.
-pub fn render(header: &[&str], rows: &[Vec<String>]) -> String {
+pub(crate) fn render(header: &[&str], rows: &[Vec<String>]) -> String {
     let header: Vec<Vec<String>> = header
         .iter()
         .map(|name| wrap(&name.to_uppercase()))

@@ -70,7 +70,7 @@ pub enum Error {
 }
 
 /// `Result` of this crate.
-pub type Result<T, E = Error> = std::result::Result<T, E>;
+pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
 impl Error {
     pub(crate) fn io(

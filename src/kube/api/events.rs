@@ -27,14 +27,14 @@ fn rename(object: &Value, names: impl Iterator<Item = (&'static str, &'static st
 }
 
 /// A stored Event as `events.k8s.io/v1`.
-pub fn to_events_v1(object: &Value) -> Value {
+pub(crate) fn to_events_v1(object: &Value) -> Value {
     let mut object = rename(object, NAMES.into_iter());
     object["apiVersion"] = json!("events.k8s.io/v1");
     object
 }
 
 /// An `events.k8s.io/v1` Event as it is stored.
-pub fn to_core(object: &Value) -> Value {
+pub(crate) fn to_core(object: &Value) -> Value {
     let mut object = rename(object, NAMES.into_iter().map(|(old, new)| (new, old)));
     object["apiVersion"] = json!("v1");
     object

@@ -12,7 +12,7 @@ use kube_api::resources::{API_SERVICES, Registry};
 use serde_json::{Value, json};
 
 /// The label of the APIServices that the server creates itself.
-pub const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
+pub(crate) const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
 
 /// The priority of a group, and that of a version within it. Higher ones come first.
 type Priority = (i64, i64);
@@ -54,7 +54,7 @@ fn local(group: &str, version: &str, priority: Priority, managed: &str) -> Value
 }
 
 /// The APIServices of the built-in groups. Their own group has none.
-pub fn builtin() -> Vec<Value> {
+pub(crate) fn builtin() -> Vec<Value> {
     let mut all = Vec::new();
     for (group, versions) in Registry::builtin().groups() {
         for version in versions.into_iter().filter(|_| group != API_SERVICES.group) {
@@ -66,7 +66,7 @@ pub fn builtin() -> Vec<Value> {
 }
 
 /// The APIServices of CustomResourceDefinitions, by name.
-pub fn custom(definitions: &[Arc<Value>]) -> BTreeMap<String, Value> {
+pub(crate) fn custom(definitions: &[Arc<Value>]) -> BTreeMap<String, Value> {
     let mut all = BTreeMap::new();
     for definition in definitions {
         let group = text(definition, "spec.group");
@@ -82,14 +82,14 @@ pub fn custom(definitions: &[Arc<Value>]) -> BTreeMap<String, Value> {
 
 /// Whether an extension server answers for an APIService. The core group and the APIServices
 /// themselves can't be handed over.
-pub fn is_remote(service: &Value) -> bool {
+pub(crate) fn is_remote(service: &Value) -> bool {
     let group = text(service, "spec.group");
     !at(service, "spec.service").is_null() && !group.is_empty() && group != API_SERVICES.group
 }
 
 /// The named groups of `registry` and of the `remote` APIServices with their versions, all in the
 /// order of their priorities.
-pub fn groups<'a>(
+pub(crate) fn groups<'a>(
     registry: &'a Registry,
     remote: &'a [Arc<Value>],
 ) -> Vec<(&'a str, Vec<&'a str>)> {
@@ -124,7 +124,7 @@ pub fn groups<'a>(
 
 /// A version of aggregated discovery, made from an extension server's `APIResourceList`. Without
 /// one, it is stale.
-pub fn aggregated_version(group: &str, version: &str, document: Option<&Value>) -> Value {
+pub(crate) fn aggregated_version(group: &str, version: &str, document: Option<&Value>) -> Value {
     let Some(document) = document else {
         return json!({"version": version, "freshness": "Stale"});
     };

@@ -23,7 +23,7 @@ use crate::webhook::Webhook;
 
 /// Settings that come from flags.
 #[derive(Debug, Clone)]
-pub struct Settings {
+pub(crate) struct Settings {
     /// `--advertise-address`.
     pub advertise: Ipv4Addr,
     /// `--secure-port`.
@@ -45,10 +45,10 @@ pub struct Settings {
 }
 
 /// The kinds of each CustomResourceDefinition by its name, with what they were built from.
-pub type CustomKinds = std::collections::BTreeMap<String, (Value, Vec<Arc<Resource>>)>;
+pub(crate) type CustomKinds = std::collections::BTreeMap<String, (Value, Vec<Arc<Resource>>)>;
 
 /// The server's shared parts.
-pub struct App {
+pub(crate) struct App {
     /// Settings.
     pub settings: Settings,
     /// The kinds that are served.
@@ -77,7 +77,7 @@ pub struct App {
 }
 
 /// The aggregation layer's settings and state.
-pub struct Aggregation {
+pub(crate) struct Aggregation {
     /// `--proxy-client-cert-file` and its key.
     pub identity: Reloading<Option<KeyPair>>,
     /// The headers and prefixes in the `--requestheader-*` flags, in lower case.
@@ -91,7 +91,7 @@ pub struct Aggregation {
 }
 
 /// The admission plugins' settings and state.
-pub struct Admission {
+pub(crate) struct Admission {
     pub enabled: Vec<&'static str>,
     /// The configurations from `--admission-control-config-file`, by plugin.
     pub configs: Value,
@@ -117,19 +117,19 @@ impl From<EtcdError> for Failure {
 
 impl App {
     /// The cache of a resource.
-    pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
+    pub(crate) fn cache(&self, resource: &Resource) -> Arc<Cache> {
         self.caches.for_resource(resource)
     }
 
     /// A resource's cache, after briefly waiting for it to catch up with etcd.
-    pub async fn synced_cache(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
+    pub(crate) async fn synced_cache(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
         self.cache(resource).start();
         let revision = self.etcd.revision(&resource.key_prefix("")).await?;
         self.cache_at(resource, revision).await
     }
 
     /// A resource's cache, after briefly waiting for it to reach a revision.
-    pub async fn cache_at(
+    pub(crate) async fn cache_at(
         &self,
         resource: &Resource,
         revision: i64,
@@ -143,13 +143,13 @@ impl App {
     }
 
     /// The bytes that an object is stored as, before encryption.
-    pub fn encode(&self, resource: &Resource, object: &Value) -> Vec<u8> {
+    pub(crate) fn encode(&self, resource: &Resource, object: &Value) -> Vec<u8> {
         storage::encode(resource, object, self.settings.storage)
     }
 
     /// Stores an object and updates its resource version. False if the stored one is no longer at
     /// `revision` (0: absent).
-    pub async fn write(
+    pub(crate) async fn write(
         &self,
         resource: &Resource,
         object: &mut Value,
@@ -191,7 +191,7 @@ impl App {
     }
 
     /// An object read from etcd, with its modification revision.
-    pub async fn read(
+    pub(crate) async fn read(
         &self,
         resource: &Resource,
         namespace: &str,
@@ -211,7 +211,7 @@ impl App {
     }
 
     /// An object from its cache, or from etcd if the cache does not have it (yet).
-    pub async fn lookup(
+    pub(crate) async fn lookup(
         &self,
         resource: &Resource,
         namespace: &str,

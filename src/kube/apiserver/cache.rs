@@ -21,7 +21,7 @@ use crate::etcd::{Etcd, EtcdError, progress_request};
 
 /// A change to one object.
 #[derive(Clone)]
-pub struct Event {
+pub(crate) struct Event {
     /// `None` if the object is new.
     pub before: Option<Cached>,
     /// `None` if it was deleted.
@@ -110,7 +110,7 @@ impl State {
 }
 
 /// The cache for one prefix. It starts on first use.
-pub struct Cache {
+pub(crate) struct Cache {
     prefix: String,
     packed_kind: Option<&'static str>,
     etcd: Etcd,
@@ -121,7 +121,7 @@ pub struct Cache {
 }
 
 /// A list at a revision.
-pub struct Listing<T> {
+pub(crate) struct Listing<T> {
     /// Objects in key order.
     pub items: Vec<T>,
     /// The list's revision.
@@ -130,7 +130,7 @@ pub struct Listing<T> {
 
 /// The object of a key, with its revision written into it; `None` if someone put a value there by
 /// hand that is neither protobuf nor JSON, or has a number too large for its field.
-pub fn decode(kv: &KeyValue) -> Option<Value> {
+pub(crate) fn decode(kv: &KeyValue) -> Option<Value> {
     let mut value = storage::decode(&kv.value)?;
     if !storage::is_protobuf(&kv.value) && has_large_number(&value) && !numbers_fit_schema(&value) {
         return None;
@@ -167,7 +167,7 @@ fn numbers_fit_schema(value: &Value) -> bool {
 impl Cache {
     /// A cache of the keys that begin with `prefix` (with its trailing slash). Objects of
     /// `packed_kind` are kept as text.
-    pub fn new(prefix: String, packed_kind: Option<&'static str>, etcd: Etcd) -> Arc<Cache> {
+    pub(crate) fn new(prefix: String, packed_kind: Option<&'static str>, etcd: Etcd) -> Arc<Cache> {
         Arc::new(Cache {
             prefix,
             packed_kind,
@@ -179,24 +179,24 @@ impl Cache {
     }
 
     /// Starts the feeding task once.
-    pub fn start(self: &Arc<Self>) {
+    pub(crate) fn start(self: &Arc<Self>) {
         self.feeder
             .get_or_init(|| Some(tokio::spawn(Arc::clone(self).run()).abort_handle()));
     }
 
-    pub fn is_started(&self) -> bool {
+    pub(crate) fn is_started(&self) -> bool {
         self.feeder.get().is_some()
     }
 
     /// Ends the feeding task and its etcd watch for good.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         if let Some(feeder) = self.feeder.get_or_init(|| None) {
             feeder.abort();
         }
     }
 
     /// The revision the cache has reached; 0 before its first list.
-    pub fn revision(&self) -> i64 {
+    pub(crate) fn revision(&self) -> i64 {
         self.state.lock().revision
     }
 
@@ -331,7 +331,7 @@ impl Cache {
 
     /// Waits until the cache has reached `revision` (at least to its first list). False if that did
     /// not happen within `max_wait`.
-    pub async fn wait(self: &Arc<Self>, revision: i64, max_wait: Duration) -> bool {
+    pub(crate) async fn wait(self: &Arc<Self>, revision: i64, max_wait: Duration) -> bool {
         self.start();
         let deadline = Instant::now() + max_wait;
         let mut reached = self.reached.subscribe();
@@ -361,14 +361,14 @@ impl Cache {
     }
 
     /// The objects whose keys begin with `prefix`.
-    pub fn list(&self, prefix: &str) -> Listing<Arc<Value>> {
+    pub(crate) fn list(&self, prefix: &str) -> Listing<Arc<Value>> {
         let Listing { items, revision } = self.list_cached(prefix);
         let items = items.into_iter().map(|item| item.value()).collect();
         Listing { items, revision }
     }
 
     /// Like [`Cache::list`], without parsing them.
-    pub fn list_cached(&self, prefix: &str) -> Listing<Cached> {
+    pub(crate) fn list_cached(&self, prefix: &str) -> Listing<Cached> {
         let state = self.state.lock();
         let items = state
             .objects
@@ -383,24 +383,28 @@ impl Cache {
     }
 
     /// One object by key.
-    pub fn get(&self, key: &str) -> Option<Arc<Value>> {
+    pub(crate) fn get(&self, key: &str) -> Option<Arc<Value>> {
         let found = self.state.lock().objects.get(key).cloned();
         found.as_ref().map(Cached::value)
     }
 
     /// Signals each time the cache makes progress.
-    pub fn subscribe(&self) -> watch::Receiver<i64> {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<i64> {
         self.reached.subscribe()
     }
 
     /// Signals each time a Pod on this node changes.
-    pub fn subscribe_to_node(&self, node: &str) -> watch::Receiver<i64> {
+    pub(crate) fn subscribe_to_node(&self, node: &str) -> watch::Receiver<i64> {
         self.state.lock().subscribe_to_node(node)
     }
 
     /// The events after `since`, and the revision up to which they are complete; with a `node`,
     /// only those of its Pods. An error carries the oldest revision that can still be asked for.
-    pub fn events_after(&self, since: i64, node: Option<&str>) -> Result<(Vec<Event>, i64), i64> {
+    pub(crate) fn events_after(
+        &self,
+        since: i64,
+        node: Option<&str>,
+    ) -> Result<(Vec<Event>, i64), i64> {
         self.state.lock().events_after(since, node)
     }
 }

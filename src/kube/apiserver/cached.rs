@@ -8,16 +8,16 @@ use kube_api::selector::{FieldSelector, LabelSelector};
 use serde_json::Value;
 
 /// The field that kubelets select their Pods by.
-pub const NODE_NAME: &str = "spec.nodeName";
+pub(crate) const NODE_NAME: &str = "spec.nodeName";
 
 #[derive(Clone)]
-pub enum Cached {
+pub(crate) enum Cached {
     Parsed(Arc<Value>),
     Packed(Arc<Packed>),
 }
 
 /// An object of `v1` as text, and what it is usually selected by.
-pub struct Packed {
+pub(crate) struct Packed {
     kind: &'static str,
     name: Box<str>,
     namespace: Box<str>,
@@ -29,7 +29,7 @@ pub struct Packed {
 
 impl Packed {
     /// The whole object.
-    pub fn json(&self) -> String {
+    pub(crate) fn json(&self) -> String {
         let fields = self.item.strip_prefix('{').unwrap_or(&self.item);
         format!(r#"{{"apiVersion":"v1","kind":"{}",{fields}"#, self.kind)
     }
@@ -46,7 +46,7 @@ impl Packed {
 
 impl Cached {
     /// Packs the object if it is of this kind of `v1`, and can be parsed again.
-    pub fn new(mut value: Value, packed_kind: Option<&'static str>) -> Self {
+    pub(crate) fn new(mut value: Value, packed_kind: Option<&'static str>) -> Self {
         let Some(kind) = packed_kind.filter(|kind| {
             value["kind"] == *kind
                 && value["apiVersion"] == "v1"
@@ -69,21 +69,21 @@ impl Cached {
     }
 
     /// The object as a tree. A packed one is parsed each time.
-    pub fn value(&self) -> Arc<Value> {
+    pub(crate) fn value(&self) -> Arc<Value> {
         match self {
             Self::Parsed(value) => Arc::clone(value),
             Self::Packed(packed) => Arc::new(parse(&packed.json())),
         }
     }
 
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         match self {
             Self::Parsed(value) => object::name(value),
             Self::Packed(packed) => &packed.name,
         }
     }
 
-    pub fn namespace(&self) -> &str {
+    pub(crate) fn namespace(&self) -> &str {
         match self {
             Self::Parsed(value) => object::namespace(value),
             Self::Packed(packed) => &packed.namespace,
@@ -91,14 +91,14 @@ impl Cached {
     }
 
     /// A Pod's node; empty if it has none.
-    pub fn node(&self) -> &str {
+    pub(crate) fn node(&self) -> &str {
         match self {
             Self::Parsed(value) => text(value, NODE_NAME),
             Self::Packed(packed) => &packed.node,
         }
     }
 
-    pub fn matches(&self, labels: &LabelSelector, fields: &FieldSelector) -> bool {
+    pub(crate) fn matches(&self, labels: &LabelSelector, fields: &FieldSelector) -> bool {
         let packed = match self {
             Self::Packed(packed) => packed,
             Self::Parsed(value) => {

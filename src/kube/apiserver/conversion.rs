@@ -20,7 +20,7 @@ use crate::webhook::Webhook;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An object in the version of `kind`.
-pub async fn to_served<'a>(
+pub(crate) async fn to_served<'a>(
     app: &App,
     kind: &Resource,
     object: &'a Value,
@@ -32,7 +32,7 @@ pub async fn to_served<'a>(
 }
 
 /// Converts an object to the version in which it is written to etcd.
-pub async fn encode(app: &App, kind: &Resource, object: &mut Value) -> Result<(), Failure> {
+pub(crate) async fn encode(app: &App, kind: &Resource, object: &mut Value) -> Result<(), Failure> {
     if let Some(custom) = &kind.custom
         && let Some(converted) = one(app, kind, object, &custom.storage_version).await?
     {
@@ -43,7 +43,7 @@ pub async fn encode(app: &App, kind: &Resource, object: &mut Value) -> Result<()
 }
 
 /// Converts objects to the version of `kind`, with at most one call.
-pub async fn all_to_served(
+pub(crate) async fn all_to_served(
     app: &App,
     kind: &Resource,
     objects: &mut [Arc<Value>],
@@ -65,7 +65,7 @@ pub async fn all_to_served(
 }
 
 /// Like [`all_to_served`], for objects from a watch cache.
-pub async fn cached_to_served(
+pub(crate) async fn cached_to_served(
     app: &App,
     kind: &Resource,
     objects: &mut [Cached],

@@ -17,7 +17,7 @@ use crate::status::Failure;
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Serves the cached definitions at once, and follows their changes from then on.
-pub async fn start(app: &Arc<App>) {
+pub(crate) async fn start(app: &Arc<App>) {
     let mut changes = app.cache(&DEFINITIONS).subscribe();
     publish(app, &mut *app.definitions.lock().await, &cached(app));
     let app = Arc::clone(app);
@@ -58,7 +58,7 @@ async fn reconcile(app: &App) -> Result<bool, Failure> {
 }
 
 /// Brings the served kinds and all statuses up to date, and returns the definitions.
-pub async fn sync(app: &App) -> Result<Vec<Arc<Value>>, Failure> {
+pub(crate) async fn sync(app: &App) -> Result<Vec<Arc<Value>>, Failure> {
     let mut served = app.definitions.lock().await;
     app.caches.synced(&DEFINITIONS).await;
     let mut all = cached(app);
@@ -188,7 +188,7 @@ async fn delete_objects(app: &App, kind: &Resource) -> Result<bool, Failure> {
 }
 
 /// Refuses a new object of a kind whose definition is being deleted.
-pub fn allow_creation(app: &App, resource: &Resource, name: &str) -> Result<(), Failure> {
+pub(crate) fn allow_creation(app: &App, resource: &Resource, name: &str) -> Result<(), Failure> {
     if resource.is_builtin() {
         return Ok(());
     }

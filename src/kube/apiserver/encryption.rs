@@ -29,7 +29,7 @@ const VALUE_PREFIX: &[u8] = b"k8s:enc:";
 
 /// Why a value can't be encrypted or decrypted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum EncryptionError {
+pub(crate) enum EncryptionError {
     /// Decryption failed. The message is Kubernetes'.
     #[error("unable to transform key {key:?}: {why}")]
     Transform { key: String, why: &'static str },
@@ -67,7 +67,7 @@ struct Rule {
 
 /// The whole configuration. The first rule that matches a key applies.
 #[derive(Clone, Default)]
-pub struct Encryption {
+pub(crate) struct Encryption {
     rules: Vec<Rule>,
 }
 
@@ -76,7 +76,7 @@ impl Encryption {
     ///
     /// # Errors
     /// The configuration is invalid. The message has the field's path, as in Kubernetes.
-    pub fn load(path: &Path) -> Result<Self, String> {
+    pub(crate) fn load(path: &Path) -> Result<Self, String> {
         let wrong = |why: String| {
             format!(
                 "error opening encryption provider configuration file {:?}: {why}",
@@ -123,7 +123,7 @@ impl Encryption {
     ///
     /// # Errors
     /// The system's random number generator failed.
-    pub fn seal(&self, key: &str, value: Vec<u8>) -> Result<Vec<u8>, EncryptionError> {
+    pub(crate) fn seal(&self, key: &str, value: Vec<u8>) -> Result<Vec<u8>, EncryptionError> {
         match self.rule(key).and_then(|rule| rule.providers.first()) {
             None | Some(Provider::Identity) => Ok(value),
             Some(Provider::Sealed {
@@ -149,7 +149,7 @@ impl Encryption {
     ///
     /// # Errors
     /// No provider of the configuration can read it.
-    pub fn open(&self, key: &str, stored: Bytes) -> Result<Bytes, EncryptionError> {
+    pub(crate) fn open(&self, key: &str, stored: Bytes) -> Result<Bytes, EncryptionError> {
         let fail = |why| EncryptionError::Transform {
             key: key.to_owned(),
             why,
@@ -191,7 +191,7 @@ impl Encryption {
     }
 
     /// Whether the value wasn't written with the current write provider and key.
-    pub fn is_stale(&self, key: &str, stored: &[u8]) -> bool {
+    pub(crate) fn is_stale(&self, key: &str, stored: &[u8]) -> bool {
         match self.rule(key).and_then(|rule| rule.providers.first()) {
             None | Some(Provider::Identity) => stored.starts_with(VALUE_PREFIX),
             Some(Provider::Sealed { prefix, .. }) => !stored.starts_with(prefix.as_bytes()),

@@ -20,14 +20,14 @@ use crate::user::User;
 use crate::{rest, server};
 
 /// The client of a connection.
-pub struct Peer {
+pub(crate) struct Peer {
     pub address: IpAddr,
     /// Not yet verified.
     pub certificates: Vec<Certificate>,
 }
 
 /// Handles one request.
-pub async fn handle(
+pub(crate) async fn handle(
     app: Arc<App>,
     peer: Arc<Peer>,
     mut request: Request<Incoming>,

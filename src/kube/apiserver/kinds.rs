@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 /// A server's registry, which starts with the built-in kinds. A change applies from
 /// the next request on, to REST paths, discovery, OpenAPI and metrics alike.
-pub struct Kinds(watch::Sender<Arc<Registry>>);
+pub(crate) struct Kinds(watch::Sender<Arc<Registry>>);
 
 impl Default for Kinds {
     fn default() -> Kinds {
@@ -18,12 +18,12 @@ impl Default for Kinds {
 
 impl Kinds {
     /// A snapshot of what is served.
-    pub fn current(&self) -> Arc<Registry> {
+    pub(crate) fn current(&self) -> Arc<Registry> {
         Arc::clone(&self.0.borrow())
     }
 
     /// Serves these kinds besides the built-in ones, and ends the watches of all others.
-    pub fn set_custom(&self, mut custom: Vec<Arc<Resource>>) {
+    pub(crate) fn set_custom(&self, mut custom: Vec<Arc<Resource>>) {
         custom.sort_by(|a, b| {
             (&a.group, version_order(&a.version)).cmp(&(&b.group, version_order(&b.version)))
         });

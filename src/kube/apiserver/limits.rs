@@ -6,13 +6,13 @@ use serde_json::Value;
 use crate::status::Failure;
 
 /// The maximum size of a request body, as in Kubernetes.
-pub const MAX_BODY_BYTES: usize = 3 << 20;
+pub(crate) const MAX_BODY_BYTES: usize = 3 << 20;
 /// Kubernetes has neither of these limits, and lets a single body take gigabytes of memory.
-pub const MAX_VALUES: usize = 100_000;
+pub(crate) const MAX_VALUES: usize = 100_000;
 const MAX_LIST_ITEMS: usize = 10_000;
 
 /// Refuses values that would take too long to process, or couldn't be read back from etcd.
-pub fn check_size(value: &Value) -> Result<(), Failure> {
+pub(crate) fn check_size(value: &Value) -> Result<(), Failure> {
     fn list_items(value: &Value) -> usize {
         match value {
             Value::Array(items) => items.len() + items.iter().map(list_items).sum::<usize>(),

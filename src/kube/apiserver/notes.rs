@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// The notes of one request.
 #[derive(Default)]
-pub struct Notes {
+pub(crate) struct Notes {
     pub warnings: Mutex<Vec<String>>,
     pub annotations: Mutex<BTreeMap<String, String>>,
     /// The decoded request body: `None` unless the request is audited, and null until it is known.
@@ -16,7 +16,7 @@ pub struct Notes {
 
 impl Notes {
     /// Adds a `Warning` header, also if the request fails. Duplicates are dropped.
-    pub fn warn(&self, text: String) {
+    pub(crate) fn warn(&self, text: String) {
         let mut warnings = self.warnings.lock();
         if !warnings.contains(&text) {
             warnings.push(text);
@@ -24,14 +24,14 @@ impl Notes {
     }
 
     /// Adds an annotation to the audit event.
-    pub fn annotate(&self, key: &str, value: &str) {
+    pub(crate) fn annotate(&self, key: &str, value: &str) {
         self.annotations
             .lock()
             .insert(key.to_owned(), value.to_owned());
     }
 
     /// Records the request body for the audit event. The first call wins.
-    pub fn record_body(&self, body: &Value) {
+    pub(crate) fn record_body(&self, body: &Value) {
         if let Some(slot @ Value::Null) = &mut *self.body.lock() {
             *slot = body.clone();
         }

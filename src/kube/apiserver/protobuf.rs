@@ -15,12 +15,12 @@ fn bytes(out: &mut Vec<u8>, field: u32, value: &[u8]) {
 }
 
 /// Appends a string field.
-pub fn string(out: &mut Vec<u8>, field: u32, value: &str) {
+pub(crate) fn string(out: &mut Vec<u8>, field: u32, value: &str) {
     bytes(out, field, value.as_bytes());
 }
 
 /// Appends a nested message.
-pub fn message(out: &mut Vec<u8>, field: u32, value: &[u8]) {
+pub(crate) fn message(out: &mut Vec<u8>, field: u32, value: &[u8]) {
     bytes(out, field, value);
 }
 

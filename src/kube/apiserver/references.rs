@@ -4,10 +4,11 @@ use kube_api::object::{at, list, text};
 use serde_json::Value;
 
 /// The fields of a Pod's spec that hold containers, in the order in which Kubernetes visits them.
-pub const CONTAINER_FIELDS: [&str; 3] = ["initContainers", "containers", "ephemeralContainers"];
+pub(crate) const CONTAINER_FIELDS: [&str; 3] =
+    ["initContainers", "containers", "ephemeralContainers"];
 
 /// All containers of a Pod or Pod template.
-pub fn containers(pod: &Value) -> Vec<&Value> {
+pub(crate) fn containers(pod: &Value) -> Vec<&Value> {
     CONTAINER_FIELDS
         .iter()
         .flat_map(|field| list(&pod["spec"], field))
@@ -15,7 +16,7 @@ pub fn containers(pod: &Value) -> Vec<&Value> {
 }
 
 /// The names of the Secrets that a Pod uses.
-pub fn secrets(pod: &Value) -> Vec<&str> {
+pub(crate) fn secrets(pod: &Value) -> Vec<&str> {
     let mut names = referenced_names(pod, "secret");
     names.extend(
         list(pod, "spec.imagePullSecrets")
@@ -36,7 +37,7 @@ pub fn secrets(pod: &Value) -> Vec<&str> {
 }
 
 /// The names of the ConfigMaps that a Pod uses.
-pub fn config_maps(pod: &Value) -> Vec<&str> {
+pub(crate) fn config_maps(pod: &Value) -> Vec<&str> {
     referenced_names(pod, "configMap")
 }
 
@@ -70,6 +71,6 @@ fn referenced_names<'a>(pod: &'a Value, kind: &str) -> Vec<&'a str> {
 }
 
 /// Whether this is the API's copy of a static Pod, which may not refer to other objects.
-pub fn is_mirror(pod: &Value) -> bool {
+pub(crate) fn is_mirror(pod: &Value) -> bool {
     at(pod, "metadata.annotations")["kubernetes.io/config.mirror"].is_string()
 }

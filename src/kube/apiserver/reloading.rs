@@ -22,7 +22,7 @@ fn stamp(path: &Path) -> FileStamp {
 type Loader<T> = Box<dyn Fn() -> Result<T, String> + Send + Sync>;
 
 /// A value that is reloaded when its files change.
-pub struct Reloading<T> {
+pub(crate) struct Reloading<T> {
     files: Vec<PathBuf>,
     make: Loader<T>,
     made: Mutex<(Vec<FileStamp>, T)>,
@@ -30,7 +30,7 @@ pub struct Reloading<T> {
 
 impl<T: Clone> Reloading<T> {
     /// Loads the initial value. It is reloaded whenever one of `files` changes.
-    pub fn new(
+    pub(crate) fn new(
         files: Vec<PathBuf>,
         make: impl Fn() -> Result<T, String> + Send + Sync + 'static,
     ) -> Result<Self, String> {
@@ -45,7 +45,7 @@ impl<T: Clone> Reloading<T> {
 
     /// The current value. While the files are invalid, such as between writing a certificate and
     /// its key, returns the last valid one.
-    pub fn current(&self) -> T {
+    pub(crate) fn current(&self) -> T {
         let now: Vec<FileStamp> = self.files.iter().map(|file| stamp(file)).collect();
         let mut made = self.made.lock();
         if now != made.0 {

@@ -5,7 +5,7 @@ use http::{HeaderMap, Method};
 /// A request's path and verb, parsed as in Kubernetes
 /// (`apiserver/pkg/endpoints/request/requestinfo.go`, 0.37).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RequestInfo {
+pub(crate) struct RequestInfo {
     /// Whether the path names a resource.
     pub is_resource: bool,
     /// `get`, `list`, `watch`, `create`, `update`, `patch`, `delete`,
@@ -33,7 +33,7 @@ pub struct RequestInfo {
 
 impl RequestInfo {
     /// Parses a request.
-    pub fn parse(method: &Method, path: &str, query: &Query) -> RequestInfo {
+    pub(crate) fn parse(method: &Method, path: &str, query: &Query) -> RequestInfo {
         let mut info = RequestInfo {
             path: path.to_string(),
             verb: method.as_str().to_ascii_lowercase(),
@@ -103,20 +103,20 @@ impl RequestInfo {
 }
 
 /// Undoes percent-encoding.
-pub use kube_api::request::unescape as decode;
+pub(crate) use kube_api::request::unescape as decode;
 
 /// Parses a boolean parameter. Everything except `0` and `false` is true, even an empty value.
-pub fn parse_bool(value: &str) -> bool {
+pub(crate) fn parse_bool(value: &str) -> bool {
     value != "0" && !value.eq_ignore_ascii_case("false")
 }
 
 /// A query string's parameters, decoded, in order.
 #[derive(Debug, Clone, Default)]
-pub struct Query(Vec<(String, String)>);
+pub(crate) struct Query(Vec<(String, String)>);
 
 impl Query {
     /// Parses a query string.
-    pub fn parse(text: &str) -> Query {
+    pub(crate) fn parse(text: &str) -> Query {
         Query(
             text.split('&')
                 .filter(|pair| !pair.is_empty())
@@ -131,7 +131,7 @@ impl Query {
         )
     }
     /// The first value of a parameter; `None` if it is missing or empty.
-    pub fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0
             .iter()
             .find(|(key, _)| key == name)
@@ -139,13 +139,13 @@ impl Query {
             .filter(|value| !value.is_empty())
     }
     /// Whether a boolean parameter is there and [true](is_true).
-    pub fn is_true(&self, name: &str) -> bool {
+    pub(crate) fn is_true(&self, name: &str) -> bool {
         self.all(name)
             .first()
             .is_some_and(|value| parse_bool(value))
     }
     /// Every value of a parameter.
-    pub fn all(&self, name: &str) -> Vec<&str> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&str> {
         self.0
             .iter()
             .filter(|(key, _)| key == name)
@@ -153,14 +153,14 @@ impl Query {
             .collect()
     }
     /// Whether the request is a dry run (unknown values were refused before).
-    pub fn dry_run(&self) -> bool {
+    pub(crate) fn dry_run(&self) -> bool {
         !self.all("dryRun").is_empty()
     }
 }
 
 /// The representation of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Representation {
+pub(crate) enum Representation {
     /// The object or list itself.
     Plain,
     /// A `Table` of that `meta.k8s.io` version.
@@ -173,7 +173,7 @@ pub enum Representation {
 
 /// The negotiated response format.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Accept {
+pub(crate) struct Accept {
     /// Its shape.
     pub shape: Representation,
     /// Its encoding.
@@ -182,7 +182,7 @@ pub struct Accept {
 
 /// The encoding of a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
+pub(crate) enum Format {
     Json,
     Yaml,
     Protobuf,
@@ -190,7 +190,7 @@ pub enum Format {
 
 /// What an endpoint can write in protobuf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Protobuf {
+pub(crate) enum Protobuf {
     Nothing,
     /// The metadata of objects, as for custom kinds.
     Metadata,
@@ -199,23 +199,23 @@ pub enum Protobuf {
 }
 
 /// The media types every endpoint can produce.
-pub const MEDIA_TYPES: &str =
+pub(crate) const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/vnd.kubernetes.protobuf";
 
 impl Accept {
     /// What a client gets that has no preference.
-    pub const DEFAULT: Accept = Accept {
+    pub(crate) const DEFAULT: Accept = Accept {
         shape: Representation::Plain,
         format: Format::Json,
     };
 
     /// Like [`Accept::negotiate`], for an endpoint without protobuf.
-    pub fn parse(headers: &HeaderMap) -> Option<Accept> {
+    pub(crate) fn parse(headers: &HeaderMap) -> Option<Accept> {
         Accept::negotiate(headers, Protobuf::Nothing)
     }
 
     /// Picks the preferred supported media type; `None` if there is none.
-    pub fn negotiate(headers: &HeaderMap, mut protobuf: Protobuf) -> Option<Accept> {
+    pub(crate) fn negotiate(headers: &HeaderMap, mut protobuf: Protobuf) -> Option<Accept> {
         // Messages on an upgraded connection are text.
         if headers.contains_key(http::header::UPGRADE) {
             protobuf = Protobuf::Nothing;

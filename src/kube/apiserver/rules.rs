@@ -10,7 +10,7 @@ use validation::FieldError;
 use crate::notes::Notes;
 
 /// Runs work that may take seconds, without holding up other requests.
-pub fn blocking<T>(work: impl FnOnce() -> T) -> T {
+pub(crate) fn blocking<T>(work: impl FnOnce() -> T) -> T {
     match Handle::current().runtime_flavor() {
         RuntimeFlavor::MultiThread => tokio::task::block_in_place(work),
         _ => work(),
@@ -18,7 +18,7 @@ pub fn blocking<T>(work: impl FnOnce() -> T) -> T {
 }
 
 /// Adds to the `errors` that the kind's own validation has found. `old` is `None` on creation.
-pub fn validate(
+pub(crate) fn validate(
     kind: &Resource,
     new: &Value,
     old: Option<&Value>,

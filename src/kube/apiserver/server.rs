@@ -28,7 +28,7 @@ fn protobuf_support(info: &RequestInfo) -> Protobuf {
 }
 
 /// Answers a request that `user` may make.
-pub async fn respond(
+pub(crate) async fn respond(
     app: Arc<App>,
     user: User,
     info: RequestInfo,

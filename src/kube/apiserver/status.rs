@@ -9,7 +9,7 @@ use validation::FieldError;
 /// An API error.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{message}")]
-pub struct Failure {
+pub(crate) struct Failure {
     /// HTTP status code.
     pub code: u16,
     /// Machine-readable reason; empty where the reference has none.
@@ -26,7 +26,7 @@ fn details(resource: &Resource, name: &str) -> Value {
     kind_details(&resource.group, &resource.plural, name)
 }
 
-pub fn kind_details(group: &str, kind: &str, name: &str) -> Value {
+pub(crate) fn kind_details(group: &str, kind: &str, name: &str) -> Value {
     let mut details = json!({});
     set_nonempty(&mut details, "kind", kind);
     set_nonempty(&mut details, "name", name);
@@ -36,7 +36,7 @@ pub fn kind_details(group: &str, kind: &str, name: &str) -> Value {
 
 impl Failure {
     /// An error without details.
-    pub fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Failure {
+    pub(crate) fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Failure {
         Failure {
             code,
             reason,
@@ -46,11 +46,11 @@ impl Failure {
         }
     }
     /// Sets the `details` field.
-    pub fn with_details(self, details: Value) -> Failure {
+    pub(crate) fn with_details(self, details: Value) -> Failure {
         Failure { details, ..self }
     }
     /// 413.
-    pub fn too_large(why: &str) -> Failure {
+    pub(crate) fn too_large(why: &str) -> Failure {
         Failure::new(
             413,
             "RequestEntityTooLarge",
@@ -58,7 +58,7 @@ impl Failure {
         )
     }
     /// 504 for a resource version that this server hasn't reached.
-    pub fn future_version(wanted: i64, current: i64) -> Failure {
+    pub(crate) fn future_version(wanted: i64, current: i64) -> Failure {
         let message = format!("Timeout: Too large resource version: {wanted}, current: {current}");
         let cause =
             json!({"reason": "ResourceVersionTooLarge", "message": "Too large resource version"});
@@ -66,7 +66,7 @@ impl Failure {
             .with_details(json!({"retryAfterSeconds": 1, "causes": [cause]}))
     }
     /// 404 for an object.
-    pub fn not_found(resource: &Resource, name: &str) -> Failure {
+    pub(crate) fn not_found(resource: &Resource, name: &str) -> Failure {
         Failure {
             code: 404,
             reason: "NotFound",
@@ -76,7 +76,7 @@ impl Failure {
         }
     }
     /// 404 for a path that nothing is served at.
-    pub fn no_such_path() -> Failure {
+    pub(crate) fn no_such_path() -> Failure {
         Failure {
             details: json!({}),
             ..Failure::new(
@@ -87,7 +87,7 @@ impl Failure {
         }
     }
     /// 409: the object already exists.
-    pub fn already_exists(resource: &Resource, name: &str) -> Failure {
+    pub(crate) fn already_exists(resource: &Resource, name: &str) -> Failure {
         Failure {
             code: 409,
             reason: "AlreadyExists",
@@ -97,7 +97,7 @@ impl Failure {
         }
     }
     /// 409: the object changed meanwhile, or is not the one that was meant.
-    pub fn conflict(resource: &Resource, name: &str, why: &str) -> Failure {
+    pub(crate) fn conflict(resource: &Resource, name: &str, why: &str) -> Failure {
         Failure {
             code: 409,
             reason: "Conflict",
@@ -110,7 +110,7 @@ impl Failure {
         }
     }
     /// 409 with the usual reason.
-    pub fn modified(resource: &Resource, name: &str) -> Failure {
+    pub(crate) fn modified(resource: &Resource, name: &str) -> Failure {
         Failure::conflict(
             resource,
             name,
@@ -118,11 +118,11 @@ impl Failure {
         )
     }
     /// 400.
-    pub fn bad_request(message: impl Into<String>) -> Failure {
+    pub(crate) fn bad_request(message: impl Into<String>) -> Failure {
         Failure::new(400, "BadRequest", message)
     }
     /// 403 about an object, with a reason in words.
-    pub fn forbidden(resource: &Resource, name: &str, why: &str) -> Failure {
+    pub(crate) fn forbidden(resource: &Resource, name: &str, why: &str) -> Failure {
         let message = if name.is_empty() {
             format!("{} is forbidden: {why}", resource.qualified())
         } else {
@@ -137,7 +137,7 @@ impl Failure {
         }
     }
     /// 405.
-    pub fn method_not_allowed() -> Failure {
+    pub(crate) fn method_not_allowed() -> Failure {
         Failure::new(
             405,
             "MethodNotAllowed",
@@ -146,15 +146,20 @@ impl Failure {
         .with_details(json!({}))
     }
     /// 401.
-    pub fn unauthorized() -> Failure {
+    pub(crate) fn unauthorized() -> Failure {
         Failure::new(401, "Unauthorized", "Unauthorized")
     }
     /// 422 with one cause for each wrong field.
-    pub fn invalid(resource: &Resource, name: &str, errors: &[FieldError]) -> Failure {
+    pub(crate) fn invalid(resource: &Resource, name: &str, errors: &[FieldError]) -> Failure {
         Failure::invalid_kind(&resource.group, &resource.kind, name, errors)
     }
     /// 422 for something that is not a resource, such as options or a `Scale`.
-    pub fn invalid_kind(group: &str, kind: &str, name: &str, errors: &[FieldError]) -> Failure {
+    pub(crate) fn invalid_kind(
+        group: &str,
+        kind: &str,
+        name: &str,
+        errors: &[FieldError],
+    ) -> Failure {
         let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
         let text = match texts.as_slice() {
             [one] => one.clone(),
@@ -180,11 +185,11 @@ impl Failure {
         }
     }
     /// 410: the revision was compacted or fell out of the cache.
-    pub fn expired(message: impl Into<String>) -> Failure {
+    pub(crate) fn expired(message: impl Into<String>) -> Failure {
         Failure::new(410, "Expired", message)
     }
     /// 500 for an internal error.
-    pub fn internal(message: impl std::fmt::Display) -> Failure {
+    pub(crate) fn internal(message: impl std::fmt::Display) -> Failure {
         Failure {
             details: json!({"causes": [{"message": message.to_string()}]}),
             ..Failure::new(
@@ -195,11 +200,11 @@ impl Failure {
         }
     }
     /// 500 without a reason, as for an etcd error.
-    pub fn storage(message: impl Into<String>) -> Failure {
+    pub(crate) fn storage(message: impl Into<String>) -> Failure {
         Failure::new(500, "", message)
     }
     /// 415 or 406.
-    pub fn unsupported_media(code: u16, reason: &'static str, accepted: &str) -> Failure {
+    pub(crate) fn unsupported_media(code: u16, reason: &'static str, accepted: &str) -> Failure {
         let message = if code == 406 {
             format!("only the following media types are accepted: {accepted}")
         } else {
@@ -211,7 +216,7 @@ impl Failure {
     }
 
     /// The `Status` object.
-    pub fn to_value(&self) -> Value {
+    pub(crate) fn to_value(&self) -> Value {
         let mut status = json!({"kind": "Status", "apiVersion": "v1", "metadata": {},
             "status": "Failure", "message": self.message, "code": self.code});
         set_nonempty(&mut status, "reason", json!(self.reason));
@@ -226,13 +231,13 @@ impl Failure {
 }
 
 /// The `Status` of a deletion that is done.
-pub fn deleted(resource: &Resource, name: &str, uid: &str) -> Value {
+pub(crate) fn deleted(resource: &Resource, name: &str, uid: &str) -> Value {
     let mut details = details(resource, name);
     details["uid"] = json!(uid);
     json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details})
 }
 
 /// The `Status` of anything else that went well (201 for bindings and evictions).
-pub fn success(code: u16) -> Value {
+pub(crate) fn success(code: u16) -> Value {
     json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": code})
 }

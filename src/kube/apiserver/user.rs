@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// An authenticated (or anonymous) user.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct User {
+pub(crate) struct User {
     /// E.g. `kubernetes-admin`, `system:serviceaccount:default:default`.
     pub name: String,
     /// Its unique id; empty for most.
@@ -20,7 +20,7 @@ pub struct User {
 
 impl User {
     /// The anonymous user.
-    pub fn anonymous() -> User {
+    pub(crate) fn anonymous() -> User {
         User {
             name: "system:anonymous".to_string(),
             groups: vec!["system:unauthenticated".to_string()],
@@ -29,7 +29,7 @@ impl User {
     }
 
     /// Reads a `UserInfo` or the spec of an access review, whose user is in the field `name`.
-    pub fn from_value(value: &Value, name: &str) -> User {
+    pub(crate) fn from_value(value: &Value, name: &str) -> User {
         let extra = entries(value, "extra").map(|(key, values)| {
             let values = values
                 .as_array()
@@ -46,26 +46,26 @@ impl User {
         }
     }
 
-    pub fn in_group(&self, group: &str) -> bool {
+    pub(crate) fn in_group(&self, group: &str) -> bool {
         self.groups.iter().any(|own| own == group)
     }
 
     /// The node's name, if this is a kubelet.
-    pub fn node(&self) -> Option<&str> {
+    pub(crate) fn node(&self) -> Option<&str> {
         self.name
             .strip_prefix("system:node:")
             .filter(|_| self.in_group("system:nodes"))
     }
 
     /// The namespace and name, if this is a service account.
-    pub fn service_account(&self) -> Option<(&str, &str)> {
+    pub(crate) fn service_account(&self) -> Option<(&str, &str)> {
         self.name
             .strip_prefix("system:serviceaccount:")?
             .split_once(':')
     }
 
     /// Adds `system:authenticated`, or `system:unauthenticated` for the anonymous user.
-    pub fn with_implied_group(mut self) -> User {
+    pub(crate) fn with_implied_group(mut self) -> User {
         let group = match self.name.as_str() {
             "system:anonymous" => "system:unauthenticated",
             _ => "system:authenticated",
@@ -77,7 +77,7 @@ impl User {
     }
 
     /// As `status.userInfo` of reviews shows it.
-    pub fn to_value(&self) -> Value {
+    pub(crate) fn to_value(&self) -> Value {
         let mut value = json!({"username": self.name, "groups": self.groups});
         set_nonempty(&mut value, "uid", json!(self.uid));
         set_nonempty(&mut value, "extra", json!(self.extra));
@@ -86,7 +86,7 @@ impl User {
 }
 
 /// The groups of the service accounts in a namespace.
-pub fn service_account_groups(namespace: &str) -> Vec<String> {
+pub(crate) fn service_account_groups(namespace: &str) -> Vec<String> {
     vec![
         "system:serviceaccounts".to_owned(),
         format!("system:serviceaccounts:{namespace}"),

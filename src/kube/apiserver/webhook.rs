@@ -20,7 +20,7 @@ const MAX_CACHED_BYTES: usize = 10_000;
 
 /// Why the webhook in a `clientConfig` can't be called.
 #[derive(Debug, thiserror::Error)]
-pub enum Unusable {
+pub(crate) enum Unusable {
     #[error("could not get REST client: {0}")]
     Config(String),
     #[error("Post {url:?}: service {name:?} not found")]
@@ -28,7 +28,7 @@ pub enum Unusable {
 }
 
 /// A server that answers reviews.
-pub struct Webhook {
+pub(crate) struct Webhook {
     client: Client,
     path: String,
     /// The URL that errors name instead of the address that was dialled.
@@ -40,7 +40,7 @@ pub struct Webhook {
 
 impl Webhook {
     /// `ttls` is how long [`Webhook::review`] caches positive and negative answers.
-    pub fn new(mut config: Config, timeout: Duration, ttls: [Duration; 2]) -> Self {
+    pub(crate) fn new(mut config: Config, timeout: Duration, ttls: [Duration; 2]) -> Self {
         let base = std::mem::take(&mut config.base_path);
         let path = format!(
             "/{}?timeout={}",
@@ -59,7 +59,7 @@ impl Webhook {
     }
 
     /// Like [`Webhook::new`], for the current context of a kubeconfig.
-    pub fn from_kubeconfig(
+    pub(crate) fn from_kubeconfig(
         path: &str,
         timeout: Duration,
         ttls: [Duration; 2],
@@ -71,7 +71,7 @@ impl Webhook {
     }
 
     /// The webhook that a `clientConfig` describes.
-    pub async fn from_client_config(
+    pub(crate) async fn from_client_config(
         caches: &Caches,
         client: &Value,
         timeout: Duration,
@@ -108,7 +108,7 @@ impl Webhook {
     }
 
     /// Sends an object and returns the response.
-    pub async fn post(&self, object: &Value) -> Result<Value, String> {
+    pub(crate) async fn post(&self, object: &Value) -> Result<Value, String> {
         const TIMED_OUT: &str =
             "net/http: request canceled (Client.Timeout exceeded while awaiting headers)";
         let answer = self.client.post_path(&self.path, object).await;
@@ -125,7 +125,7 @@ impl Webhook {
 
     /// The `status` of the answer to a review, possibly cached. `verdict` names the field that is
     /// true in a positive answer.
-    pub async fn review(&self, review: &Value, verdict: &str) -> Result<Value, String> {
+    pub(crate) async fn review(&self, review: &Value, verdict: &str) -> Result<Value, String> {
         let key = review.to_string();
         let ttl = |status: &Value| self.ttls[usize::from(status[verdict] != true)];
         if let Some((since, status)) = self.answers.lock().get(&key)

@@ -10,7 +10,7 @@ use crate::value::Value;
 
 /// What an expression may refer to.
 #[derive(Clone, Default)]
-pub struct Declarations {
+pub(crate) struct Declarations {
     pub variables: Vec<(Arc<str>, Type)>,
     /// Whether the types `Object` and `JSONPatch` exist.
     pub has_patch_types: bool,
@@ -18,20 +18,20 @@ pub struct Declarations {
 
 impl Declarations {
     /// Adds a variable. It hides an earlier one of the same name.
-    pub fn with(mut self, name: &str, kind: Type) -> Declarations {
+    pub(crate) fn with(mut self, name: &str, kind: Type) -> Declarations {
         self.variables.push((name.into(), kind));
         self
     }
 }
 
-pub struct Checked {
+pub(crate) struct Checked {
     pub result: Type,
     /// The variables that the expression uses.
     pub uses: BTreeSet<Arc<str>>,
 }
 
 /// Parses and checks an expression. The error lists its problems as cel-go does.
-pub fn check(source: &str, declarations: &Declarations) -> Result<Checked, String> {
+pub(crate) fn check(source: &str, declarations: &Declarations) -> Result<Checked, String> {
     let mut checker = Checker {
         scope: declarations.clone(),
         uses: BTreeSet::new(),

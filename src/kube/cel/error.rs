@@ -36,7 +36,7 @@ impl Error {
     }
 }
 
-pub fn fail<T>(message: impl AsRef<str>) -> Result<T, Error> {
+pub(crate) fn fail<T>(message: impl AsRef<str>) -> Result<T, Error> {
     // Messages quote values, and end up in responses.
     Err(Error::Failed(format!("{:.4096}", message.as_ref()).into()))
 }

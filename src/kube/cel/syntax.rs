@@ -22,13 +22,13 @@ const MAX_ISSUES: usize = 100;
 /// The cache is emptied when it has this much source text.
 const MAX_CACHED_BYTES: usize = 1 << 20;
 
-pub struct Node {
+pub(crate) struct Node {
     /// Where in the source errors about it point, in bytes.
     pub offset: usize,
     pub kind: Kind,
 }
 
-pub enum Kind {
+pub(crate) enum Kind {
     Literal(Value),
     Name(Arc<str>),
     Select(Box<Node>, Arc<str>, Access),
@@ -45,7 +45,7 @@ pub enum Kind {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Access {
+pub(crate) enum Access {
     /// `a.b`
     Plain,
     /// `a.?b`
@@ -55,13 +55,13 @@ pub enum Access {
 }
 
 /// A value in a list or map. An optional one is left out if it is `optional.none()`.
-pub struct Item {
+pub(crate) struct Item {
     pub node: Node,
     pub is_optional: bool,
 }
 
 /// A macro that binds variables, such as `list.all(x, x > 0)`.
-pub struct Loop {
+pub(crate) struct Loop {
     pub kind: Macro,
     pub range: Node,
     /// The item or key; or the index or key, and the value.
@@ -71,7 +71,7 @@ pub struct Loop {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Macro {
+pub(crate) enum Macro {
     All,
     Exists,
     ExistsOne,
@@ -85,10 +85,10 @@ pub enum Macro {
 }
 
 /// A problem, and its offset in the source.
-pub type Issue = (usize, String);
+pub(crate) type Issue = (usize, String);
 
 /// Parses an expression. The error lists its problems as cel-go does.
-pub fn parse(source: &str) -> Result<Arc<Node>, String> {
+pub(crate) fn parse(source: &str) -> Result<Arc<Node>, String> {
     type Cache = (usize, BTreeMap<String, Result<Arc<Node>, String>>);
     static CACHE: Mutex<Cache> = Mutex::new((0, BTreeMap::new()));
     if let Some(known) = CACHE.lock().1.get(source) {
@@ -142,7 +142,7 @@ fn too_deep() -> String {
 }
 
 /// Lists issues in the order of the source, each with its line.
-pub fn describe(source: &str, mut issues: Vec<Issue>) -> String {
+pub(crate) fn describe(source: &str, mut issues: Vec<Issue>) -> String {
     issues.sort_by_key(|(offset, _)| *offset);
     let described = issues.iter().take(MAX_ISSUES).map(|(offset, message)| {
         let before = source.get(..*offset).unwrap_or("");

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 const MAX_PARTS: usize = 64;
 
 #[derive(Clone)]
-pub enum Type {
+pub(crate) enum Type {
     /// Known only at run time.
     Dyn,
     /// Fits anything: the items of `[]`, and an expression that has an error.
@@ -24,34 +24,34 @@ pub enum Type {
     Object(Arc<Object>),
 }
 
-pub struct Object {
+pub(crate) struct Object {
     pub name: String,
     /// `None` if it has any field, of any type.
     pub fields: Option<BTreeMap<String, Type>>,
 }
 
-pub const BOOL: Type = Type::plain("bool");
-pub const INT: Type = Type::plain("int");
-pub const STRING: Type = Type::plain("string");
+pub(crate) const BOOL: Type = Type::plain("bool");
+pub(crate) const INT: Type = Type::plain("int");
+pub(crate) const STRING: Type = Type::plain("string");
 
 impl Type {
-    pub const fn plain(name: &'static str) -> Type {
+    pub(crate) const fn plain(name: &'static str) -> Type {
         Type::Named(name, Vec::new())
     }
 
-    pub fn list(item: Type) -> Type {
+    pub(crate) fn list(item: Type) -> Type {
         Type::Named("list", vec![item])
     }
 
-    pub fn map(key: Type, value: Type) -> Type {
+    pub(crate) fn map(key: Type, value: Type) -> Type {
         Type::Named("map", vec![key, value])
     }
 
-    pub fn optional(value: Type) -> Type {
+    pub(crate) fn optional(value: Type) -> Type {
         Type::Named("optional", vec![value])
     }
 
-    pub fn object(name: &str, fields: Option<BTreeMap<String, Type>>) -> Type {
+    pub(crate) fn object(name: &str, fields: Option<BTreeMap<String, Type>>) -> Type {
         let name = name.to_owned();
         Type::Object(Arc::new(Object { name, fields }))
     }
@@ -87,7 +87,7 @@ impl Type {
     }
 
     /// The type of the values of a structural schema; `None` if rules can't use them.
-    pub fn from_schema(schema: &Json, name: &str, is_root: bool) -> Option<Type> {
+    pub(crate) fn from_schema(schema: &Json, name: &str, is_root: bool) -> Option<Type> {
         Some(match (text(schema, "type"), text(schema, "format")) {
             _ if flag(schema, "x-kubernetes-int-or-string") => Type::Dyn,
             ("boolean", _) => BOOL,
@@ -124,12 +124,12 @@ impl Type {
         })
     }
 
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         matches!(self, Type::Dyn | Type::Unknown)
     }
 
     /// The arguments, if it is the type `name`.
-    pub fn arguments(&self, name: &str) -> Option<&[Type]> {
+    pub(crate) fn arguments(&self, name: &str) -> Option<&[Type]> {
         match self {
             Type::Named(own, args) if *own == name => Some(args),
             _ => None,
@@ -137,7 +137,7 @@ impl Type {
     }
 
     /// Whether they are the same type, as far as they are known.
-    pub fn is_same(&self, other: &Type) -> bool {
+    pub(crate) fn is_same(&self, other: &Type) -> bool {
         match (self, other) {
             (Type::Unknown, _) | (_, Type::Unknown) | (Type::Dyn, Type::Dyn) => true,
             (Type::Object(a), Type::Object(b)) => a.name == b.name,
@@ -149,7 +149,7 @@ impl Type {
     }
 
     /// The type that covers both; `None` if one can't stand for the other.
-    pub fn join(&self, other: &Type) -> Option<Type> {
+    pub(crate) fn join(&self, other: &Type) -> Option<Type> {
         match (self, other) {
             (Type::Unknown, known) | (known, Type::Unknown) => Some(known.clone()),
             (Type::Dyn, _) | (_, Type::Dyn) => Some(Type::Dyn),
@@ -206,7 +206,7 @@ impl Type {
         }
     }
 
-    pub fn limited(self) -> Type {
+    pub(crate) fn limited(self) -> Type {
         if self.parts() > MAX_PARTS {
             Type::Dyn
         } else {
@@ -227,19 +227,19 @@ impl fmt::Display for Type {
 }
 
 /// The first 16 types, with commas between them.
-pub fn list(types: &[Type]) -> String {
+pub(crate) fn list(types: &[Type]) -> String {
     Vec::from_iter(types.iter().take(16).map(Type::to_string)).join(", ")
 }
 
 /// Whether expressions can use `name` for a type, as in `type(x) == string`.
-pub fn is_name(name: &str) -> bool {
+pub(crate) fn is_name(name: &str) -> bool {
     const NAMES: &str = "bool bytes double int uint string list map null_type type optional_type \
         google.protobuf.Duration google.protobuf.Timestamp net.IP net.CIDR";
     NAMES.split(' ').any(|own| own == name)
 }
 
 /// The property that a field's name stands for. Names that aren't identifiers are escaped.
-pub fn unescape(field: &str) -> Cow<'_, str> {
+pub(crate) fn unescape(field: &str) -> Cow<'_, str> {
     const KEYWORDS: &str = "true false null in as break const continue else for function if \
         import let loop package namespace return var void while";
     if !field.contains("__") {
@@ -259,7 +259,7 @@ pub fn unescape(field: &str) -> Cow<'_, str> {
     escapes.into_iter().fold(field.to_owned(), replace).into()
 }
 
-pub struct Overload {
+pub(crate) struct Overload {
     is_method: bool,
     parameters: Vec<Type>,
     result: Type,
@@ -267,7 +267,7 @@ pub struct Overload {
 
 impl Overload {
     /// The type of a call; `None` if the arguments don't fit.
-    pub fn apply(&self, is_method: bool, args: &[Type]) -> Option<Type> {
+    pub(crate) fn apply(&self, is_method: bool, args: &[Type]) -> Option<Type> {
         if is_method != self.is_method || args.len() != self.parameters.len() {
             return None;
         }
@@ -280,7 +280,7 @@ impl Overload {
 }
 
 /// The overloads of a function; none if there is no such function.
-pub fn overloads(name: &str) -> &'static [Overload] {
+pub(crate) fn overloads(name: &str) -> &'static [Overload] {
     static ALL: LazyLock<HashMap<&str, Arc<[Overload]>>> = LazyLock::new(|| {
         let lines = include_str!("functions.txt").lines();
         let lines = lines.filter(|line| !line.starts_with('#'));

@@ -292,7 +292,7 @@ fn names_only(metadata: &Json) -> Value {
 }
 
 /// Reads an RFC 3339 time.
-pub fn parse_time(text: &str) -> Option<Value> {
+pub(crate) fn parse_time(text: &str) -> Option<Value> {
     let has_shape = text.get(10..11) == Some("T") && text.get(16..17) == Some(":");
     text.parse()
         .ok()

@@ -16,7 +16,7 @@ use super::Shared;
 const MAX_KINDS: usize = 10;
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     shared.reconcile(
         "validatingadmissionpolicy-status",
         &POLICIES,

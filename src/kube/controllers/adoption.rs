@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{Shared, owned_by, owner};
 
 /// Keeps a Pod in the API until its Job has counted it.
-pub const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
+pub(crate) const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 
 /// The selector of a workload. That of a ReplicationController is a plain map.
 pub(super) fn selector(kind: &Resource, workload: &Value) -> LabelSelector {

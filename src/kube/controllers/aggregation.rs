@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::Shared;
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     let store = shared.store(&resources::CLUSTER_ROLES);

@@ -59,7 +59,7 @@ fn signature(content: &str, id: &str, secret: &str) -> String {
 }
 
 /// Starts `bootstrap-signer-controller`.
-pub fn start_signer(shared: &Arc<Shared>) {
+pub(crate) fn start_signer(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared.store(&SECRETS).on_change(move |old, new| {
@@ -102,7 +102,7 @@ async fn sign(shared: Arc<Shared>) -> Result<()> {
 }
 
 /// Starts `token-cleaner-controller`.
-pub fn start_cleaner(shared: &Arc<Shared>) {
+pub(crate) fn start_cleaner(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared.store(&SECRETS).on_change(move |_, new| {

@@ -17,7 +17,7 @@ const HOUR_S: i64 = 3600;
 const DAY_S: i64 = 24 * HOUR_S;
 
 /// Starts `certificatesigningrequest-approving-controller`.
-pub fn start_approver(shared: &Arc<Shared>) {
+pub(crate) fn start_approver(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared.store(&REQUESTS).on_change(move |_, new| {
@@ -106,7 +106,7 @@ async fn approve(shared: Arc<Shared>, queue: Arc<Queue>, name: String) -> Result
 }
 
 /// Starts `certificatesigningrequest-cleaner-controller`, which looks once an hour.
-pub fn start_cleaner(shared: &Arc<Shared>) {
+pub(crate) fn start_cleaner(shared: &Arc<Shared>) {
     let (shared, store) = (Arc::clone(shared), shared.store(&REQUESTS));
     tokio::spawn(async move {
         store.synced().await;

@@ -12,7 +12,7 @@ use super::Shared;
 
 /// The cluster's Pod network and the size of a node's part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ClusterCidr {
+pub(crate) struct ClusterCidr {
     base: u32,
     count: u32,
     bits: u32,
@@ -20,7 +20,7 @@ pub struct ClusterCidr {
 
 impl ClusterCidr {
     /// Parses `--cluster-cidr`; `bits` is `--node-cidr-mask-size`.
-    pub fn parse(cidr: &str, bits: i64) -> std::result::Result<ClusterCidr, String> {
+    pub(crate) fn parse(cidr: &str, bits: i64) -> std::result::Result<ClusterCidr, String> {
         let invalid = || {
             format!(
                 "invalid argument \"{cidr}\" for \"--cluster-cidr\" flag: invalid CIDR address: {cidr}"
@@ -48,7 +48,7 @@ impl ClusterCidr {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let Some(range) = shared.settings.cluster_cidr else {
         return;
     };

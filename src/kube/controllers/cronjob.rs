@@ -21,7 +21,7 @@ const ALREADY_ACTIVE: &str =
 /// Remembers the schedule that the previous sync saw.
 type Context = Workload<Option<[String; 2]>>;
 
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     workload::start(shared, "cronjob-controller", &CRON_JOBS, &[&JOBS], |cron| {
         Box::pin(sync(cron))
     });

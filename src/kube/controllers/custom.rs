@@ -14,7 +14,7 @@ type Handler = Box<dyn Fn(&Arc<Informer>) + Send>;
 
 /// The custom kinds, each in its preferred version.
 #[derive(Default)]
-pub struct CustomKinds {
+pub(crate) struct CustomKinds {
     /// By the name of the definition.
     informers: Mutex<BTreeMap<String, (Arc<Informer>, AbortHandle)>>,
     /// Kinds whose definition was deleted. Their objects may still have dependents.
@@ -24,7 +24,7 @@ pub struct CustomKinds {
 
 impl CustomKinds {
     /// Keeps an informer running for each kind in `definitions`.
-    pub fn follow(self: &Arc<Self>, definitions: &Informer, client: Client) {
+    pub(crate) fn follow(self: &Arc<Self>, definitions: &Informer, client: Client) {
         let kinds = Arc::clone(self);
         definitions.on_change(move |old, new| {
             if let Some(definition) = new.or(old) {
@@ -67,11 +67,11 @@ impl CustomKinds {
     }
 
     /// Calls `handler` with each new informer, before it runs. It must not call [`Self::stores`].
-    pub fn on_new(&self, handler: impl Fn(&Arc<Informer>) + Send + 'static) {
+    pub(crate) fn on_new(&self, handler: impl Fn(&Arc<Informer>) + Send + 'static) {
         self.handlers.lock().push(Box::new(handler));
     }
 
-    pub fn stores(&self) -> Vec<Arc<Informer>> {
+    pub(crate) fn stores(&self) -> Vec<Arc<Informer>> {
         self.informers
             .lock()
             .values()
@@ -80,7 +80,7 @@ impl CustomKinds {
     }
 
     /// A kind by its group and name, also if its definition was deleted.
-    pub fn find(&self, group: &str, kind: &str) -> Option<Arc<Resource>> {
+    pub(crate) fn find(&self, group: &str, kind: &str) -> Option<Arc<Resource>> {
         let (stores, deleted) = (self.stores(), self.deleted.lock());
         let mut known = stores
             .iter()
@@ -91,7 +91,7 @@ impl CustomKinds {
             .cloned()
     }
 
-    pub fn was_deleted(&self, resource: &Resource) -> bool {
+    pub(crate) fn was_deleted(&self, resource: &Resource) -> bool {
         self.deleted.lock().contains_key(&resource.qualified())
     }
 }

@@ -33,7 +33,7 @@ struct BackOff {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = workload::start(
         shared,
         "daemonset-controller",

@@ -33,7 +33,7 @@ fn counted_kinds() -> [&'static Arc<Resource>; 5] {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared

@@ -28,7 +28,7 @@ fn stores(shared: &Shared) -> Vec<Arc<Informer>> {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     for store in &stores(shared) {
         watch(shared, &queue, store);

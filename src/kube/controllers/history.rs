@@ -12,9 +12,9 @@ use super::workload::Workload;
 use super::{owner, template};
 
 /// A Pod's revision: the name in a StatefulSet, the hash in a DaemonSet.
-pub const REVISION_LABEL: &str = "controller-revision-hash";
+pub(crate) const REVISION_LABEL: &str = "controller-revision-hash";
 
-pub struct History {
+pub(crate) struct History {
     /// The revision of the template in the spec.
     pub newest: Arc<Value>,
     /// The others, oldest first.
@@ -25,7 +25,7 @@ pub struct History {
 
 impl History {
     /// Makes the template the newest revision. After a rollback, an old one is renumbered.
-    pub async fn record(set: &Workload<impl Sync>, hash_label: &str) -> Result<Self> {
+    pub(crate) async fn record(set: &Workload<impl Sync>, hash_label: &str) -> Result<Self> {
         let number = |revision: &Arc<Value>| int(revision, "revision").unwrap_or(0);
         let mut older = set.claim(&CONTROLLER_REVISIONS, &|_| true).await?;
         older.sort_by_key(number);
@@ -55,7 +55,7 @@ impl History {
     }
 
     /// Deletes the oldest revisions beyond `revisionHistoryLimit`, except those in use.
-    pub async fn prune(&self, set: &Workload<impl Sync>, pods: &[Arc<Value>]) -> Result<()> {
+    pub(crate) async fn prune(&self, set: &Workload<impl Sync>, pods: &[Arc<Value>]) -> Result<()> {
         for revision in expired(&set.object, &self.older, pods) {
             set.delete(&CONTROLLER_REVISIONS, revision).await?;
         }

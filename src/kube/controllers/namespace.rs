@@ -17,7 +17,7 @@ use super::{Shared, views::time_at};
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let store = shared.store(&resources::NAMESPACES);
     let wake = Arc::clone(&queue);

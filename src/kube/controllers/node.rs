@@ -41,7 +41,7 @@ struct Controller {
 }
 
 /// Starts the controller. A node becomes Unknown after `grace_ms` without a heartbeat.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let grace_ms = shared.settings.node_grace_ms;
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),

@@ -14,7 +14,7 @@ use super::{Shared, views::deleted_at};
 /// How long a missing node gets to register again.
 const QUARANTINE_SECONDS: i64 = 40;
 
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let (queue, pods) = (Queue::new(), shared.store(&PODS));
     let wake = Arc::clone(&queue);
     pods.on_change(move |_, new| {

@@ -15,7 +15,7 @@ const CLAIMS: &str = "kubernetes.io/pvc-protection";
 const VOLUMES: &str = "kubernetes.io/pv-protection";
 
 /// Starts the controller of claims.
-pub fn start_claims(shared: &Arc<Shared>) {
+pub(crate) fn start_claims(shared: &Arc<Shared>) {
     let queue = Queue::new();
     watch(shared, &queue, &resources::PERSISTENT_VOLUME_CLAIMS, CLAIMS);
     let wake = Arc::clone(&queue);
@@ -36,7 +36,7 @@ pub fn start_claims(shared: &Arc<Shared>) {
 }
 
 /// Starts the controller of volumes.
-pub fn start_volumes(shared: &Arc<Shared>) {
+pub(crate) fn start_volumes(shared: &Arc<Shared>) {
     let queue = Queue::new();
     watch(shared, &queue, &resources::PERSISTENT_VOLUMES, VOLUMES);
     shared.work("pvprotection", &queue, 1, |shared, key| {

@@ -31,7 +31,7 @@ struct Controller {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let (queue, quotas) = (Queue::new(), shared.store(&RESOURCE_QUOTAS));
     let wake = Arc::clone(&queue);
     quotas.on_change(move |old, new| {

@@ -15,7 +15,7 @@ use super::workload::{self, BURST, Workload, count, set_counts};
 use super::{Shared, template};
 
 /// Starts the controller of ReplicaSets.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     workload::start(
         shared,
         "replicaset-controller",
@@ -26,7 +26,7 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 /// Starts the controller of ReplicationControllers.
-pub fn start_replication(shared: &Arc<Shared>) {
+pub(crate) fn start_replication(shared: &Arc<Shared>) {
     let (name, kind) = ("replication-controller", &REPLICATION_CONTROLLERS);
     workload::start(shared, name, kind, &[&PODS], |set| Box::pin(sync(set)));
 }
@@ -107,7 +107,7 @@ fn status(set: &Value, pods: &[Arc<Value>], failure: Option<&Error>, now: i64) -
 }
 
 /// The deletion order: unscheduled, pending, unready, younger.
-pub fn deletion_rank(pod: &Value) -> (bool, u8, bool, i64) {
+pub(crate) fn deletion_rank(pod: &Value) -> (bool, u8, bool, i64) {
     let phase = match Pod(pod).phase() {
         Some(Phase::Pending) => 0,
         Some(Phase::Unknown) => 1,

@@ -8,7 +8,7 @@ use crate::views::Deployment;
 
 /// A number or a percentage of `total`, rounded up or down. Like any count of Pods, it fits in
 /// 32 bits.
-pub fn resolve(value: &Value, total: i64, up: bool) -> i64 {
+pub(crate) fn resolve(value: &Value, total: i64, up: bool) -> i64 {
     let rounding = if up { 99 } else { 0 };
     let count = match value {
         Value::Number(n) => n.as_i64().unwrap_or(0),
@@ -23,7 +23,7 @@ pub fn resolve(value: &Value, total: i64, up: bool) -> i64 {
 
 /// `maxSurge` and `maxUnavailable` as Pod counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Limits {
+pub(crate) struct Limits {
     /// Pods allowed above the desired count.
     pub surge: i64,
     /// Pods that may be unavailable.
@@ -31,7 +31,7 @@ pub struct Limits {
 }
 
 /// A Deployment's limits. Both are zero for the Recreate strategy.
-pub fn limits(deployment: Deployment<'_>) -> Limits {
+pub(crate) fn limits(deployment: Deployment<'_>) -> Limits {
     if deployment.is_recreate() {
         return Limits::default();
     }
@@ -51,7 +51,7 @@ pub fn limits(deployment: Deployment<'_>) -> Limits {
 
 /// The size of the new ReplicaSet: as large as surge allows while `total` Pods are
 /// wanted by all ReplicaSets together.
-pub fn grow(current: i64, total: i64, replicas: i64, limits: Limits) -> i64 {
+pub(crate) fn grow(current: i64, total: i64, replicas: i64, limits: Limits) -> i64 {
     let most = replicas + limits.surge;
     if total >= most {
         return current;
@@ -61,7 +61,7 @@ pub fn grow(current: i64, total: i64, replicas: i64, limits: Limits) -> i64 {
 
 /// An old ReplicaSet: wanted and available Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OldReplicaSet {
+pub(crate) struct OldReplicaSet {
     /// `spec.replicas`.
     pub wanted: i64,
     /// `status.availableReplicas`.
@@ -70,7 +70,7 @@ pub struct OldReplicaSet {
 
 /// The new sizes of the old ReplicaSets (oldest first): unhealthy Pods go first, then
 /// as many as availability allows.
-pub fn shrink(
+pub(crate) fn shrink(
     old: &[OldReplicaSet],
     new_wanted: i64,
     new_available: i64,

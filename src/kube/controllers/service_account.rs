@@ -12,7 +12,7 @@ use super::Shared;
 const ROOT_CA: &str = "kube-root-ca.crt";
 
 /// The accounts that the controller manager of a kubeadm cluster creates in `kube-system`.
-pub const CONTROLLER_ACCOUNTS: &str = "\
+pub(crate) const CONTROLLER_ACCOUNTS: &str = "\
     attachdetach-controller bootstrap-signer certificate-controller \
     clusterrole-aggregation-controller cronjob-controller daemon-set-controller \
     deployment-controller device-taint-eviction-controller disruption-controller \
@@ -30,7 +30,7 @@ pub const CONTROLLER_ACCOUNTS: &str = "\
 
 /// Creates the controllers' missing accounts. A controller doesn't wait for this: it creates its
 /// own on first use.
-pub async fn create_for_controllers(shared: Arc<Shared>) {
+pub(crate) async fn create_for_controllers(shared: Arc<Shared>) {
     let store = shared.store(&resources::SERVICE_ACCOUNTS);
     store.synced().await;
     let names = shared.accounts.iter().map(|(name, _)| name);
@@ -49,7 +49,7 @@ pub async fn create_for_controllers(shared: Arc<Shared>) {
 }
 
 /// Starts both controllers; without a root certificate only the first.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared

@@ -15,7 +15,7 @@ use super::{Shared, adoption, views::has_finalizer};
 const FINALIZER: &str = "networking.k8s.io/service-cidr-finalizer";
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     for kind in [&SERVICE_CIDRS, &IP_ADDRESSES] {
         let (queue, ranges) = (Arc::clone(&queue), shared.store(&SERVICE_CIDRS));

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::Shared;
 
 /// The CA's files and the maximum certificate lifetime.
-pub struct Authority {
+pub(crate) struct Authority {
     /// `--cluster-signing-cert-file`.
     pub cert: String,
     /// `--cluster-signing-key-file`.
@@ -30,7 +30,7 @@ const BACKDATE_S: i64 = 5 * 60;
 const MIN_BACKDATED_S: i64 = 8 * 3600;
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     shared.reconcile(
         "certificate",
         &resources::CERTIFICATE_SIGNING_REQUESTS,

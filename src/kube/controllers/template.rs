@@ -5,11 +5,11 @@ use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 /// The label that tells the ReplicaSets of a Deployment apart.
-pub const HASH_LABEL: &str = "pod-template-hash";
+pub(crate) const HASH_LABEL: &str = "pod-template-hash";
 
 /// A short 32-bit FNV-1a hash in the alphabet of generated names. Kubernetes hashes a dump of the
 /// Go struct, so its values differ.
-pub fn hash(value: &Value, salt: i64) -> String {
+pub(crate) fn hash(value: &Value, salt: i64) -> String {
     let mut hash: u32 = 0x811c_9dc5;
     for byte in value.to_string().bytes() {
         hash = (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
@@ -23,7 +23,7 @@ pub fn hash(value: &Value, salt: i64) -> String {
 }
 
 /// A hash in the alphabet of generated names.
-pub fn encode(hash: u32) -> String {
+pub(crate) fn encode(hash: u32) -> String {
     const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
     hash.to_string()
         .bytes()
@@ -32,7 +32,7 @@ pub fn encode(hash: u32) -> String {
 }
 
 /// A template without the hash label: what two ReplicaSets are compared by.
-pub fn without_hash(template: &Value) -> Value {
+pub(crate) fn without_hash(template: &Value) -> Value {
     let mut template = template.clone();
     if let Some(labels) = template["metadata"]["labels"].as_object_mut() {
         labels.remove(HASH_LABEL);
@@ -42,7 +42,7 @@ pub fn without_hash(template: &Value) -> Value {
 }
 
 /// A Pod from a template, controlled by `owner` and named after it.
-pub fn pod(template: &Value, owner: &Value, kind: &Resource) -> Value {
+pub(crate) fn pod(template: &Value, owner: &Value, kind: &Resource) -> Value {
     let (namespace, prefix) = (object::namespace(owner), object::name(owner));
     let mut pod = json!({"metadata": {"generateName": format!("{prefix}-"), "namespace": namespace,
         "ownerReferences": [crate::owner(owner, kind)]}, "spec": at(template, "spec")});

@@ -13,7 +13,7 @@ const TEMPLATE: &str =
     "selector: {matchLabels: {app: a}}, template: {metadata: {labels: {app: a}}, spec: {}}";
 const READY: &str = "status: {phase: Running, conditions: [{type: Ready, status: 'True'}]}";
 
-pub fn start(api: &FakeApi, controllers: &str) {
+pub(crate) fn start(api: &FakeApi, controllers: &str) {
     let settings = Settings {
         listed: controllers
             .split(' ')
@@ -25,7 +25,7 @@ pub fn start(api: &FakeApi, controllers: &str) {
     crate::start(api.client(), Vec::new(), settings, api.clock());
 }
 
-pub fn names(api: &FakeApi, kind: &Resource) -> Vec<String> {
+pub(crate) fn names(api: &FakeApi, kind: &Resource) -> Vec<String> {
     api.list(kind)
         .iter()
         .map(|one| object::name(one).to_owned())

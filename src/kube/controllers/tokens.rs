@@ -19,7 +19,7 @@ fn is_token(secret: &Value) -> bool {
 }
 
 /// Starts the controller. It does nothing without a signing key.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let (queue, secrets) = (Queue::new(), shared.store(&SECRETS));
     let wake = Arc::clone(&queue);
     secrets.on_change(move |_, new| {

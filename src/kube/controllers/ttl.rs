@@ -11,7 +11,7 @@ use super::Shared;
 const TTL: &str = "node.alpha.kubernetes.io/ttl";
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     shared.reconcile(
         "ttl",
         &resources::NODES,

@@ -9,10 +9,10 @@ use serde_json::Value;
 macro_rules! views {
     ($($kind:ident),*) => {$(
         #[derive(Clone, Copy)]
-        pub struct $kind<'a>(pub &'a Value);
+        pub(crate) struct $kind<'a>(pub &'a Value);
 
         impl<'a> $kind<'a> {
-            pub fn template(self) -> &'a Value {
+            pub(crate) fn template(self) -> &'a Value {
                 at(self.0, "spec.template")
             }
         }
@@ -22,85 +22,85 @@ macro_rules! views {
 views!(Deployment, ReplicaSet, DaemonSet, Job);
 
 /// The timestamp at `path`, in seconds since the Unix epoch.
-pub fn time_at(object: &Value, path: &str) -> Option<i64> {
+pub(crate) fn time_at(object: &Value, path: &str) -> Option<i64> {
     kube_api::time::parse(text(object, path))
 }
 
 /// When an object's deletion was requested, which is one grace period before its timestamp.
-pub fn deleted_at(object: &Value) -> Option<i64> {
+pub(crate) fn deleted_at(object: &Value) -> Option<i64> {
     let grace = kube_api::time::seconds_at(object, "metadata.deletionGracePeriodSeconds");
     Some(time_at(object, "metadata.deletionTimestamp")? - grace.unwrap_or(0))
 }
 
-pub fn has_finalizer(object: &Value, name: &str) -> bool {
+pub(crate) fn has_finalizer(object: &Value, name: &str) -> bool {
     object::strings(object, "metadata.finalizers").any(|own| own == name)
 }
 
 /// How long a workload's Pods must be ready before they count as available.
-pub fn min_ready_s(workload: &Value) -> i64 {
+pub(crate) fn min_ready_s(workload: &Value) -> i64 {
     int(workload, "spec.minReadySeconds").unwrap_or(0)
 }
 
 impl Deployment<'_> {
-    pub fn replicas(self) -> i64 {
+    pub(crate) fn replicas(self) -> i64 {
         int(self.0, "spec.replicas").unwrap_or(1)
     }
 
-    pub fn is_paused(self) -> bool {
+    pub(crate) fn is_paused(self) -> bool {
         flag(self.0, "spec.paused")
     }
 
     /// Whether the old Pods must be gone before new ones start.
-    pub fn is_recreate(self) -> bool {
+    pub(crate) fn is_recreate(self) -> bool {
         text(self.0, "spec.strategy.type") == "Recreate"
     }
 
-    pub fn progress_deadline_s(self) -> Option<i64> {
+    pub(crate) fn progress_deadline_s(self) -> Option<i64> {
         int(self.0, "spec.progressDeadlineSeconds")
     }
 }
 
 impl ReplicaSet<'_> {
     /// The desired number of Pods.
-    pub fn replicas(self) -> i64 {
+    pub(crate) fn replicas(self) -> i64 {
         int(self.0, "spec.replicas").unwrap_or(1)
     }
 
-    pub fn current_replicas(self) -> i64 {
+    pub(crate) fn current_replicas(self) -> i64 {
         int(self.0, "status.replicas").unwrap_or(0)
     }
 
-    pub fn ready_replicas(self) -> i64 {
+    pub(crate) fn ready_replicas(self) -> i64 {
         int(self.0, "status.readyReplicas").unwrap_or(0)
     }
 
-    pub fn available_replicas(self) -> i64 {
+    pub(crate) fn available_replicas(self) -> i64 {
         int(self.0, "status.availableReplicas").unwrap_or(0)
     }
 }
 
 impl DaemonSet<'_> {
-    pub fn is_rolling(self) -> bool {
+    pub(crate) fn is_rolling(self) -> bool {
         text(self.0, "spec.updateStrategy.type") != "OnDelete"
     }
 }
 
 #[derive(Clone, Copy)]
-pub struct StatefulSet<'a>(pub &'a Value);
+pub(crate) struct StatefulSet<'a>(pub &'a Value);
 
 impl StatefulSet<'_> {
-    pub fn replicas(self) -> i64 {
+    pub(crate) fn replicas(self) -> i64 {
         int(self.0, "spec.replicas").unwrap_or(1)
     }
 
     /// The ordinals that should exist.
-    pub fn ordinals(self) -> Range<i64> {
+    pub(crate) fn ordinals(self) -> Range<i64> {
         let start = int(self.0, "spec.ordinals.start").unwrap_or(0);
         start..start + self.replicas()
     }
 
     /// `None` unless the Pod is named after the set.
-    pub fn ordinal(self, pod: &Value) -> Option<i64> {
+    pub(crate) fn ordinal(self, pod: &Value) -> Option<i64> {
         let (prefix, number) = object::name(pod).rsplit_once('-')?;
         number
             .parse()
@@ -108,71 +108,71 @@ impl StatefulSet<'_> {
             .filter(|_| prefix == object::name(self.0))
     }
 
-    pub fn is_ordered(self) -> bool {
+    pub(crate) fn is_ordered(self) -> bool {
         text(self.0, "spec.podManagementPolicy") != "Parallel"
     }
 
-    pub fn is_rolling(self) -> bool {
+    pub(crate) fn is_rolling(self) -> bool {
         text(self.0, "spec.updateStrategy.type") != "OnDelete"
     }
 
-    pub fn partition(self) -> Option<i64> {
+    pub(crate) fn partition(self) -> Option<i64> {
         int(self.0, "spec.updateStrategy.rollingUpdate.partition")
     }
 
     /// Whether a new Pod gets the current revision instead of the one being rolled out.
-    pub fn is_held_back(self, ordinal: i64) -> bool {
+    pub(crate) fn is_held_back(self, ordinal: i64) -> bool {
         let held = self.partition().or(int(self.0, "status.currentReplicas"));
         self.is_rolling() && ordinal < self.ordinals().start + held.unwrap_or(0)
     }
 }
 
 impl<'a> Job<'a> {
-    pub fn is_suspended(self) -> bool {
+    pub(crate) fn is_suspended(self) -> bool {
         flag(self.0, "spec.suspend")
     }
 
-    pub fn completions(self) -> Option<i64> {
+    pub(crate) fn completions(self) -> Option<i64> {
         int(self.0, "spec.completions")
     }
 
-    pub fn backoff_limit_per_index(self) -> Option<i64> {
+    pub(crate) fn backoff_limit_per_index(self) -> Option<i64> {
         int(self.0, "spec.backoffLimitPerIndex")
     }
 
     /// Whether a deleted Pod is replaced only after it has stopped.
-    pub fn awaits_termination(self) -> bool {
+    pub(crate) fn awaits_termination(self) -> bool {
         text(self.0, "spec.podReplacementPolicy") == "Failed"
     }
 
-    pub fn is_managed_elsewhere(self) -> bool {
+    pub(crate) fn is_managed_elsewhere(self) -> bool {
         !["", "kubernetes.io/job-controller"].contains(&text(self.0, "spec.managedBy"))
     }
 
     /// The condition `Complete` or `Failed`; `None` until the Job has finished.
-    pub fn outcome(self) -> Option<&'a Value> {
+    pub(crate) fn outcome(self) -> Option<&'a Value> {
         let mut kinds = ["Complete", "Failed"].into_iter();
         object::condition(self.0, kinds.find(|kind| is_condition_true(self.0, kind))?)
     }
 
     /// When `activeDeadlineSeconds` runs out, in seconds since the Unix epoch.
-    pub fn deadline(self) -> Option<i64> {
+    pub(crate) fn deadline(self) -> Option<i64> {
         let start = time_at(self.0, "status.startTime").filter(|_| !self.is_suspended())?;
         Some(start.saturating_add(int(self.0, "spec.activeDeadlineSeconds")?))
     }
 
     /// When `ttlSecondsAfterFinished` runs out, in seconds since the Unix epoch.
-    pub fn expires_at(self) -> Option<i64> {
+    pub(crate) fn expires_at(self) -> Option<i64> {
         let finished = time_at(self.outcome()?, "lastTransitionTime")?;
         Some(finished + int(self.0, "spec.ttlSecondsAfterFinished")?)
     }
 }
 
 #[derive(Clone, Copy)]
-pub struct CronJob<'a>(pub &'a Value);
+pub(crate) struct CronJob<'a>(pub &'a Value);
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum ConcurrencyPolicy {
+pub(crate) enum ConcurrencyPolicy {
     Allow,
     Forbid,
     Replace,
@@ -180,16 +180,16 @@ pub enum ConcurrencyPolicy {
 
 impl<'a> CronJob<'a> {
     /// The cron expression and the name of the time zone.
-    pub fn schedule(self) -> [&'a str; 2] {
+    pub(crate) fn schedule(self) -> [&'a str; 2] {
         let zone = at(self.0, "spec.timeZone").as_str();
         [text(self.0, "spec.schedule"), zone.unwrap_or("UTC")]
     }
 
-    pub fn is_suspended(self) -> bool {
+    pub(crate) fn is_suspended(self) -> bool {
         flag(self.0, "spec.suspend")
     }
 
-    pub fn concurrency_policy(self) -> ConcurrencyPolicy {
+    pub(crate) fn concurrency_policy(self) -> ConcurrencyPolicy {
         match text(self.0, "spec.concurrencyPolicy") {
             "Forbid" => ConcurrencyPolicy::Forbid,
             "Replace" => ConcurrencyPolicy::Replace,

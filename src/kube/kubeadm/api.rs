@@ -13,7 +13,7 @@ use crate::host::block_on;
 use crate::wait::poll;
 
 #[derive(Clone)]
-pub struct Api {
+pub(crate) struct Api {
     pub client: Client,
     pub is_dry_run: bool,
     /// How long to repeat a request that fails.
@@ -21,7 +21,7 @@ pub struct Api {
 }
 
 impl Api {
-    pub fn new(credentials: &Credentials, is_dry_run: bool) -> Result<Self> {
+    pub(crate) fn new(credentials: &Credentials, is_dry_run: bool) -> Result<Self> {
         let timeout = crate::config::Timeouts::default().api_call.into();
         Ok(Self {
             client: credentials.client()?,
@@ -31,7 +31,7 @@ impl Api {
     }
 
     /// A client with the kubeconfig in a file.
-    pub fn load(path: &str, is_dry_run: bool) -> Result<Self> {
+    pub(crate) fn load(path: &str, is_dry_run: bool) -> Result<Self> {
         Self::new(
             &Credentials::load(path).context("failed to load admin kubeconfig")?,
             is_dry_run,
@@ -58,7 +58,7 @@ impl Api {
         self.is_dry_run
     }
 
-    pub fn get(
+    pub(crate) fn get(
         &self,
         resource: &Resource,
         namespace: &str,
@@ -69,7 +69,12 @@ impl Api {
     }
 
     /// Like [`Api::get`]; `None` if there is no such object. A dry run needs no cluster.
-    pub fn find(&self, resource: &Resource, namespace: &str, name: &str) -> Result<Option<Value>> {
+    pub(crate) fn find(
+        &self,
+        resource: &Resource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<Value>> {
         match self.get(resource, namespace, name) {
             Ok(found) => Ok(Some(found)),
             Err(_) if self.is_dry_run => {
@@ -84,13 +89,18 @@ impl Api {
     }
 
     /// `query` has selectors, such as `labelSelector=tier%3Dcontrol-plane`.
-    pub fn list(&self, resource: &Resource, namespace: &str, query: &str) -> Result<Vec<Value>> {
+    pub(crate) fn list(
+        &self,
+        resource: &Resource,
+        namespace: &str,
+        query: &str,
+    ) -> Result<Vec<Value>> {
         self.shows("LIST", resource, namespace, "");
         let list = block_on(self.client.list(resource, namespace, query));
         Ok(object::list(&list.map_err(|error| error.to_string())?, "items").to_vec())
     }
 
-    pub fn create(&self, resource: &Resource, new: &Value) -> kube_client::Result<Value> {
+    pub(crate) fn create(&self, resource: &Resource, new: &Value) -> kube_client::Result<Value> {
         if self.shows("CREATE", resource, "", "") {
             return Ok(attached(new));
         }
@@ -108,7 +118,7 @@ impl Api {
     }
 
     /// Applies a merge patch to an object that has no namespace.
-    pub fn patch(&self, resource: &Resource, name: &str, patch: &Value) -> Result {
+    pub(crate) fn patch(&self, resource: &Resource, name: &str, patch: &Value) -> Result {
         if self.shows("PATCH", resource, "", name) {
             attached(patch);
             return Ok(());
@@ -118,7 +128,7 @@ impl Api {
             .map_err(|error| error.to_string())
     }
 
-    pub fn delete(&self, resource: &Resource, namespace: &str, name: &str) -> Result {
+    pub(crate) fn delete(&self, resource: &Resource, namespace: &str, name: &str) -> Result {
         if self.shows("DELETE", resource, namespace, name) {
             return Ok(());
         }
@@ -127,7 +137,7 @@ impl Api {
     }
 
     /// Creates an object or replaces it, and returns what the server has then.
-    pub fn apply(&self, new: &Value) -> Result<Value> {
+    pub(crate) fn apply(&self, new: &Value) -> Result<Value> {
         let kind = text(new, "kind");
         let resource = Registry::builtin()
             .by_kind(text(new, "apiVersion"), kind)
@@ -154,7 +164,7 @@ impl Api {
         })?
     }
 
-    pub fn apply_all(&self, objects: &[Value]) -> Result {
+    pub(crate) fn apply_all(&self, objects: &[Value]) -> Result {
         objects.iter().try_for_each(|new| self.apply(new).map(drop))
     }
 }

@@ -19,10 +19,10 @@ use crate::wait::poll;
 use crate::{host, paths};
 
 /// How long commands that also work without a cluster wait for its configuration.
-pub const SHORT_TIMEOUT: Duration = Duration::from_millis(350);
+pub(crate) const SHORT_TIMEOUT: Duration = Duration::from_millis(350);
 
 /// Says that the configuration is being read. `prefix` names the command.
-pub fn announce_fetch(prefix: &str) {
+pub(crate) fn announce_fetch(prefix: &str) {
     say!(
         "[{prefix}] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"..."
     );
@@ -33,7 +33,7 @@ pub fn announce_fetch(prefix: &str) {
 
 /// The cluster's configuration, with those of the kubelet and kube-proxy. It says nothing about
 /// this node yet; see [`fetch_for_this_node`].
-pub fn fetch(api: &Api, timeout: Duration) -> Result<Config> {
+pub(crate) fn fetch(api: &Api, timeout: Duration) -> Result<Config> {
     let get = || {
         api.get(&CONFIG_MAPS, "kube-system", "kubeadm-config")
             .context("failed to get config map")
@@ -74,7 +74,7 @@ fn component_config(map: &Value, key: &str) -> Result<Value> {
 }
 
 /// The name of this node: the one in its kubelet's certificate, or else the host name.
-pub fn node_name() -> String {
+pub(crate) fn node_name() -> String {
     let pem = Credentials::load(paths::KUBELET_CONF)
         .and_then(|kubelet| kubelet.user_data("client-certificate"));
     let subject = pem
@@ -87,13 +87,13 @@ pub fn node_name() -> String {
 }
 
 /// Whether this node has an API server's manifest.
-pub fn is_control_plane() -> bool {
+pub(crate) fn is_control_plane() -> bool {
     host::exists(&format!("{}/kube-apiserver.yaml", paths::MANIFESTS))
 }
 
 /// Like [`fetch`], with this node's name, runtime and taints, and on a control plane its API
 /// server's address.
-pub fn fetch_for_this_node(api: &Api, timeout: Duration) -> Result<Config> {
+pub(crate) fn fetch_for_this_node(api: &Api, timeout: Duration) -> Result<Config> {
     let mut config = fetch(api, timeout)?;
     let name = node_name();
     let found = api
@@ -142,7 +142,7 @@ fn api_endpoint(api: &Api, node: &str) -> Result<APIEndpoint> {
     })
 }
 
-pub fn upload_kubeadm_config(api: &Api, config: &Config) -> Result {
+pub(crate) fn upload_kubeadm_config(api: &Api, config: &Config) -> Result {
     say!(
         "[upload-config] Storing the configuration used in ConfigMap \"kubeadm-config\" in the \"kube-system\" Namespace"
     );
@@ -150,7 +150,7 @@ pub fn upload_kubeadm_config(api: &Api, config: &Config) -> Result {
         .context("error uploading the kubeadm ClusterConfiguration")
 }
 
-pub fn upload_kubelet_config(api: &Api, config: &Config) -> Result {
+pub(crate) fn upload_kubelet_config(api: &Api, config: &Config) -> Result {
     say!(
         "[kubelet] Creating a ConfigMap \"kubelet-config\" in namespace kube-system with the configuration for the kubelets in the cluster"
     );
@@ -159,7 +159,7 @@ pub fn upload_kubelet_config(api: &Api, config: &Config) -> Result {
 }
 
 /// Creates the bindings that let nodes join.
-pub fn allow_joining(api: &Api) -> Result {
+pub(crate) fn allow_joining(api: &Api) -> Result {
     for (what, objects) in objects::node_permissions() {
         say!("[bootstrap-token] Configured RBAC rules to allow {what}");
         api.apply_all(&objects)?;
@@ -168,7 +168,7 @@ pub fn allow_joining(api: &Api) -> Result {
 }
 
 /// Creates a token that doesn't exist yet, and returns its Secret.
-pub fn create_token(api: &Api, new: &BootstrapToken) -> Result<Value> {
+pub(crate) fn create_token(api: &Api, new: &BootstrapToken) -> Result<Value> {
     let (secret, (id, _)) = (
         token::secret(new, component::now())?,
         token::split(&new.token)?,
@@ -183,7 +183,7 @@ pub fn create_token(api: &Api, new: &BootstrapToken) -> Result<Value> {
 }
 
 /// Gives this node the labels and taints of a control plane, once it has registered.
-pub fn mark_control_plane(api: &Api, config: &Config) -> Result {
+pub(crate) fn mark_control_plane(api: &Api, config: &Config) -> Result {
     let (name, taints) = (
         &config.init.node.name,
         config.init.node.taints.as_deref().unwrap_or_default(),
@@ -209,7 +209,7 @@ pub fn mark_control_plane(api: &Api, config: &Config) -> Result {
 }
 
 /// An add-on's objects, with the user's patches.
-pub fn addon_objects(
+pub(crate) fn addon_objects(
     addon: Addon,
     config: &Config,
     patches: &Patches,
@@ -232,7 +232,7 @@ pub fn addon_objects(
 }
 
 /// Creates or updates an add-on. CoreDNS keeps its Corefile and its number of replicas.
-pub fn install_addon(api: &Api, addon: Addon, objects: Vec<Value>) -> Result {
+pub(crate) fn install_addon(api: &Api, addon: Addon, objects: Vec<Value>) -> Result {
     for mut new in objects {
         if new["data"]["Corefile"].is_string()
             && api.find(&CONFIG_MAPS, "kube-system", "coredns")?.is_some()
@@ -257,7 +257,7 @@ pub fn install_addon(api: &Api, addon: Addon, objects: Vec<Value>) -> Result {
 }
 
 /// The command with which a worker joins the cluster of the kubeconfig `path`.
-pub fn join_command(path: &str, token: &str) -> Result<String> {
+pub(crate) fn join_command(path: &str, token: &str) -> Result<String> {
     let admin = Credentials::load(path).context("failed to load kubeconfig")?;
     let ca = admin
         .ca()

@@ -16,15 +16,15 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The cluster and the user of a kubeconfig's current context.
 #[derive(Debug, Clone, Default)]
-pub struct Credentials(pub ResolvedContext);
+pub(crate) struct Credentials(pub ResolvedContext);
 
 impl Credentials {
-    pub fn load(path: &str) -> Result<Self> {
+    pub(crate) fn load(path: &str) -> Result<Self> {
         Self::parse(path, &host::read(path)?)
     }
 
     /// `path` is where the text is from.
-    pub fn parse(path: &str, text: &str) -> Result<Self> {
+    pub(crate) fn parse(path: &str, text: &str) -> Result<Self> {
         let mut config = kubeconfig::parse(path, text).map_err(|error| error.to_string())?;
         kubeconfig::make_paths_absolute(
             &mut config,
@@ -35,18 +35,18 @@ impl Credentials {
     }
 
     /// No user, and the system's CAs.
-    pub fn anonymous(server: &str) -> Self {
+    pub(crate) fn anonymous(server: &str) -> Self {
         Self::default().with_cluster("server", server)
     }
 
     /// Sets a field of the cluster.
-    pub fn with_cluster(mut self, field: &str, value: impl Into<Value>) -> Self {
+    pub(crate) fn with_cluster(mut self, field: &str, value: impl Into<Value>) -> Self {
         self.0.cluster.insert(field.into(), value.into());
         self
     }
 
     /// Files with a CA, and with a client's certificate and key. Each path may be empty.
-    pub fn with_files(mut self, ca: &str, cert: &str, key: &str) -> Self {
+    pub(crate) fn with_files(mut self, ca: &str, cert: &str, key: &str) -> Self {
         self.0.user.extend([
             ("client-certificate".into(), cert.into()),
             ("client-key".into(), key.into()),
@@ -54,7 +54,7 @@ impl Credentials {
         self.with_cluster("certificate-authority", ca)
     }
 
-    pub fn server(&self) -> &str {
+    pub(crate) fn server(&self) -> &str {
         self.0
             .cluster
             .get("server")
@@ -63,20 +63,20 @@ impl Credentials {
     }
 
     /// The cluster's CAs as PEM text; empty if there are none.
-    pub fn ca(&self) -> Result<String> {
+    pub(crate) fn ca(&self) -> Result<String> {
         data_or_file(&self.0.cluster, "certificate-authority")
     }
 
     /// `client-certificate` or `client-key` as PEM text; empty if there is none.
-    pub fn user_data(&self, name: &str) -> Result<String> {
+    pub(crate) fn user_data(&self, name: &str) -> Result<String> {
         data_or_file(&self.0.user, name)
     }
 
-    pub fn client(&self) -> Result<Client> {
+    pub(crate) fn client(&self) -> Result<Client> {
         self.client_with_timeout(REQUEST_TIMEOUT)
     }
 
-    pub fn client_with_timeout(&self, timeout: Duration) -> Result<Client> {
+    pub(crate) fn client_with_timeout(&self, timeout: Duration) -> Result<Client> {
         let failed = "failed to create API client configuration from kubeconfig";
         if self.server().is_empty() {
             return Err(format!(
@@ -91,7 +91,7 @@ impl Credentials {
     }
 
     /// The body of a successful response for a path on the server.
-    pub fn download(&self, path: &str) -> Result<String> {
+    pub(crate) fn download(&self, path: &str) -> Result<String> {
         let client = self.client()?;
         let body = host::block_on(client.bytes(http::Method::GET, path, &[], Default::default()));
         Ok(String::from_utf8_lossy(&body.map_err(|error| error.to_string())?).into_owned())
@@ -108,7 +108,7 @@ fn data_or_file(entry: &Map<String, Value>, name: &str) -> Result<String> {
 }
 
 /// Replaces the current user's credentials in a kubeconfig, and the CA if one is given.
-pub fn replace(path: &str, user: Value, ca: Option<&str>) -> Result {
+pub(crate) fn replace(path: &str, user: Value, ca: Option<&str>) -> Result {
     use kubeconfig::Section::{Clusters, Contexts, Users};
     let mut config =
         kubeconfig::parse(path, &host::read(path)?).map_err(|error| error.to_string())?;

@@ -4,10 +4,10 @@ use std::fmt::Display;
 use std::io::Write as _;
 
 /// The result of anything that kubeadm does.
-pub type Result<T = ()> = std::result::Result<T, String>;
+pub(crate) type Result<T = ()> = std::result::Result<T, String>;
 
 /// Puts what was being done in front of an error.
-pub trait Context<T> {
+pub(crate) trait Context<T> {
     fn context(self, what: impl Display) -> Result<T>;
 }
 
@@ -18,7 +18,7 @@ impl<T, E: Display> Context<T> for std::result::Result<T, E> {
 }
 
 /// Fails unless `errors` is empty. Several are joined as in apimachinery's `Aggregate`.
-pub fn aggregate(mut errors: Vec<String>) -> Result {
+pub(crate) fn aggregate(mut errors: Vec<String>) -> Result {
     errors.dedup();
     match &errors[..] {
         [] => Ok(()),
@@ -28,13 +28,13 @@ pub fn aggregate(mut errors: Vec<String>) -> Result {
 }
 
 /// Logs a warning. `place` is the file and line at which kubeadm logs it.
-pub fn warn(place: &str, text: &str) {
+pub(crate) fn warn(place: &str, text: &str) {
     let header = go::klog::header('W', place);
     let _ = writeln!(std::io::stderr(), "{header} {}", text.trim_end());
 }
 
 /// A list as Go's `%v` prints it.
-pub fn go_list(items: impl IntoIterator<Item = impl Display>) -> String {
+pub(crate) fn go_list(items: impl IntoIterator<Item = impl Display>) -> String {
     let items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
     format!("[{}]", items.join(" "))
 }

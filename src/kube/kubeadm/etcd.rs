@@ -16,7 +16,7 @@ use crate::{host, paths};
 /// The limit for one request, after which the next member is asked.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub struct Member {
+pub(crate) struct Member {
     pub id: u64,
     /// Empty until it has started.
     pub name: String,
@@ -39,7 +39,7 @@ fn members(answer: &Value) -> Vec<Member> {
     list(answer, "members").iter().map(member).collect()
 }
 
-pub struct Etcd {
+pub(crate) struct Etcd {
     /// The client URLs of the voting members.
     pub endpoints: Vec<String>,
     credentials: Credentials,
@@ -48,7 +48,11 @@ pub struct Etcd {
 
 impl Etcd {
     /// Finds the members by their Pods. Requests that fail are repeated for `timeout`.
-    pub fn from_cluster(api: &Api, certificates_dir: &str, timeout: Duration) -> Result<Self> {
+    pub(crate) fn from_cluster(
+        api: &Api,
+        certificates_dir: &str,
+        timeout: Duration,
+    ) -> Result<Self> {
         let endpoints = poll(api.timeout, || {
             let pods = api.list(
                 &PODS,
@@ -121,12 +125,12 @@ impl Etcd {
         Ok(members(&outcome?))
     }
 
-    pub fn members(&self) -> Result<Vec<Member>> {
+    pub(crate) fn members(&self) -> Result<Vec<Member>> {
         self.ask_any("list", json!({ "linearizable": true }))
     }
 
     /// Waits until a majority of the members answers.
-    pub fn check_health(&self) -> Result {
+    pub(crate) fn check_health(&self) -> Result {
         poll(self.timeout, || {
             let status = |endpoint: &String| {
                 self.ask(endpoint, "/v3/maintenance/status", &json!({}))
@@ -142,7 +146,7 @@ impl Etcd {
     }
 
     /// Adds a learner unless it is a member already. Returns all members as `NAME=PEER_URL`.
-    pub fn add_learner(&self, name: &str, peer_url: &str) -> Result<Vec<String>> {
+    pub(crate) fn add_learner(&self, name: &str, peer_url: &str) -> Result<Vec<String>> {
         let all = poll(self.timeout, || match self.members()? {
             all if all.iter().any(|member| member.peer_url == peer_url) => Ok(all),
             _ => self.ask_any("add", json!({ "peerURLs": [peer_url], "isLearner": true })),
@@ -156,7 +160,7 @@ impl Etcd {
     }
 
     /// Waits until a learner has started and caught up, and makes it a voting member.
-    pub fn promote(&mut self, peer_url: &str) -> Result {
+    pub(crate) fn promote(&mut self, peer_url: &str) -> Result {
         let urls = poll(self.timeout, || {
             let member = self
                 .members()?
@@ -177,7 +181,7 @@ impl Etcd {
     }
 
     /// Removes a member, unless it is the only one.
-    pub fn remove(&self, peer_url: &str) -> Result {
+    pub(crate) fn remove(&self, peer_url: &str) -> Result {
         poll(self.timeout, || {
             let all = self.members()?;
             match all.iter().find(|member| member.peer_url == peer_url) {

@@ -13,17 +13,17 @@ use crate::error::{Context as _, Result, warn};
 use crate::paths::KUBERNETES;
 use crate::phases::File;
 
-pub fn print(text: &str) {
+pub(crate) fn print(text: &str) {
     let mut out = std::io::stdout();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 
-pub fn print_error(text: &str) {
+pub(crate) fn print_error(text: &str) {
     let _ = std::io::stderr().write_all(text.as_bytes());
 }
 
 /// Asks a question, and fails unless the answer is yes.
-pub fn confirm(action: &str, question: &str) -> Result {
+pub(crate) fn confirm(action: &str, question: &str) -> Result {
     print(&format!("[{action}] {question} [y/N]: "));
     let mut answer = String::new();
     std::io::stdin()
@@ -40,13 +40,13 @@ pub fn confirm(action: &str, question: &str) -> Result {
 }
 
 /// When this command first asked, in Unix seconds. All its certificates start then.
-pub fn start_time() -> i64 {
+pub(crate) fn start_time() -> i64 {
     static START: OnceLock<i64> = OnceLock::new();
     *START.get_or_init(component::now)
 }
 
 /// Waits for a request. kubeadm makes one at a time.
-pub fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     static RUNTIME: OnceLock<tokio::runtime::Runtime> = OnceLock::new();
     let start = || {
         let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -58,11 +58,11 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     RUNTIME.get_or_init(start).block_on(future)
 }
 
-pub fn exists(path: &str) -> bool {
+pub(crate) fn exists(path: &str) -> bool {
     Path::new(path).exists()
 }
 
-pub fn read(path: &str) -> Result<String> {
+pub(crate) fn read(path: &str) -> Result<String> {
     let operation = if Path::new(path).is_dir() {
         "read"
     } else {
@@ -73,7 +73,7 @@ pub fn read(path: &str) -> Result<String> {
 }
 
 /// Creates a directory and its parents, unless they exist.
-pub fn create_directory(path: impl AsRef<Path>, mode: u32) -> Result {
+pub(crate) fn create_directory(path: impl AsRef<Path>, mode: u32) -> Result {
     let created = fs::DirBuilder::new()
         .recursive(true)
         .mode(mode)
@@ -82,7 +82,7 @@ pub fn create_directory(path: impl AsRef<Path>, mode: u32) -> Result {
 }
 
 /// Replaces a file in one step, and creates its directory if necessary.
-pub fn write(file: &File) -> Result {
+pub(crate) fn write(file: &File) -> Result {
     let path = fs::canonicalize(&file.path).unwrap_or_else(|_| file.path.clone().into());
     let directory = path.parent().unwrap_or(Path::new("/"));
     create_directory(directory, 0o755)?;
@@ -106,7 +106,7 @@ pub fn write(file: &File) -> Result {
 }
 
 /// Removes a file or a directory, if it exists.
-pub fn remove(path: impl AsRef<Path>) -> Result {
+pub(crate) fn remove(path: impl AsRef<Path>) -> Result {
     let removed = match fs::symlink_metadata(&path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(&path),
         Ok(_) => fs::remove_file(&path),
@@ -116,12 +116,12 @@ pub fn remove(path: impl AsRef<Path>) -> Result {
 }
 
 /// Whether a directory exists and contains something.
-pub fn has_entries(path: &str) -> bool {
+pub(crate) fn has_entries(path: &str) -> bool {
     fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some())
 }
 
 /// Creates a directory in `/etc/kubernetes/tmp` whose name starts with `prefix`.
-pub fn temporary_directory(prefix: &str) -> Result<String> {
+pub(crate) fn temporary_directory(prefix: &str) -> Result<String> {
     let parent = format!("{KUBERNETES}/tmp");
     let path = format!(
         "{parent}/{prefix}{}",
@@ -135,7 +135,7 @@ pub fn temporary_directory(prefix: &str) -> Result<String> {
 }
 
 /// The directory that a dry run of `command` writes to.
-pub fn dry_run_directory(command: &str) -> Result<String> {
+pub(crate) fn dry_run_directory(command: &str) -> Result<String> {
     let variable = format!("KUBEADM_{}_DRYRUN_DIR", command.to_uppercase());
     if let Some(path) = std::env::var(&variable)
         .ok()
@@ -154,13 +154,13 @@ pub fn dry_run_directory(command: &str) -> Result<String> {
     Ok(path)
 }
 
-pub fn is_in_path(program: &str) -> bool {
+pub(crate) fn is_in_path(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|directory| directory.join(program).is_file())
 }
 
 /// Runs a program, and returns its output if it succeeds.
-pub fn output(program: &str, args: &[&str]) -> Result<String> {
+pub(crate) fn output(program: &str, args: &[&str]) -> Result<String> {
     if !is_in_path(program) {
         return Err("executable file not found in $PATH".into());
     }
@@ -175,19 +175,19 @@ pub fn output(program: &str, args: &[&str]) -> Result<String> {
     }
 }
 
-pub fn systemctl(verb: &str, unit: &str) -> Result {
+pub(crate) fn systemctl(verb: &str, unit: &str) -> Result {
     if matches!(verb, "start" | "restart") {
         output("systemctl", &["daemon-reload"]).context("failed to reload systemd")?;
     }
     output("systemctl", &[verb, unit]).map(drop)
 }
 
-pub fn has_service(unit: &str) -> bool {
+pub(crate) fn has_service(unit: &str) -> bool {
     systemctl("cat", unit).is_ok()
 }
 
 /// Stops or restarts the kubelet. A failure is only a warning.
-pub fn try_kubelet(verb: &str) {
+pub(crate) fn try_kubelet(verb: &str) {
     if !is_in_path("systemctl") {
         return say!(
             "[kubelet-start] No supported init system detected, won't make sure the kubelet is running properly."
@@ -217,7 +217,7 @@ pub fn try_kubelet(verb: &str) {
     }
 }
 
-pub fn hostname() -> String {
+pub(crate) fn hostname() -> String {
     // Not from /proc, which a directory of `--rootfs` may lack.
     nix::unistd::gethostname()
         .unwrap_or_default()
@@ -226,7 +226,7 @@ pub fn hostname() -> String {
 }
 
 /// The machine's address on its default route.
-pub fn default_address() -> Option<std::net::IpAddr> {
+pub(crate) fn default_address() -> Option<std::net::IpAddr> {
     // Connecting a UDP socket sends nothing. The address is reserved for documentation.
     let socket = std::net::UdpSocket::bind("0.0.0.0:0").ok()?;
     socket.connect("203.0.113.1:9").ok()?;

@@ -33,7 +33,7 @@ const OLD_VERSIONS: [(&str, u32); 6] = [
 
 /// What an unknown field is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unknown {
+pub(crate) enum Unknown {
     Warning,
     Error,
 }
@@ -50,14 +50,14 @@ impl Unknown {
 
 /// Whether to look for the container runtime, or to assume containerd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Socket {
+pub(crate) enum Socket {
     Detect,
     Assume,
 }
 
 impl Socket {
     /// Only commands with `--cri-socket` look for it.
-    pub fn of(invocation: &crate::cli::Invocation) -> Self {
+    pub(crate) fn of(invocation: &crate::cli::Invocation) -> Self {
         if invocation.has("cri-socket") {
             Self::Detect
         } else {
@@ -66,7 +66,7 @@ impl Socket {
     }
 
     /// Fills in a socket, or adds its scheme.
-    pub fn complete(self, socket: &mut String) -> Result {
+    pub(crate) fn complete(self, socket: &mut String) -> Result {
         if socket.is_empty() {
             *socket = if self == Self::Detect {
                 runtime::detect_socket()?
@@ -171,14 +171,14 @@ impl Document {
 }
 
 /// The documents of a configuration file, sorted by their API version and kind.
-pub struct Documents(Vec<Document>);
+pub(crate) struct Documents(Vec<Document>);
 
 impl Documents {
-    pub fn read(path: &str) -> Result<Self> {
+    pub(crate) fn read(path: &str) -> Result<Self> {
         Self::parse(&host::read(path).context(format!("unable to read config from {path:?} "))?)
     }
 
-    pub fn parse(text: &str) -> Result<Self> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         let values = go::yaml::parse_documents(text).context(
             "could not interpret GroupVersionKind; unmarshal error: error converting YAML to JSON",
         )?;
@@ -202,12 +202,12 @@ impl Documents {
         Ok(Self(all))
     }
 
-    pub fn has<T: Field>(&self) -> bool {
+    pub(crate) fn has<T: Field>(&self) -> bool {
         self.0.iter().any(|document| document.kind() == kind::<T>())
     }
 
     /// Fails if a document is of a kind that kubeadm has never had.
-    pub fn check_known(&self) -> Result {
+    pub(crate) fn check_known(&self) -> Result {
         let unknown = self
             .0
             .iter()
@@ -221,7 +221,7 @@ impl Documents {
     }
 
     /// The JoinConfiguration, ResetConfiguration or UpgradeConfiguration.
-    pub fn single<T: Field>(&self, unknown: Unknown) -> Result<T> {
+    pub(crate) fn single<T: Field>(&self, unknown: Unknown) -> Result<T> {
         let (wanted, others): (Vec<_>, Vec<_>) = self
             .0
             .iter()
@@ -236,7 +236,7 @@ impl Documents {
     }
 
     /// The configuration of `init`, before [`complete`].
-    pub fn init(&self, unknown: Unknown) -> Result<Config> {
+    pub(crate) fn init(&self, unknown: Unknown) -> Result<Config> {
         let mut config = defaults();
         for document in &self.0 {
             document.check_version()?;
@@ -273,7 +273,7 @@ impl Documents {
 }
 
 /// The configuration of `init` without a file, before [`complete`].
-pub fn defaults() -> Config {
+pub(crate) fn defaults() -> Config {
     Config {
         kubeadm: component::version(),
         init: InitConfiguration::default(),
@@ -284,7 +284,7 @@ pub fn defaults() -> Config {
 }
 
 /// The complete configuration in the file `path`, or else `from_flags`.
-pub fn init(path: Option<&str>, from_flags: Config, socket: Socket) -> Result<Config> {
+pub(crate) fn init(path: Option<&str>, from_flags: Config, socket: Socket) -> Result<Config> {
     let config = path.map_or(Ok(from_flags), |path| {
         Documents::read(path)?.init(Unknown::Warning)
     })?;
@@ -292,7 +292,7 @@ pub fn init(path: Option<&str>, from_flags: Config, socket: Socket) -> Result<Co
 }
 
 /// Fills in what depends on the machine, and validates the result.
-pub fn complete(mut config: Config, socket: Socket) -> Result<Config> {
+pub(crate) fn complete(mut config: Config, socket: Socket) -> Result<Config> {
     for own in config.init.bootstrap_tokens.iter_mut() {
         if own.token.is_empty() {
             own.token = token::generate(component::random());
@@ -313,7 +313,7 @@ pub fn complete(mut config: Config, socket: Socket) -> Result<Config> {
 }
 
 /// Resolves the version, and fills in the defaults that depend on other fields.
-pub fn complete_cluster(config: &mut Config) -> Result {
+pub(crate) fn complete_cluster(config: &mut Config) -> Result {
     let cluster = &mut config.cluster;
     match &mut cluster.etcd {
         Etcd {
@@ -389,7 +389,7 @@ fn complete_endpoint(endpoint: &mut APIEndpoint) -> Result {
 }
 
 /// Refuses an address at which no other machine could reach the API server.
-pub fn check_bind_address(endpoint: &APIEndpoint) -> Result {
+pub(crate) fn check_bind_address(endpoint: &APIEndpoint) -> Result {
     match endpoint.advertise_address.parse::<IpAddr>() {
         Ok(IpAddr::V4(address)) if address.is_link_local() || address.is_broadcast() => {}
         Ok(address) if !address.is_unspecified() && !address.is_multicast() => return Ok(()),
@@ -402,7 +402,10 @@ pub fn check_bind_address(endpoint: &APIEndpoint) -> Result {
 }
 
 /// Like [`complete`], for `join`.
-pub fn complete_join(mut config: JoinConfiguration, socket: Socket) -> Result<JoinConfiguration> {
+pub(crate) fn complete_join(
+    mut config: JoinConfiguration,
+    socket: Socket,
+) -> Result<JoinConfiguration> {
     let discovery = &mut config.discovery;
     if let Some(by_token) = discovery
         .bootstrap_token
@@ -423,7 +426,7 @@ pub fn complete_join(mut config: JoinConfiguration, socket: Socket) -> Result<Jo
 }
 
 /// Like [`complete`], for `reset`.
-pub fn complete_reset(
+pub(crate) fn complete_reset(
     mut config: ResetConfiguration,
     socket: Socket,
 ) -> Result<ResetConfiguration> {
@@ -433,7 +436,7 @@ pub fn complete_reset(
 }
 
 /// Turns a version, or a label such as `stable-1`, into a version that starts with `v`.
-pub fn resolve_version(given: &str) -> Result<String> {
+pub(crate) fn resolve_version(given: &str) -> Result<String> {
     let label = given.strip_prefix("release/").unwrap_or(given);
     if version_numbers(label).is_some() {
         return Ok(format!("v{}", label.trim_start_matches('v')));

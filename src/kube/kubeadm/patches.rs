@@ -55,14 +55,14 @@ struct Patch {
 }
 
 /// The patches in a directory, which is read when they are first needed.
-pub struct Patches {
+pub(crate) struct Patches {
     directory: String,
     patches: OnceCell<Result<Vec<Patch>>>,
 }
 
 impl Patches {
     /// Those of the flag, or else of the configuration. There are none if neither is given.
-    pub fn new(flag: Option<&str>, configured: Option<&crate::config::Patches>) -> Self {
+    pub(crate) fn new(flag: Option<&str>, configured: Option<&crate::config::Patches>) -> Self {
         let directory = flag.or(configured.map(|patches| patches.directory.as_str()));
         Self {
             directory: directory.unwrap_or_default().into(),
@@ -71,7 +71,7 @@ impl Patches {
     }
 
     /// Applies the patches for `target`.
-    pub fn apply(&self, target: &str, mut object: Value) -> Result<Value> {
+    pub(crate) fn apply(&self, target: &str, mut object: Value) -> Result<Value> {
         if self.directory.is_empty() {
             return Ok(object);
         }

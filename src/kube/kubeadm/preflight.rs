@@ -16,11 +16,11 @@ const OLDEST_EXTERNAL_ETCD: [u32; 3] = [3, 5, 24];
 
 /// The checks whose errors count as warnings, in lower case.
 #[derive(Debug, Clone, Default)]
-pub struct Ignored(BTreeSet<String>);
+pub(crate) struct Ignored(BTreeSet<String>);
 
 impl Ignored {
     /// Those of the command line and of the configuration.
-    pub fn new(given: &[String], configured: &[String]) -> Result<Self> {
+    pub(crate) fn new(given: &[String], configured: &[String]) -> Result<Self> {
         let names = BTreeSet::from_iter(
             given
                 .iter()
@@ -36,12 +36,12 @@ impl Ignored {
         Ok(Self(names))
     }
 
-    pub fn has(&self, check: &str) -> bool {
+    pub(crate) fn has(&self, check: &str) -> bool {
         self.0.contains("all") || self.0.contains(&check.to_lowercase())
     }
 
     /// Runs checks, shows what they found, and fails if there is an error.
-    pub fn run(&self, run: impl FnOnce(&mut Checks<'_>)) -> Result {
+    pub(crate) fn run(&self, run: impl FnOnce(&mut Checks<'_>)) -> Result {
         let mut checks = Checks {
             ignored: self,
             errors: String::new(),
@@ -57,7 +57,7 @@ impl Ignored {
         Err("preflight checks failed".into())
     }
 
-    pub fn check_root(&self) -> Result {
+    pub(crate) fn check_root(&self) -> Result {
         self.run(|checks| {
             checks.require(
                 "IsPrivilegedUser",
@@ -68,7 +68,7 @@ impl Ignored {
     }
 
     /// Pulls a control plane's images, and says so.
-    pub fn pull_images(&self, config: &Config, is_dry_run: bool) -> Result {
+    pub(crate) fn pull_images(&self, config: &Config, is_dry_run: bool) -> Result {
         if is_dry_run {
             say!("[preflight] Would pull the required images (like 'kubeadm config images pull')");
             return Ok(());
@@ -84,7 +84,7 @@ impl Ignored {
     }
 }
 
-pub struct Checks<'a> {
+pub(crate) struct Checks<'a> {
     ignored: &'a Ignored,
     errors: String,
 }
@@ -94,11 +94,11 @@ fn named(check: &str, path: &str) -> String {
 }
 
 impl Checks<'_> {
-    pub fn warn(&self, name: &str, text: &str) {
+    pub(crate) fn warn(&self, name: &str, text: &str) {
         host::print_error(&format!("\t[WARNING {name}]: {text}\n"));
     }
 
-    pub fn check(&mut self, name: &str, outcome: Result) {
+    pub(crate) fn check(&mut self, name: &str, outcome: Result) {
         match outcome {
             Ok(()) => {}
             Err(error) if self.ignored.has(name) => self.warn(name, &error),
@@ -256,7 +256,7 @@ impl Checks<'_> {
     }
 
     /// The checks of `init`.
-    pub fn first_control_plane(&mut self, config: &Config) {
+    pub(crate) fn first_control_plane(&mut self, config: &Config) {
         let networking = &config.cluster.networking;
         self.control_plane(config);
         self.common(&config.init.node, Some(&config.cluster.kubernetes_version));
@@ -281,13 +281,13 @@ impl Checks<'_> {
     }
 
     /// The checks of `join --control-plane`, after those of [`Checks::joining_node`].
-    pub fn further_control_plane(&mut self, config: &Config, downloads_certificates: bool) {
+    pub(crate) fn further_control_plane(&mut self, config: &Config, downloads_certificates: bool) {
         self.control_plane(config);
         self.etcd(config, !downloads_certificates);
     }
 
     /// The checks of `join`.
-    pub fn joining_node(&mut self, config: &JoinConfiguration) {
+    pub(crate) fn joining_node(&mut self, config: &JoinConfiguration) {
         self.absent(paths::KUBELET_CONF);
         self.absent(paths::BOOTSTRAP_KUBELET_CONF);
         self.common(&config.node, None);
@@ -307,7 +307,7 @@ impl Checks<'_> {
     }
 
     /// Pulls a control plane's images as the pull policy says.
-    pub fn images(&mut self, config: &Config) {
+    pub(crate) fn images(&mut self, config: &Config) {
         let runtime = match Runtime::connect(&config.init.node.cri_socket) {
             Ok(runtime) => runtime,
             Err(error) => {
@@ -344,7 +344,7 @@ impl Checks<'_> {
 }
 
 /// What `kubelet --version` says, without the `v`.
-pub fn kubelet_version() -> Result<String> {
+pub(crate) fn kubelet_version() -> Result<String> {
     let output =
         host::output("kubelet", &["--version"]).context("cannot execute 'kubelet --version'")?;
     let version = output

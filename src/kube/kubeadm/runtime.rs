@@ -23,7 +23,7 @@ const KNOWN_SOCKETS: [&str; 3] = [
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The socket of the one runtime that is running, or else containerd's.
-pub fn detect_socket() -> Result<String> {
+pub(crate) fn detect_socket() -> Result<String> {
     let is_open = |socket: &&str| UnixStream::connect(socket.trim_start_matches("unix://")).is_ok();
     match Vec::from_iter(KNOWN_SOCKETS.into_iter().filter(is_open))[..] {
         [] => Ok(CRI_SOCKET.into()),
@@ -49,16 +49,16 @@ fn spec(image: &str) -> Option<ImageSpec> {
     })
 }
 
-pub struct Runtime(cri::Client);
+pub(crate) struct Runtime(cri::Client);
 
 impl Runtime {
-    pub fn connect(socket: &str) -> Result<Self> {
+    pub(crate) fn connect(socket: &str) -> Result<Self> {
         let client = cri::Client::new(socket.trim_start_matches("unix://"));
         call(client.call(method::VERSION, &Empty {})).context(format!("failed to create new CRI runtime service: validate service connection: validate CRI v1 runtime API for endpoint {socket:?}"))?;
         Ok(Self(client))
     }
 
-    pub fn check_running(&self) -> Result {
+    pub(crate) fn check_running(&self) -> Result {
         let answer = call(
             self.0
                 .call(method::STATUS, &StatusRequest { verbose: false }),
@@ -78,7 +78,7 @@ impl Runtime {
     }
 
     /// The image that the runtime says it uses for sandboxes.
-    pub fn sandbox_image(&self) -> Option<String> {
+    pub(crate) fn sandbox_image(&self) -> Option<String> {
         let answer = call(
             self.0
                 .call(method::STATUS, &StatusRequest { verbose: true }),
@@ -88,7 +88,7 @@ impl Runtime {
         config["sandboxImage"].as_str().map(Into::into)
     }
 
-    pub fn has_image(&self, image: &str) -> bool {
+    pub(crate) fn has_image(&self, image: &str) -> bool {
         let request = ImageStatusRequest {
             image: spec(image),
             verbose: false,
@@ -96,7 +96,7 @@ impl Runtime {
         call(self.0.call(method::IMAGE_STATUS, &request)).is_ok_and(|answer| answer.image.is_some())
     }
 
-    pub fn pull(&self, image: &str) -> Result {
+    pub(crate) fn pull(&self, image: &str) -> Result {
         let request = PullImageRequest {
             image: spec(image),
             auth: None,
@@ -107,7 +107,7 @@ impl Runtime {
     }
 
     /// Stops and removes all Pods.
-    pub fn remove_pods(&self) -> Result {
+    pub(crate) fn remove_pods(&self) -> Result {
         let pods = call(
             self.0
                 .call(method::LIST_POD_SANDBOX, &ListPodSandboxRequest::default()),

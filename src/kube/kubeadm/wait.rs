@@ -23,7 +23,7 @@ If you are on a systemd-powered system, you can try to troubleshoot the error wi
 ";
 
 /// Repeats `attempt` until it succeeds, often at first. After `timeout`, returns its last error.
-pub fn poll<T>(timeout: Duration, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+pub(crate) fn poll<T>(timeout: Duration, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
     let (start, mut logged) = (Instant::now(), String::new());
     loop {
         match attempt() {
@@ -53,13 +53,13 @@ fn status(client: &Client, path: &str) -> Result<u16> {
 }
 
 /// Says how to find out what is wrong with the kubelet, and returns `error`.
-pub fn with_kubelet_advice(error: String) -> String {
+pub(crate) fn with_kubelet_advice(error: String) -> String {
     say!("{KUBELET_ADVICE}");
     error
 }
 
 /// Waits until the kubelet with this configuration is healthy.
-pub fn for_kubelet(kubelet: &Value, timeout: Duration, is_dry_run: bool) -> Result {
+pub(crate) fn for_kubelet(kubelet: &Value, timeout: Duration, is_dry_run: bool) -> Result {
     let port = int(kubelet, "healthzPort").unwrap_or(0);
     let server = format!(
         "http://{}",
@@ -179,7 +179,7 @@ fn for_components(config: &Config, api_server: &Client) -> Result {
 }
 
 /// Waits until this node's API server, controller manager and scheduler are healthy.
-pub fn for_control_plane(config: &Config, api_server: &Client) -> Result {
+pub(crate) fn for_control_plane(config: &Config, api_server: &Client) -> Result {
     let outcome = for_components(config, api_server);
     if outcome.is_err() {
         let crictl = format!("crictl --runtime-endpoint {}", config.init.node.cri_socket);

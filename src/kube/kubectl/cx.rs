@@ -11,7 +11,7 @@ use std::cell::OnceCell;
 use std::io::Write as _;
 
 /// The running command.
-pub struct Cx {
+pub(crate) struct Cx {
     /// Its words after `kubectl`, e.g. `rollout status`.
     pub command: &'static str,
     /// Its flags and arguments.
@@ -24,7 +24,7 @@ pub struct Cx {
 
 impl Cx {
     /// A command with its parsed flags.
-    pub fn new(command: &'static str, flags: Flags) -> Self {
+    pub(crate) fn new(command: &'static str, flags: Flags) -> Self {
         Self {
             command,
             flags,
@@ -35,17 +35,17 @@ impl Cx {
     }
 
     /// The positional arguments.
-    pub fn args(&self) -> &[String] {
+    pub(crate) fn args(&self) -> &[String] {
         &self.flags.args
     }
 
     /// A string flag's value.
-    pub fn text(&self, name: &str) -> &str {
+    pub(crate) fn text(&self, name: &str) -> &str {
         self.flags.text(name)
     }
 
     /// A boolean flag's value.
-    pub fn bool(&self, name: &str) -> bool {
+    pub(crate) fn bool(&self, name: &str) -> bool {
         self.flags.bool(name)
     }
 
@@ -117,17 +117,17 @@ impl Cx {
     }
 
     /// The effective namespace.
-    pub fn namespace(&self) -> Outcome<String> {
+    pub(crate) fn namespace(&self) -> Outcome<String> {
         Ok(self.resolved_context()?.namespace.clone())
     }
 
     /// Whether `--namespace` was given.
-    pub fn namespace_enforced(&self) -> bool {
+    pub(crate) fn namespace_enforced(&self) -> bool {
         !self.flags.global("namespace").is_empty()
     }
 
     /// The client, created on first use.
-    pub fn client(&self) -> Outcome<&Client> {
+    pub(crate) fn client(&self) -> Outcome<&Client> {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
@@ -219,12 +219,12 @@ fn in_cluster(chosen: &mut ResolvedContext) {
 }
 
 /// Writes to standard output and flushes.
-pub fn write_out(text: &str) -> Outcome {
+pub(crate) fn write_out(text: &str) -> Outcome {
     write_out_bytes(text.as_bytes())
 }
 
 /// Writes bytes to standard output and flushes.
-pub fn write_out_bytes(bytes: &[u8]) -> Outcome {
+pub(crate) fn write_out_bytes(bytes: &[u8]) -> Outcome {
     let mut out = std::io::stdout().lock();
     out.write_all(bytes)?;
     out.flush()?;
@@ -232,12 +232,12 @@ pub fn write_out_bytes(bytes: &[u8]) -> Outcome {
 }
 
 /// Writes a line to standard output.
-pub fn write_line(text: impl std::fmt::Display) -> Outcome {
+pub(crate) fn write_line(text: impl std::fmt::Display) -> Outcome {
     write_out(&format!("{text}\n"))
 }
 
 /// Asks a question; only `y` means yes.
-pub fn confirm(question: &str) -> Outcome<bool> {
+pub(crate) fn confirm(question: &str) -> Outcome<bool> {
     write_out(&format!("{question} (y/N): "))?;
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;

@@ -20,7 +20,7 @@ const CACHE_TTL: Duration = Duration::from_secs(6 * 3600);
 ///
 /// # Errors
 /// The last attempt's error.
-pub async fn ensure_cached(cx: &Cx, tries: usize) -> Outcome {
+pub(crate) async fn ensure_cached(cx: &Cx, tries: usize) -> Outcome {
     let file = cache_path(cx)?;
     let fresh = std::fs::metadata(&file)
         .and_then(|meta| meta.modified())
@@ -36,7 +36,7 @@ pub async fn ensure_cached(cx: &Cx, tries: usize) -> Outcome {
 ///
 /// # Errors
 /// The last attempt's error.
-pub async fn fetch_groups(cx: &Cx, tries: usize) -> Outcome {
+pub(crate) async fn fetch_groups(cx: &Cx, tries: usize) -> Outcome {
     let file = cache_path(cx)?;
     let mut last = Ok(());
     for _ in 0..tries {
@@ -91,7 +91,7 @@ fn groups(all: &Registry) -> Value {
 ///
 /// # Errors
 /// The server doesn't respond. This is reported as a validation error.
-pub async fn schemas(cx: &Cx, source: &str) -> Outcome {
+pub(crate) async fn schemas(cx: &Cx, source: &str) -> Outcome {
     let path = "/openapi/v3?timeout=32s";
     let refused = |e: Error| {
         // Upstream kubectl falls back to the older version before it gives up.
@@ -111,7 +111,7 @@ pub async fn schemas(cx: &Cx, source: &str) -> Outcome {
 ///
 /// # Errors
 /// The server does not answer.
-pub async fn discover(cx: &Cx) -> Outcome<&Registry> {
+pub(crate) async fn discover(cx: &Cx) -> Outcome<&Registry> {
     if let Some(known) = cx.discovered.get() {
         return Ok(known);
     }

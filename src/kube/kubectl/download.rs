@@ -14,7 +14,7 @@ const MAX_REDIRECTS: usize = 10;
 ///
 /// # Errors
 /// The server can't be reached, or doesn't answer with 200.
-pub fn text(url: &str) -> Outcome<String> {
+pub(crate) fn text(url: &str) -> Outcome<String> {
     // Callers aren't async, but run in a runtime.
     let download = || -> Outcome<String> {
         let mut runtime = tokio::runtime::Builder::new_current_thread();

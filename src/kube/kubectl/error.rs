@@ -46,10 +46,10 @@ pub enum Error {
 }
 
 /// The outcome of a command or a part of one.
-pub type Outcome<T = ()> = Result<T, Error>;
+pub(crate) type Outcome<T = ()> = Result<T, Error>;
 
 /// A failure with a message of its own.
-pub fn fail<T>(message: impl Into<String>) -> Outcome<T> {
+pub(crate) fn fail<T>(message: impl Into<String>) -> Outcome<T> {
     Err(Error::Message(message.into()))
 }
 

@@ -8,7 +8,7 @@ use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 /// The loaded kubeconfig files.
-pub struct Kubeconfig {
+pub(crate) struct Kubeconfig {
     /// Where changes are written, and every file that was looked for.
     pub paths: Vec<PathBuf>,
     /// Each file's own content, as far as it exists.
@@ -21,7 +21,7 @@ pub struct Kubeconfig {
 ///
 /// # Errors
 /// A file is invalid, or the `--kubeconfig` file is missing and `may_be_made` is false.
-pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> {
+pub(crate) fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> {
     let explicit = flags.text("kubeconfig");
     let paths: Vec<PathBuf> = if !explicit.is_empty() {
         vec![PathBuf::from(explicit)]
@@ -79,7 +79,7 @@ pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> 
 ///
 /// # Errors
 /// The directory or file can't be created.
-pub fn write_atomically(path: &Path, content: &[u8]) -> Outcome {
+pub(crate) fn write_atomically(path: &Path, content: &[u8]) -> Outcome {
     let directory = path
         .parent()
         .filter(|d| !d.as_os_str().is_empty())
@@ -95,7 +95,7 @@ pub fn write_atomically(path: &Path, content: &[u8]) -> Outcome {
 }
 
 /// A manifest's text and the name that error texts give it.
-pub struct Manifest {
+pub(crate) struct Manifest {
     /// The path, or `STDIN`.
     pub name: String,
     /// The whole text.
@@ -106,7 +106,7 @@ pub struct Manifest {
 ///
 /// # Errors
 /// Something does not exist, or can't be downloaded.
-pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>> {
+pub(crate) fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>> {
     let (mut manifests, mut missing) = (Vec::new(), Vec::new());
     for &name in names {
         if name == "-" {

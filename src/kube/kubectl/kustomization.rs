@@ -30,7 +30,7 @@ impl kustomize::Files for System {
 ///
 /// # Errors
 /// The kustomization is invalid, or one of its files can't be read.
-pub fn build(target: &str, restriction: Restriction) -> Outcome<String> {
+pub(crate) fn build(target: &str, restriction: Restriction) -> Outcome<String> {
     let version = component::version().release.kustomize;
     let built = kustomize::build(&System, target, restriction, version);
     for warning in built.warnings {

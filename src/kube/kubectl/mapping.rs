@@ -12,13 +12,13 @@ use serde_json::Value;
 use std::sync::Arc;
 
 /// A built-in or discovered resource.
-pub type SharedResource = Arc<Resource>;
+pub(crate) type SharedResource = Arc<Resource>;
 
 /// Resolves a type name entered by the user.
 ///
 /// # Errors
 /// The server has no such resource type.
-pub async fn by_name(cx: &Cx, word: &str) -> Outcome<SharedResource> {
+pub(crate) async fn by_name(cx: &Cx, word: &str) -> Outcome<SharedResource> {
     if let Some(known) = Registry::builtin().by_name(word) {
         return Ok(known.clone());
     }
@@ -45,7 +45,7 @@ pub async fn by_name(cx: &Cx, word: &str) -> Outcome<SharedResource> {
 ///
 /// # Errors
 /// As [`by_name`].
-pub async fn by_name_or_category(cx: &Cx, word: &str) -> Outcome<Vec<SharedResource>> {
+pub(crate) async fn by_name_or_category(cx: &Cx, word: &str) -> Outcome<Vec<SharedResource>> {
     if Registry::builtin().by_name(word).is_none() {
         let category = Registry::builtin().by_category(word);
         if !category.is_empty() {
@@ -68,7 +68,7 @@ pub async fn by_name_or_category(cx: &Cx, word: &str) -> Outcome<Vec<SharedResou
 ///
 /// # Errors
 /// The server does not serve the object's kind.
-pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<SharedResource> {
+pub(crate) async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<SharedResource> {
     let (version, kind) = (text(object, "apiVersion"), text(object, "kind"));
     if let Some(known) = Registry::builtin().by_kind(version, kind) {
         return Ok(known.clone());
@@ -88,12 +88,12 @@ pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<SharedRes
 }
 
 /// `deployment.apps/name`, as results name an object.
-pub fn display(res: &SharedResource, name: &str) -> String {
+pub(crate) fn display(res: &SharedResource, name: &str) -> String {
     format!("{}/{name}", res.qualified_singular())
 }
 
 /// Like [`Resource::path`], for a namespace and a name that may contain any character.
-pub fn path(res: &SharedResource, namespace: &str, name: &str) -> String {
+pub(crate) fn path(res: &SharedResource, namespace: &str, name: &str) -> String {
     let escape = |segment| kube_api::request::escape(segment).replace("%3A", ":");
     res.path(&escape(namespace), &escape(name))
 }

@@ -7,16 +7,16 @@ use crate::source::Item;
 use serde_json::{Value, json};
 
 /// Where `kubectl rollout history` finds why a revision was made.
-pub const CHANGE_CAUSE: &str = "kubernetes.io/change-cause";
+pub(crate) const CHANGE_CAUSE: &str = "kubernetes.io/change-cause";
 
 /// The command line, if `--record` asks for it to be kept.
-pub fn cause(cx: &Cx) -> Option<String> {
+pub(crate) fn cause(cx: &Cx) -> Option<String> {
     let asked = cx.flags.has("record") && cx.bool("record");
     asked.then(|| format!("kubectl {} {}", cx.command, cx.flags.to_command_line()))
 }
 
 /// Writes the command line into the object, if `--record` asks for it.
-pub fn record(cx: &Cx, object: &mut Value) {
+pub(crate) fn record(cx: &Cx, object: &mut Value) {
     if let Some(cause) = cause(cx) {
         kube_api::object::set_annotation(object, CHANGE_CAUSE, &cause);
     }
@@ -27,7 +27,7 @@ pub fn record(cx: &Cx, object: &mut Value) {
 ///
 /// # Errors
 /// A request fails.
-pub async fn record_on_server(cx: &Cx, item: &Item) -> Outcome {
+pub(crate) async fn record_on_server(cx: &Cx, item: &Item) -> Outcome {
     if let Some(cause) = cause(cx) {
         let patch = json!({"metadata": {"annotations": {CHANGE_CAUSE: cause}}});
         let client = cx.client()?;

@@ -12,7 +12,12 @@ use std::sync::Arc;
 /// The patch; an empty object when nothing is to change. With a shape it is a
 /// strategic merge patch, without one a JSON merge patch.
 #[must_use]
-pub fn patch(original: &Value, modified: &Value, current: &Value, shape: Option<&Struct>) -> Value {
+pub(crate) fn patch(
+    original: &Value,
+    modified: &Value,
+    current: &Value,
+    shape: Option<&Struct>,
+) -> Value {
     let nothing = Map::new();
     let map = |v: &Value| v.as_object().cloned().unwrap_or_default();
     let (original, modified, current) = (map(original), map(modified), map(current));

@@ -1,13 +1,13 @@
 //! Text wrapping and indentation.
 
 /// Indents every line by `blanks` spaces.
-pub fn indent(text: &str, blanks: usize) -> String {
+pub(crate) fn indent(text: &str, blanks: usize) -> String {
     let pad = " ".repeat(blanks);
     format!("{pad}{}", text.replace('\n', &format!("\n{pad}")))
 }
 
 /// Breaks lines at spaces before they grow longer than `width`.
-pub fn wrap(text: &str, width: usize) -> String {
+pub(crate) fn wrap(text: &str, width: usize) -> String {
     let mut out = String::new();
     let (mut current, mut space, mut word) = (0, String::new(), String::new());
     let flush = |out: &mut String, current: &mut usize, space: &mut String, word: &mut String| {

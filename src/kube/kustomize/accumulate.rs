@@ -18,14 +18,14 @@ const MAX_KUSTOMIZATIONS: usize = 5000;
 
 /// The state of a whole build.
 #[derive(Default)]
-pub struct Build {
+pub(crate) struct Build {
     pub warnings: Vec<String>,
     kustomizations: usize,
 }
 
 /// What a kustomization passes to the one that names it.
 #[derive(Default)]
-pub struct Accumulated {
+pub(crate) struct Accumulated {
     pub resources: Vec<Resource>,
     pub config: Config,
     pub vars: Vec<Var>,
@@ -49,7 +49,7 @@ fn built_in(kind: &str) -> Id {
 
 impl Build {
     /// Adds the kustomization's resources to `all`, and then changes all of them.
-    pub fn accumulate(
+    pub(crate) fn accumulate(
         &mut self,
         all: &mut Accumulated,
         loader: &Loader<'_>,

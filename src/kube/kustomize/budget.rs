@@ -10,17 +10,17 @@ use crate::yaml::size;
 const MAX_BYTES: usize = 64 << 20;
 
 /// The bytes that may still be added.
-pub struct Budget(Cell<usize>);
+pub(crate) struct Budget(Cell<usize>);
 
 impl Budget {
     /// What `resources` leave of the limit.
-    pub fn after(resources: &[Resource]) -> Self {
+    pub(crate) fn after(resources: &[Resource]) -> Self {
         let used_bytes = resources.iter().map(|one| size(&one.object)).sum();
         Self(Cell::new(MAX_BYTES.saturating_sub(used_bytes)))
     }
 
     /// Fails if less than `bytes` is left.
-    pub fn spend(&self, bytes: usize) -> Result {
+    pub(crate) fn spend(&self, bytes: usize) -> Result {
         let left = self.0.get().checked_sub(bytes);
         self.0.set(left.ok_or("the objects have become too large")?);
         Ok(())
@@ -28,7 +28,7 @@ impl Budget {
 }
 
 /// Changes each resource, and stops once they are too large together.
-pub fn change_each(
+pub(crate) fn change_each(
     resources: &mut [Resource],
     change: &mut dyn FnMut(&mut Resource) -> Result,
 ) -> Result {

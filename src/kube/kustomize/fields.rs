@@ -13,7 +13,7 @@ use crate::yaml::split_path;
 
 /// A field in objects of some types.
 #[derive(Clone, PartialEq)]
-pub struct FieldSpec {
+pub(crate) struct FieldSpec {
     pub gvk: Gvk,
     /// Names with slashes between them. Lists on the way are entered.
     pub path: String,
@@ -22,11 +22,11 @@ pub struct FieldSpec {
 }
 
 /// What to do with a field.
-pub type Change<'a> = &'a mut dyn FnMut(&mut Value) -> Result;
+pub(crate) type Change<'a> = &'a mut dyn FnMut(&mut Value) -> Result;
 
 impl FieldSpec {
     /// `gvk` is as for [`Gvk::parse`]. A `+` before the path means `create`.
-    pub fn new(gvk: &str, path: &str) -> FieldSpec {
+    pub(crate) fn new(gvk: &str, path: &str) -> FieldSpec {
         FieldSpec {
             gvk: Gvk::parse(gvk),
             path: path.trim_start_matches('+').into(),
@@ -35,7 +35,7 @@ impl FieldSpec {
     }
 
     /// Reads the list at `key`.
-    pub fn list(config: &Value, key: &str) -> Vec<FieldSpec> {
+    pub(crate) fn list(config: &Value, key: &str) -> Vec<FieldSpec> {
         let read = |fields| FieldSpec {
             gvk: Gvk::from_fields(fields),
             path: text(fields, "path").into(),
@@ -46,7 +46,7 @@ impl FieldSpec {
 
     /// Changes each such field of a resource. A field that is created starts as `empty`; without
     /// that, none is created.
-    pub fn apply(
+    pub(crate) fn apply(
         &self,
         resource: &mut Resource,
         empty: Option<&Value>,
@@ -95,7 +95,7 @@ fn visit(value: &mut Value, path: &[String], empty: Option<&Value>, change: Chan
 }
 
 /// Adds those specs that `specs` doesn't have yet.
-pub fn merge(specs: &mut Vec<FieldSpec>, more: &[FieldSpec]) -> Result {
+pub(crate) fn merge(specs: &mut Vec<FieldSpec>, more: &[FieldSpec]) -> Result {
     for new in more {
         let same = |old: &&FieldSpec| old.path == new.path && new.gvk.selects(&old.gvk);
         match specs.iter().find(same) {
@@ -109,7 +109,7 @@ pub fn merge(specs: &mut Vec<FieldSpec>, more: &[FieldSpec]) -> Result {
 
 /// What a list of fields is for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     Prefix,
     Suffix,
     Namespace,
@@ -138,7 +138,7 @@ const KEYS: [(&str, Purpose); 10] = [
 
 /// The fields that `configurations` add to the built-in ones.
 #[derive(Default)]
-pub struct Config {
+pub(crate) struct Config {
     specs: Vec<(Purpose, FieldSpec)>,
     /// A type, and a field that holds the name of such an object.
     pub references: Vec<(Gvk, FieldSpec)>,
@@ -146,7 +146,7 @@ pub struct Config {
 
 impl Config {
     /// Adds a file of `configurations`.
-    pub fn read(&mut self, content: &str) -> Result {
+    pub(crate) fn read(&mut self, content: &str) -> Result {
         let file = go::yaml::parse_one(content).map_err(|error| error.to_string())?;
         for key in file.as_object().into_iter().flat_map(|file| file.keys()) {
             if let Some((_, purpose)) = KEYS.iter().find(|(known, _)| known == key) {
@@ -169,13 +169,13 @@ impl Config {
     }
 
     /// Adds the configuration of a base.
-    pub fn extend(&mut self, other: Config) {
+    pub(crate) fn extend(&mut self, other: Config) {
         self.specs.extend(other.specs);
         self.references.extend(other.references);
     }
 
     /// The built-in and the added fields.
-    pub fn get(&self, purpose: Purpose) -> Result<Vec<FieldSpec>> {
+    pub(crate) fn get(&self, purpose: Purpose) -> Result<Vec<FieldSpec>> {
         let mut specs = BUILT_IN.get(&purpose).cloned().unwrap_or_default();
         for (_, added) in self.specs.iter().filter(|(of, _)| *of == purpose) {
             merge(&mut specs, std::slice::from_ref(added))?;
@@ -195,13 +195,13 @@ fn pod_spec(kind: &str) -> &'static str {
 }
 
 /// Every combination of some types and some paths, each separated by spaces.
-pub fn each(types: &str, paths: &str) -> Vec<FieldSpec> {
+pub(crate) fn each(types: &str, paths: &str) -> Vec<FieldSpec> {
     let of = |gvk| paths.split(' ').map(move |path| FieldSpec::new(gvk, path));
     types.split(' ').flat_map(of).collect()
 }
 
 /// Like [`each`], for paths within a Pod's `spec`.
-pub fn in_pods(types: &str, paths: &str) -> Vec<FieldSpec> {
+pub(crate) fn in_pods(types: &str, paths: &str) -> Vec<FieldSpec> {
     let mut specs = each(types, paths);
     for spec in &mut specs {
         spec.path = format!("{}/{}", pod_spec(&spec.gvk.kind), spec.path);
@@ -210,7 +210,7 @@ pub fn in_pods(types: &str, paths: &str) -> Vec<FieldSpec> {
 }
 
 /// Like [`in_pods`], for paths within containers and init containers.
-pub fn in_containers(types: &str, paths: &str) -> Vec<FieldSpec> {
+pub(crate) fn in_containers(types: &str, paths: &str) -> Vec<FieldSpec> {
     let within = |list| paths.split(' ').map(move |path| format!("{list}/{path}"));
     let paths = Vec::from_iter(within("containers").chain(within("initContainers")));
     in_pods(types, &paths.join(" "))

@@ -15,7 +15,7 @@ use crate::{Result, kustomization};
 
 /// What a generator makes.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Kind {
+pub(crate) enum Kind {
     ConfigMap,
     Secret,
 }
@@ -23,7 +23,7 @@ pub enum Kind {
 type Pair = (String, Vec<u8>);
 
 /// Runs a generator that is configured by an object of its own.
-pub fn run_configured(
+pub(crate) fn run_configured(
     resources: &mut Vec<Resource>,
     loader: &Loader<'_>,
     config: &Resource,
@@ -45,7 +45,7 @@ pub fn run_configured(
 
 /// Generates an object, and adds it or merges it into the one of the same name. `shared` has the
 /// options for all generators.
-pub fn run(
+pub(crate) fn run(
     resources: &mut Vec<Resource>,
     loader: &Loader<'_>,
     kind: Kind,
@@ -250,7 +250,7 @@ fn absorb(resources: &mut Vec<Resource>, mut new: Resource, behavior: &str) -> R
 }
 
 /// Appends the hash of its content to the name of each generated object.
-pub fn add_hashes(resources: &mut [Resource]) {
+pub(crate) fn add_hashes(resources: &mut [Resource]) {
     for resource in resources.iter_mut().filter(|resource| resource.needs_hash) {
         let object = &resource.object;
         let or_empty = |field: &str| object.get(field).cloned().unwrap_or_else(|| "".into());

@@ -33,7 +33,7 @@ const ADMISSION: &str = "admissionregistration.k8s.io";
 
 /// Group, version and kind. In a selector, an empty part matches anything.
 #[derive(Clone, Default, PartialEq)]
-pub struct Gvk {
+pub(crate) struct Gvk {
     pub group: String,
     pub version: String,
     pub kind: String,
@@ -41,7 +41,7 @@ pub struct Gvk {
 
 impl Gvk {
     /// Reads `Kind`, `Kind.version` or `Kind.version.group`.
-    pub fn parse(name: &str) -> Gvk {
+    pub(crate) fn parse(name: &str) -> Gvk {
         let mut parts = name.splitn(3, '.');
         let [kind, version, group] = [(); 3].map(|()| parts.next().unwrap_or_default().to_owned());
         Gvk {
@@ -52,7 +52,7 @@ impl Gvk {
     }
 
     /// Reads the fields `group`, `version` and `kind`.
-    pub fn from_fields(fields: &Value) -> Gvk {
+    pub(crate) fn from_fields(fields: &Value) -> Gvk {
         let [group, version, kind] =
             ["group", "version", "kind"].map(|key| text(fields, key).into());
         Gvk {
@@ -63,7 +63,7 @@ impl Gvk {
     }
 
     /// An object's type.
-    pub fn of(object: &Value) -> Gvk {
+    pub(crate) fn of(object: &Value) -> Gvk {
         let (group, version) = split_api_version(text(object, "apiVersion"));
         Gvk {
             group: group.into(),
@@ -73,21 +73,21 @@ impl Gvk {
     }
 
     /// Whether this selector matches a type.
-    pub fn selects(&self, other: &Gvk) -> bool {
+    pub(crate) fn selects(&self, other: &Gvk) -> bool {
         (self.kind.is_empty() || self.kind == other.kind)
             && (self.group.is_empty() || self.group == other.group)
             && (self.version.is_empty() || self.version == other.version)
     }
 
     /// Whether Kustomize is sure that the type has no namespace.
-    pub fn is_cluster_scoped(&self) -> bool {
+    pub(crate) fn is_cluster_scoped(&self) -> bool {
         matches!(self.version.as_str(), "v1" | "v1beta1")
             && CLUSTER_SCOPED.contains(&(self.group.as_str(), self.kind.as_str()))
     }
 }
 
 /// The text, or `placeholder` if it is empty.
-pub fn or<'a>(text: &'a str, placeholder: &'a str) -> &'a str {
+pub(crate) fn or<'a>(text: &'a str, placeholder: &'a str) -> &'a str {
     if text.is_empty() { placeholder } else { text }
 }
 
@@ -100,7 +100,7 @@ impl fmt::Display for Gvk {
 
 /// What identifies a resource.
 #[derive(Clone, Default, PartialEq)]
-pub struct Id {
+pub(crate) struct Id {
     pub gvk: Gvk,
     pub name: String,
     pub namespace: String,
@@ -108,7 +108,7 @@ pub struct Id {
 
 impl Id {
     /// Reads the fields of a selector.
-    pub fn from_fields(fields: &Value) -> Id {
+    pub(crate) fn from_fields(fields: &Value) -> Id {
         Id {
             gvk: Gvk::from_fields(fields),
             name: text(fields, "name").into(),
@@ -117,7 +117,7 @@ impl Id {
     }
 
     /// The namespace for comparisons.
-    pub fn effective_namespace(&self) -> &str {
+    pub(crate) fn effective_namespace(&self) -> &str {
         match self.gvk.is_cluster_scoped() {
             true => "_non_namespaceable_",
             false => or(&self.namespace, "default"),
@@ -125,7 +125,7 @@ impl Id {
     }
 
     /// Whether both mean the same object in a cluster.
-    pub fn is(&self, other: &Id) -> bool {
+    pub(crate) fn is(&self, other: &Id) -> bool {
         self.name == other.name
             && self.gvk == other.gvk
             && self.effective_namespace() == other.effective_namespace()

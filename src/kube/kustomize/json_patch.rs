@@ -7,7 +7,7 @@ use crate::Result;
 use crate::yaml::check_size;
 
 /// The operations in a text, which is YAML unless it starts with `[`.
-pub fn parse(content: &str) -> Result<Vec<Value>> {
+pub(crate) fn parse(content: &str) -> Result<Vec<Value>> {
     let parsed = match content.starts_with('[') {
         true => serde_json::from_str(content).map_err(|error| error.to_string())?,
         false => go::yaml::parse_one(content).map_err(|error| error.to_string())?,
@@ -24,7 +24,7 @@ pub fn parse(content: &str) -> Result<Vec<Value>> {
 }
 
 /// Applies the operations in order.
-pub fn apply(object: &mut Value, operations: &[Value]) -> Result {
+pub(crate) fn apply(object: &mut Value, operations: &[Value]) -> Result {
     for operation in operations {
         apply_one(object, operation)?;
         check_size(object)?;

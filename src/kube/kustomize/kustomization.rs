@@ -72,7 +72,7 @@ const UNSUPPORTED: [(&str, &str); 5] = [
 ];
 
 /// A checked kustomization.
-pub struct Kustomization {
+pub(crate) struct Kustomization {
     /// The name of its file.
     pub file_name: &'static str,
     /// Its fields, in their usual spelling, and without those that are null.
@@ -81,7 +81,7 @@ pub struct Kustomization {
 
 impl Kustomization {
     /// Reads the one in the loader's directory.
-    pub fn load(loader: &Loader<'_>, warnings: &mut Vec<String>) -> Result<Kustomization> {
+    pub(crate) fn load(loader: &Loader<'_>, warnings: &mut Vec<String>) -> Result<Kustomization> {
         let (file_name, content) = find(loader)?;
         let parsed = go::yaml::parse_one(&content).map_err(|error| error.to_string());
         let fields = parsed.and_then(|value| decode(&value, "Kustomization", "", ""));
@@ -114,7 +114,7 @@ impl Kustomization {
     }
 
     /// Whether it changes the resources of the kustomization that names it.
-    pub fn is_component(&self) -> bool {
+    pub(crate) fn is_component(&self) -> bool {
         self.fields["kind"] == "Component"
     }
 }
@@ -233,7 +233,7 @@ fn decode(value: &Value, kind: &str, owner: &str, path: &str) -> Result<Value> {
 }
 
 /// The error for a generator or transformer that isn't built in.
-pub fn refuse_plugin(config: &Value) -> String {
+pub(crate) fn refuse_plugin(config: &Value) -> String {
     let (kind, version) = (text(config, "kind"), text(config, "apiVersion"));
     format!("the plug-in {kind} ({version}) is not supported by this kubectl: it runs no plug-ins")
 }

@@ -6,7 +6,7 @@ use crate::{Files, Restriction, Result};
 
 /// A repository on GitHub. It isn't cloned: its files are downloaded one by one.
 #[derive(Clone, PartialEq)]
-pub struct Repository {
+pub(crate) struct Repository {
     /// `owner/name`.
     pub name: String,
     /// A branch, tag or commit; empty for the default branch.
@@ -14,7 +14,7 @@ pub struct Repository {
 }
 
 /// Reads on behalf of the kustomization in one directory.
-pub struct Loader<'a> {
+pub(crate) struct Loader<'a> {
     files: &'a dyn Files,
     restriction: Restriction,
     /// The directory: on disk, or from the top of `repository`.
@@ -25,12 +25,12 @@ pub struct Loader<'a> {
 }
 
 /// Whether the name is an HTTP or HTTPS URL.
-pub fn is_url(name: &str) -> bool {
+pub(crate) fn is_url(name: &str) -> bool {
     name.starts_with("https://") || name.starts_with("http://")
 }
 
 /// The repository and the directory in it, if the name is an address on GitHub.
-pub fn parse_repository(name: &str) -> Option<(Repository, PathBuf)> {
+pub(crate) fn parse_repository(name: &str) -> Option<(Repository, PathBuf)> {
     let (mut address, query) = name.split_once('?').unwrap_or((name, ""));
     for prefix in ["git::", "https://", "http://", "ssh://", "git@"] {
         address = address.strip_prefix(prefix).unwrap_or(address);
@@ -49,7 +49,7 @@ pub fn parse_repository(name: &str) -> Option<(Repository, PathBuf)> {
 }
 
 /// The path without `.` and, where possible, `..`.
-pub fn clean(path: &Path) -> PathBuf {
+pub(crate) fn clean(path: &Path) -> PathBuf {
     let mut cleaned = PathBuf::new();
     for part in path.components() {
         match part {
@@ -93,7 +93,11 @@ fn directory(files: &dyn Files, path: &Path) -> Result<PathBuf> {
 
 impl<'a> Loader<'a> {
     /// The loader for the target of a build.
-    pub fn open(files: &'a dyn Files, target: &str, restriction: Restriction) -> Result<Self> {
+    pub(crate) fn open(
+        files: &'a dyn Files,
+        target: &str,
+        restriction: Restriction,
+    ) -> Result<Self> {
         let (repository, root) = match parse_repository(target) {
             Some((repository, root)) => (Some(repository), root),
             None => {
@@ -111,7 +115,7 @@ impl<'a> Loader<'a> {
     }
 
     /// The loader for a base or component.
-    pub fn enter(&self, name: &str) -> Result<Loader<'_>> {
+    pub(crate) fn enter(&self, name: &str) -> Result<Loader<'_>> {
         const MAX_DEPTH: usize = 64;
         let path = clean(&self.root.join(name));
         let (repository, root) = match parse_repository(name) {
@@ -151,7 +155,7 @@ impl<'a> Loader<'a> {
     }
 
     /// The directory, for messages.
-    pub fn location(&self) -> String {
+    pub(crate) fn location(&self) -> String {
         let root = self.root.display();
         match &self.repository {
             Some(repository) => format!("github.com/{}{root}", repository.name),
@@ -160,12 +164,12 @@ impl<'a> Loader<'a> {
     }
 
     /// Whether the directory is in a repository.
-    pub fn is_remote(&self) -> bool {
+    pub(crate) fn is_remote(&self) -> bool {
         self.repository.is_some()
     }
 
     /// The content of a file or URL.
-    pub fn load(&self, name: &str) -> Result<Vec<u8>> {
+    pub(crate) fn load(&self, name: &str) -> Result<Vec<u8>> {
         if is_url(name) {
             return self.files.download(name);
         }
@@ -205,7 +209,7 @@ impl<'a> Loader<'a> {
     }
 
     /// Like [`Loader::load`], as text.
-    pub fn text(&self, name: &str) -> Result<String> {
+    pub(crate) fn text(&self, name: &str) -> Result<String> {
         Ok(String::from_utf8_lossy(&self.load(name)?).into_owned())
     }
 }

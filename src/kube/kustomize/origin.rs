@@ -7,7 +7,7 @@ use crate::loader::{self, Repository};
 
 /// A file or directory, as seen from the top of the build.
 #[derive(Clone, Default)]
-pub struct Origin {
+pub(crate) struct Origin {
     path: PathBuf,
     repository: Option<Repository>,
     /// The generator or transformer that the file configures.
@@ -16,7 +16,7 @@ pub struct Origin {
 
 impl Origin {
     /// The origin of what a kustomization in this directory names.
-    pub fn join(&self, name: &str) -> Origin {
+    pub(crate) fn join(&self, name: &str) -> Origin {
         let (repository, path) = match loader::parse_repository(name) {
             Some((repository, path)) => (Some(repository), path.iter().skip(1).collect()),
             None => (
@@ -32,7 +32,7 @@ impl Origin {
     }
 
     /// The origin of what a generator or transformer in this file does.
-    pub fn configured_by(&self, id: Id) -> Origin {
+    pub(crate) fn configured_by(&self, id: Id) -> Origin {
         Origin {
             configured_by: Some(id),
             ..self.clone()
@@ -40,7 +40,7 @@ impl Origin {
     }
 
     /// The value of the annotation.
-    pub fn to_yaml(&self) -> String {
+    pub(crate) fn to_yaml(&self) -> String {
         let line = |key: &str, value: &str| match value {
             "" => String::new(),
             _ => format!("{key}: {value}\n"),
@@ -66,7 +66,7 @@ impl Origin {
 }
 
 /// Origins as a YAML list.
-pub fn list(origins: &[Origin]) -> String {
+pub(crate) fn list(origins: &[Origin]) -> String {
     let item =
         |origin: &Origin| format!("- {}\n", origin.to_yaml().trim_end().replace('\n', "\n  "));
     origins.iter().map(item).collect()

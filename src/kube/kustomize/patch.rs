@@ -12,7 +12,7 @@ use crate::{Result, json_patch, strategic};
 
 /// The patches of one entry.
 #[derive(Default)]
-pub struct Patch {
+pub(crate) struct Patch {
     /// Either these strategic merge patches, or `operations`.
     objects: Vec<Resource>,
     operations: Vec<Value>,
@@ -26,7 +26,7 @@ pub struct Patch {
 
 impl Patch {
     /// An entry of `patches`, which may be of either type.
-    pub fn either(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
+    pub(crate) fn either(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
         let shown = go::yaml::to_string(config);
         let (content, source) = match (text(config, "patch").trim(), text(config, "path")) {
             ("", "") => return Err(format!("must specify one of patch and path in\n{shown}")),
@@ -59,7 +59,7 @@ impl Patch {
     }
 
     /// All of `patchesStrategicMerge`.
-    pub fn strategic(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
+    pub(crate) fn strategic(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
         let (paths, inline) = (
             Vec::from_iter(strings(config, "paths")),
             text(config, "patches"),
@@ -81,7 +81,7 @@ impl Patch {
     }
 
     /// An entry of `patchesJson6902`.
-    pub fn json(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
+    pub(crate) fn json(config: &Value, loader: &Loader<'_>) -> Result<Patch> {
         if text(config, "target.name").is_empty() {
             return Err("must specify the target name".into());
         }
@@ -106,7 +106,7 @@ impl Patch {
     }
 
     /// Patches the targets.
-    pub fn run(&self, resources: &mut Vec<Resource>) -> Result {
+    pub(crate) fn run(&self, resources: &mut Vec<Resource>) -> Result {
         let source = self.source.as_deref().unwrap_or_default();
         if self.target.is_null() {
             if !self.operations.is_empty() {

@@ -85,7 +85,7 @@ struct Referrer<'a> {
 }
 
 /// Updates all references.
-pub fn update(resources: &mut [Resource], config: &Config) -> Result {
+pub(crate) fn update(resources: &mut [Resource], config: &Config) -> Result {
     let mut references = Vec::new();
     for (target, specs) in built_in() {
         references.extend(specs.into_iter().map(|spec| (Gvk::parse(target), spec)));

@@ -17,7 +17,7 @@ const DEFAULT_PATH: &str = "metadata.name";
 const NEEDS_SCALAR: &str = "delimiter option can only be used with scalar nodes";
 
 /// The entries, with those that name a file replaced by its content.
-pub fn load(entries: &[Value], loader: &Loader<'_>) -> Result<Vec<Value>> {
+pub(crate) fn load(entries: &[Value], loader: &Loader<'_>) -> Result<Vec<Value>> {
     let mut loaded = Vec::new();
     for entry in entries {
         let path = text(entry, "path");
@@ -42,7 +42,7 @@ pub fn load(entries: &[Value], loader: &Loader<'_>) -> Result<Vec<Value>> {
 }
 
 /// Runs one entry.
-pub fn run(resources: &mut [Resource], entry: &Value, budget: &Budget) -> Result {
+pub(crate) fn run(resources: &mut [Resource], entry: &Value, budget: &Budget) -> Result {
     let value = match (
         &entry["source"],
         &entry["sourceValue"],
@@ -141,7 +141,7 @@ fn source_value(resources: &[Resource], source: &Value) -> Result<Value> {
 }
 
 /// Splits a path at the dots that aren't in brackets. `[a.b]` is the key `a.b`.
-pub fn split(path: &str) -> Result<Vec<String>> {
+pub(crate) fn split(path: &str) -> Result<Vec<String>> {
     let mut parts: Vec<String> = Vec::new();
     for part in yaml::split_path(path, '.')? {
         match parts
@@ -170,7 +170,7 @@ fn item_text(item: &Value, field: &str) -> String {
 }
 
 /// The one value at a path; null if there is none.
-pub fn look_up<'a>(object: &'a Value, path: &[String]) -> &'a Value {
+pub(crate) fn look_up<'a>(object: &'a Value, path: &[String]) -> &'a Value {
     let step = |value: &'a Value, part: &String| match (value, item_filter(part)) {
         (Value::Array(items), Some((field, wanted))) => {
             items.iter().find(|item| item_text(item, field) == wanted)

@@ -12,11 +12,11 @@ use crate::origin::Origin;
 use crate::yaml::{self, scalar_text};
 
 /// The start of the error for a text that isn't YAML.
-pub const MALFORMED: &str = "MalformedYAMLError: ";
+pub(crate) const MALFORMED: &str = "MalformedYAMLError: ";
 
 /// An object of the build.
 #[derive(Clone, Default)]
-pub struct Resource {
+pub(crate) struct Resource {
     /// A map, or null once a patch has deleted it.
     pub object: Value,
     /// Oldest first.
@@ -33,7 +33,7 @@ pub struct Resource {
 
 impl Resource {
     /// Its current identity.
-    pub fn id(&self) -> Id {
+    pub(crate) fn id(&self) -> Id {
         Id {
             gvk: Gvk::of(&self.object),
             name: scalar_text(&self.object["metadata"]["name"]),
@@ -42,30 +42,30 @@ impl Resource {
     }
 
     /// Its identity in its file.
-    pub fn original_id(&self) -> Id {
+    pub(crate) fn original_id(&self) -> Id {
         self.previous.first().cloned().unwrap_or_else(|| self.id())
     }
 
     /// Whether the current identity, or an earlier one, passes a test.
-    pub fn has_id(&self, test: impl Fn(&Id) -> bool) -> bool {
+    pub(crate) fn has_id(&self, test: impl Fn(&Id) -> bool) -> bool {
         self.previous.iter().any(&test) || test(&self.id())
     }
 
     /// Call this before changing the name, namespace or kind.
-    pub fn remember_id(&mut self) {
+    pub(crate) fn remember_id(&mut self) {
         let mut id = self.id();
         id.namespace = id.effective_namespace().into();
         self.previous.push(id);
     }
 
     /// Its `labels` or `annotations`, with all values as strings.
-    pub fn metadata(&self, field: &str) -> Map<String, Value> {
+    pub(crate) fn metadata(&self, field: &str) -> Map<String, Value> {
         let entries = entries(&self.object["metadata"], field);
         Map::from_iter(entries.map(|(key, value)| (key.clone(), scalar_text(value).into())))
     }
 
     /// Replaces its `labels` or `annotations`, and leaves no empty map.
-    pub fn set_metadata(&mut self, field: &str, entries: Map<String, Value>) {
+    pub(crate) fn set_metadata(&mut self, field: &str, entries: Map<String, Value>) {
         let path = format!("metadata.{field}");
         match entries.is_empty() {
             true => drop(remove(&mut self.object, &path)),
@@ -74,7 +74,7 @@ impl Resource {
     }
 
     /// Whether it only serves the build, and isn't part of the output.
-    pub fn is_local(&self) -> bool {
+    pub(crate) fn is_local(&self) -> bool {
         let value =
             at(&self.object, "metadata.annotations").get("config.kubernetes.io/local-config");
         value.is_some_and(|value| scalar_text(value) != "false")
@@ -82,7 +82,7 @@ impl Resource {
 }
 
 /// Whether Kustomize reserves the annotation, and removes it from its output.
-pub fn is_build_annotation(key: &str) -> bool {
+pub(crate) fn is_build_annotation(key: &str) -> bool {
     key.starts_with("internal.config.kubernetes.io/")
         || matches!(
             key.strip_prefix("config.kubernetes.io/"),
@@ -91,7 +91,7 @@ pub fn is_build_annotation(key: &str) -> bool {
 }
 
 /// Fails if two of the resources are the same object.
-pub fn check_unique(resources: &[Resource]) -> Result {
+pub(crate) fn check_unique(resources: &[Resource]) -> Result {
     let mut seen = std::collections::BTreeSet::new();
     for id in resources.iter().map(Resource::id) {
         let namespace = id.effective_namespace().to_owned();
@@ -105,7 +105,7 @@ pub fn check_unique(resources: &[Resource]) -> Result {
 }
 
 /// Checks that an object has a kind and a name.
-pub fn validate(object: &Value) -> Result {
+pub(crate) fn validate(object: &Value) -> Result {
     let [version, kind, name, namespace] =
         ["apiVersion", "kind", "metadata.name", "metadata.namespace"]
             .map(|path| scalar_text(at(object, path)));
@@ -129,7 +129,7 @@ pub fn validate(object: &Value) -> Result {
 }
 
 /// The resources of a text, with lists replaced by their items.
-pub fn parse(content: &str) -> Result<Vec<Resource>> {
+pub(crate) fn parse(content: &str) -> Result<Vec<Resource>> {
     let documents = yaml::documents(content).map_err(|why| format!("{MALFORMED}{why}"))?;
     let (mut left, mut resources) = (VecDeque::from(documents), Vec::new());
     while let Some(mut object) = left.pop_front() {
@@ -156,7 +156,7 @@ pub fn parse(content: &str) -> Result<Vec<Resource>> {
 }
 
 /// The resources in a file.
-pub fn read(loader: &Loader<'_>, name: &str) -> Result<Vec<Resource>> {
+pub(crate) fn read(loader: &Loader<'_>, name: &str) -> Result<Vec<Resource>> {
     parse(&loader.text(name)?).map_err(|why| match why.starts_with(MALFORMED) {
         true => format!("{why} in File: {name}"),
         false => why,

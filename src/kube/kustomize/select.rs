@@ -10,13 +10,13 @@ use crate::id::{Gvk, Id};
 use crate::resource::Resource;
 
 /// Compiles a regular expression.
-pub fn regex(pattern: &str) -> Result<Regex> {
+pub(crate) fn regex(pattern: &str) -> Result<Regex> {
     kube_api::pattern::compile(pattern)
         .map_err(|why| format!("error parsing regexp: {why}: `{pattern}`"))
 }
 
 /// Patterns for the parts of an identity, and selectors for labels and annotations.
-pub struct Selector {
+pub(crate) struct Selector {
     /// For group, version, kind, name and namespace; `None` matches anything.
     patterns: [Option<Regex>; 5],
     labels: LabelSelector,
@@ -25,7 +25,7 @@ pub struct Selector {
 
 impl Selector {
     /// Reads the fields of a selector.
-    pub fn parse(fields: &Value) -> Result<Selector> {
+    pub(crate) fn parse(fields: &Value) -> Result<Selector> {
         let mut patterns = [const { None }; 5];
         let keys = ["group", "version", "kind", "name", "namespace"];
         for (pattern, key) in patterns.iter_mut().zip(keys) {
@@ -51,18 +51,18 @@ impl Selector {
     }
 
     /// Whether the patterns match an identity.
-    pub fn matches_id(&self, id: &Id) -> bool {
+    pub(crate) fn matches_id(&self, id: &Id) -> bool {
         self.matches_type(&id.gvk) && self.fits(3, &id.name) && self.fits(4, &id.namespace)
     }
 
     /// Whether the labels and annotations match.
-    pub fn matches_metadata(&self, resource: &Resource) -> bool {
+    pub(crate) fn matches_metadata(&self, resource: &Resource) -> bool {
         let map = |field| Value::from(resource.metadata(field));
         self.labels.matches(&map("labels")) && self.annotations.matches(&map("annotations"))
     }
 
     /// Whether the resource is a patch's target, by its original or its current name and namespace.
-    pub fn targets(&self, resource: &Resource) -> bool {
+    pub(crate) fn targets(&self, resource: &Resource) -> bool {
         let ids = [resource.original_id(), resource.id()];
         self.matches_type(&ids[1].gvk)
             && ids.iter().any(|id| self.fits(3, &id.name))
@@ -71,7 +71,7 @@ impl Selector {
     }
 
     /// Whether a replacement leaves the resource out. Identity and metadata each suffice.
-    pub fn rejects(&self, resource: &Resource) -> bool {
+    pub(crate) fn rejects(&self, resource: &Resource) -> bool {
         let has_selector = !self.labels.is_everything() || !self.annotations.is_everything();
         let has_pattern = self.patterns.iter().any(Option::is_some);
         has_selector && self.matches_metadata(resource)

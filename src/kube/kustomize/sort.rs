@@ -16,7 +16,7 @@ const FIRST: &str = "Namespace ResourceQuota StorageClass CustomResourceDefiniti
 const LAST: &str = "MutatingWebhookConfiguration ValidatingWebhookConfiguration";
 
 /// Sorts as `sortOptions` says; by kind if that is null.
-pub fn sort(resources: &mut [Resource], options: &Value) -> Result {
+pub(crate) fn sort(resources: &mut [Resource], options: &Value) -> Result {
     let order = if options.is_null() {
         "legacy"
     } else {

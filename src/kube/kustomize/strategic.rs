@@ -72,7 +72,7 @@ fn directive(patch: &Value) -> Result<Directive> {
 }
 
 /// The patched object; null if the patch deletes it.
-pub fn merge(object: Value, patch: &Value) -> Result<Value> {
+pub(crate) fn merge(object: Value, patch: &Value) -> Result<Value> {
     merge_value(object, patch, None)
 }
 

@@ -14,7 +14,7 @@ use crate::yaml::{is_scalar, scalar_text, size, wrong_kind};
 use crate::{Result, kustomization, replace, select};
 
 /// A configured step.
-pub enum Transformer {
+pub(crate) enum Transformer {
     Patch(Patch),
     Namespace(Namespace),
     /// A prefix and a suffix.
@@ -30,7 +30,7 @@ pub enum Transformer {
 
 /// The settings of the step that sets the namespace.
 #[derive(Default)]
-pub struct Namespace {
+pub(crate) struct Namespace {
     name: String,
     specs: Vec<FieldSpec>,
     unset_only: bool,
@@ -47,7 +47,7 @@ enum Subjects {
 }
 
 /// The steps that a kustomization's fields ask for, each with Kustomize's name for it.
-pub fn from_kustomization(
+pub(crate) fn from_kustomization(
     fields: &Value,
     config: &Config,
     loader: &Loader<'_>,
@@ -154,7 +154,7 @@ fn labels_and_annotations(
 
 impl Transformer {
     /// The step that an object in `transformers` configures.
-    pub fn from_object(config: &Value, loader: &Loader<'_>) -> Result<Transformer> {
+    pub(crate) fn from_object(config: &Value, loader: &Loader<'_>) -> Result<Transformer> {
         let (kind, name) = (text(config, "kind"), text(config, "metadata.name"));
         Transformer::load(kind, config, loader).map_err(|why| {
             format!("plugin {kind}.builtin.[noGrp]/{name}.[noNs] fails configuration: {why}")
@@ -207,7 +207,7 @@ impl Transformer {
     }
 
     /// Changes the resources.
-    pub fn run(&self, resources: &mut Vec<Resource>) -> Result {
+    pub(crate) fn run(&self, resources: &mut Vec<Resource>) -> Result {
         match self {
             Transformer::Patch(patch) => patch.run(resources),
             Transformer::Namespace(step) if step.name.is_empty() => Ok(()),

@@ -13,7 +13,7 @@ use crate::yaml::{is_scalar, scalar_text};
 use crate::{Result, replace};
 
 /// A declared variable.
-pub struct Var {
+pub(crate) struct Var {
     name: String,
     source: Id,
     path: String,
@@ -30,7 +30,7 @@ impl std::fmt::Display for Var {
 }
 
 /// Adds variables, whose names must be new.
-pub fn merge(vars: &mut Vec<Var>, more: Vec<Var>) -> Result {
+pub(crate) fn merge(vars: &mut Vec<Var>, more: Vec<Var>) -> Result {
     for var in more {
         if vars.iter().any(|other| other.name == var.name) {
             return Err(format!("var '{}' already encountered", var.name));
@@ -41,7 +41,11 @@ pub fn merge(vars: &mut Vec<Var>, more: Vec<Var>) -> Result {
 }
 
 /// Adds the entries of `vars`, and marks the resources that they read from.
-pub fn declare(resources: &mut [Resource], vars: &mut Vec<Var>, entries: &[Value]) -> Result {
+pub(crate) fn declare(
+    resources: &mut [Resource],
+    vars: &mut Vec<Var>,
+    entries: &[Value],
+) -> Result {
     for entry in entries {
         let mut source = Id::from_fields(&entry["objref"]);
         if let Some(api_version) = entry["objref"]["apiVersion"].as_str() {
@@ -79,7 +83,7 @@ pub fn declare(resources: &mut [Resource], vars: &mut Vec<Var>, entries: &[Value
 }
 
 /// Replaces the variables by their final values.
-pub fn resolve(
+pub(crate) fn resolve(
     resources: &mut [Resource],
     vars: &[Var],
     config: &Config,

@@ -9,7 +9,7 @@ const OLD_BOOLEANS: [&str; 6] = ["y", "n", "yes", "no", "on", "off"];
 
 /// The documents of a text. The parser knows only YAML 1.1, so each of [`OLD_BOOLEANS`] gets an
 /// unused character appended, which is removed from the result.
-pub fn documents(text: &str) -> Result<Vec<Value>> {
+pub(crate) fn documents(text: &str) -> Result<Vec<Value>> {
     let mark = ('\u{e000}'..='\u{e0ff}').find(|mark| !text.contains(*mark));
     let mark = mark.ok_or("the text has too many private-use characters")?;
     let is_end = |c: char| c.is_whitespace() || matches!(c, ',' | ':' | '[' | ']' | '{' | '}');
@@ -45,12 +45,12 @@ fn unmark(value: Value, mark: char) -> Value {
 }
 
 /// Whether the value is neither a list nor a map.
-pub fn is_scalar(value: &Value) -> bool {
+pub(crate) fn is_scalar(value: &Value) -> bool {
     !value.is_object() && !value.is_array()
 }
 
 /// A scalar as it is written; empty for anything else.
-pub fn scalar_text(value: &Value) -> String {
+pub(crate) fn scalar_text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
@@ -59,7 +59,7 @@ pub fn scalar_text(value: &Value) -> String {
 }
 
 /// What the text means without quotes.
-pub fn unquoted(text: &str) -> Value {
+pub(crate) fn unquoted(text: &str) -> Value {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '+' | '_');
     let parsed = text.chars().all(is_plain).then(|| documents(text).ok());
     match parsed.flatten().unwrap_or_default().pop() {
@@ -69,7 +69,7 @@ pub fn unquoted(text: &str) -> Value {
 }
 
 /// The error for a value that should be of the same sort as `expected`: map, list or scalar.
-pub fn wrong_kind(expected: &Value, got: &Value) -> String {
+pub(crate) fn wrong_kind(expected: &Value, got: &Value) -> String {
     format!(
         "wrong node kind: expected {} but got {}: node contents:\n{}",
         node_kind(expected),
@@ -79,7 +79,7 @@ pub fn wrong_kind(expected: &Value, got: &Value) -> String {
 }
 
 /// Kustomize's name for a sort of value.
-pub fn node_kind(value: &Value) -> &'static str {
+pub(crate) fn node_kind(value: &Value) -> &'static str {
     match value {
         Value::Object(_) => "MappingNode",
         Value::Array(_) => "SequenceNode",
@@ -88,7 +88,7 @@ pub fn node_kind(value: &Value) -> &'static str {
 }
 
 /// Roughly the memory that a value needs, in bytes.
-pub fn size(value: &Value) -> usize {
+pub(crate) fn size(value: &Value) -> usize {
     16 + match value {
         Value::String(text) => text.len(),
         Value::Array(items) => items.iter().map(size).sum(),
@@ -98,7 +98,7 @@ pub fn size(value: &Value) -> usize {
 }
 
 /// Stops objects that patches or replacements copy into themselves.
-pub fn check_size(object: &Value) -> Result {
+pub(crate) fn check_size(object: &Value) -> Result {
     const MAX_BYTES: usize = 16 << 20;
     match go::json::depth(object) > go::json::MAX_DEPTH || size(object) > MAX_BYTES {
         true => Err("an object has become too large or too deeply nested".into()),
@@ -107,7 +107,7 @@ pub fn check_size(object: &Value) -> Result {
 }
 
 /// Splits at each `delimiter` that has no backslash before it.
-pub fn split_path(path: &str, delimiter: char) -> Result<Vec<String>> {
+pub(crate) fn split_path(path: &str, delimiter: char) -> Result<Vec<String>> {
     let mut parts: Vec<String> = Vec::new();
     for part in path
         .strip_prefix(delimiter)

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use rcgen::{KeyPair, SigningKey as _};
 
 /// A value with its tag and length.
-pub fn tagged(tag: u8, content: &[u8]) -> Vec<u8> {
+pub(crate) fn tagged(tag: u8, content: &[u8]) -> Vec<u8> {
     let mut out = vec![tag];
     // The length's bytes without leading zeros.
     let length = content.len().to_be_bytes();
@@ -22,16 +22,16 @@ pub fn tagged(tag: u8, content: &[u8]) -> Vec<u8> {
     out
 }
 
-pub fn sequence(content: &[u8]) -> Vec<u8> {
+pub(crate) fn sequence(content: &[u8]) -> Vec<u8> {
     tagged(0x30, content)
 }
 
-pub fn identifier(bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn identifier(bytes: &[u8]) -> Vec<u8> {
     tagged(0x06, bytes)
 }
 
 /// The signature's algorithm, for the kinds of keys that authorities have.
-pub fn algorithm(key: &KeyPair) -> Result<Vec<u8>, String> {
+pub(crate) fn algorithm(key: &KeyPair) -> Result<Vec<u8>, String> {
     let known: [(_, &[u8], &[u8]); 4] = [
         (
             &rcgen::PKCS_ECDSA_P256_SHA256,
@@ -58,7 +58,7 @@ pub fn algorithm(key: &KeyPair) -> Result<Vec<u8>, String> {
 }
 
 /// Up to 2049 a year has two digits.
-pub fn moment(seconds: i64) -> Result<Vec<u8>, String> {
+pub(crate) fn moment(seconds: i64) -> Result<Vec<u8>, String> {
     let t = time::OffsetDateTime::from_unix_timestamp(seconds).map_err(|e| e.to_string())?;
     let rest = format!(
         "{:02}{:02}{:02}{:02}{:02}Z",
@@ -75,7 +75,7 @@ pub fn moment(seconds: i64) -> Result<Vec<u8>, String> {
     })
 }
 
-pub fn extension(last: u8, critical: bool, content: &[u8]) -> Vec<u8> {
+pub(crate) fn extension(last: u8, critical: bool, content: &[u8]) -> Vec<u8> {
     let flag = if critical {
         tagged(0x01, &[0xff])
     } else {
@@ -84,16 +84,16 @@ pub fn extension(last: u8, critical: bool, content: &[u8]) -> Vec<u8> {
     sequence(&[identifier(&[0x55, 0x1d, last]), flag, tagged(0x04, content)].concat())
 }
 
-pub fn validity(from: i64, until: i64) -> Result<Vec<u8>, String> {
+pub(crate) fn validity(from: i64, until: i64) -> Result<Vec<u8>, String> {
     Ok(sequence(&[moment(from)?, moment(until)?].concat()))
 }
 
-pub fn bits(bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn bits(bytes: &[u8]) -> Vec<u8> {
     tagged(0x03, &[&[0], bytes].concat())
 }
 
 /// The fields as a sequence, with its signature.
-pub fn signed(fields: &[Vec<u8>], key: &KeyPair) -> Result<Vec<u8>, String> {
+pub(crate) fn signed(fields: &[Vec<u8>], key: &KeyPair) -> Result<Vec<u8>, String> {
     let content = sequence(&fields.concat());
     let signature = key.sign(&content).map_err(|error| error.to_string())?;
     Ok(sequence(
@@ -101,7 +101,7 @@ pub fn signed(fields: &[Vec<u8>], key: &KeyPair) -> Result<Vec<u8>, String> {
     ))
 }
 
-pub fn pem(label: &str, der: &[u8]) -> String {
+pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     let encode = |line| base64::engine::general_purpose::STANDARD.encode(line) + "\n";
     let lines = String::from_iter(der.chunks(48).map(encode));
     format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
@@ -121,7 +121,7 @@ fn untagged(der: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 /// The content of a sequence's field.
-pub fn field(sequence: &[u8], index: usize) -> Option<&[u8]> {
+pub(crate) fn field(sequence: &[u8], index: usize) -> Option<&[u8]> {
     let rest = (0..index).try_fold(untagged(sequence)?.0, |rest, _| Some(untagged(rest)?.1))?;
     Some(untagged(rest)?.0)
 }

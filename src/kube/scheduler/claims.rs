@@ -25,13 +25,13 @@ const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 const BIND_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// One of a Pod's claims, with its StorageClass.
-pub struct Claim {
+pub(crate) struct Claim {
     object: Arc<Value>,
     class: Option<Arc<Value>>,
 }
 
 /// An object to update, so that a claim gets a volume on a node.
-pub enum Reservation {
+pub(crate) enum Reservation {
     /// An existing volume, which now names the claim.
     Volume(Value),
     /// The claim, which now names the node for its provisioner.
@@ -40,7 +40,7 @@ pub enum Reservation {
 
 /// Why a Pod can't have its volumes on a node.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum VolumeConflict {
+pub(crate) enum VolumeConflict {
     NodeAffinity,
     NoVolume,
     Lost,
@@ -48,7 +48,7 @@ pub enum VolumeConflict {
 }
 
 impl VolumeConflict {
-    pub fn message(self) -> &'static str {
+    pub(crate) fn message(self) -> &'static str {
         match self {
             Self::NodeAffinity => "node(s) didn't match PersistentVolume's node affinity",
             Self::NoVolume => "node(s) didn't find available persistent volumes to bind",
@@ -65,7 +65,7 @@ impl VolumeConflict {
 
 /// The Pod's claims, or why they make it unschedulable on any node. `claim` looks one up by
 /// `namespace/name`, and `class` looks up a StorageClass.
-pub fn for_pod(
+pub(crate) fn for_pod(
     pod: Pod<'_>,
     claim: impl Fn(&str) -> Option<Arc<Value>>,
     class: impl Fn(&str) -> Option<Arc<Value>>,
@@ -118,7 +118,7 @@ pub fn for_pod(
 }
 
 /// Whether `other` uses one of these claims that allows only one Pod.
-pub fn is_taken_by(claims: &[Claim], other: Pod<'_>) -> bool {
+pub(crate) fn is_taken_by(claims: &[Claim], other: Pod<'_>) -> bool {
     claims.iter().any(|Claim { object: claim, .. }| {
         strings(claim, "spec.accessModes").any(|mode| mode == "ReadWriteOncePod")
             && other.namespace() == object::namespace(claim)
@@ -127,7 +127,7 @@ pub fn is_taken_by(claims: &[Claim], other: Pod<'_>) -> bool {
 }
 
 /// What to update so that each of a Pod's claims gets a volume on the node, or why that can't be.
-pub fn reservations(
+pub(crate) fn reservations(
     claims: &[Claim],
     volumes: &[Arc<Value>],
     node: Node<'_>,
@@ -192,12 +192,12 @@ fn provisions_on(class: &Value, node: Node<'_>) -> bool {
 }
 
 /// Whether the volume controller has finished binding the claim.
-pub fn is_bound(claim: &Value) -> bool {
+pub(crate) fn is_bound(claim: &Value) -> bool {
     text(claim, "status.phase") == "Bound"
 }
 
 /// Whether the Pods that are waiting may fit after this change of a claim.
-pub fn may_help(old: Option<&Value>, new: Option<&Value>) -> bool {
+pub(crate) fn may_help(old: Option<&Value>, new: Option<&Value>) -> bool {
     let (Some(old), Some(new)) = (old, new) else {
         return true;
     };
@@ -208,7 +208,7 @@ pub fn may_help(old: Option<&Value>, new: Option<&Value>) -> bool {
 }
 
 /// Makes reservations, and waits for the volume controller and provisioners to act on them.
-pub struct Binder {
+pub(crate) struct Binder {
     client: Client,
     claims: Arc<Informer>,
     volumes: Arc<Informer>,
@@ -217,7 +217,7 @@ pub struct Binder {
 
 impl Binder {
     /// A binder that watches these informers, which must not have started yet.
-    pub fn new(client: Client, claims: &Arc<Informer>, volumes: &Arc<Informer>) -> Self {
+    pub(crate) fn new(client: Client, claims: &Arc<Informer>, volumes: &Arc<Informer>) -> Self {
         let changes = watch::Sender::new(());
         for store in [claims, volumes] {
             let changes = changes.clone();
@@ -232,7 +232,7 @@ impl Binder {
     }
 
     /// Writes the reservations. The informers have them afterwards, so the next Pod sees them.
-    pub async fn reserve(&self, reservations: Vec<Reservation>) -> kube_client::Result<()> {
+    pub(crate) async fn reserve(&self, reservations: Vec<Reservation>) -> kube_client::Result<()> {
         for reservation in reservations {
             let (store, new) = match reservation {
                 Reservation::Volume(volume) => (&self.volumes, volume),
@@ -245,7 +245,7 @@ impl Binder {
 
     /// Waits until the claims are bound to volumes that the node can use. An error
     /// is the message of a `FailedScheduling` event.
-    pub async fn wait(&self, claims: &[Claim], node: Node<'_>) -> Result<(), String> {
+    pub(crate) async fn wait(&self, claims: &[Claim], node: Node<'_>) -> Result<(), String> {
         let mut changes = self.changes.subscribe();
         let bound = async {
             loop {

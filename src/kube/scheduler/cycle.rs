@@ -51,7 +51,7 @@ struct Scheduler {
 }
 
 /// Starts the informers and the loop.
-pub fn start(client: Client, clock: Clock, config: Config) {
+pub(crate) fn start(client: Client, clock: Clock, config: Config) {
     let (stores, (events, inbox)) = (Stores::new(), mpsc::unbounded_channel());
     let binder = Binder::new(client.clone(), &stores.claims, &stores.volumes);
     subscribe(&stores, &events);

@@ -15,14 +15,14 @@ use crate::score;
 const MIN_NODES_TO_FIND: usize = 100;
 
 /// The node for a Pod.
-pub struct Placement {
+pub(crate) struct Placement {
     pub node: Arc<Value>,
     pub claims: Vec<Claim>,
     pub reservations: Vec<Reservation>,
 }
 
 /// A Pod fits on no node.
-pub struct Failure {
+pub(crate) struct Failure {
     pub message: String,
     pub nomination: Nomination,
     /// Whether placing other Pods could help.
@@ -30,7 +30,7 @@ pub struct Failure {
 }
 
 /// What becomes of the Pod's `nominatedNodeName`.
-pub enum Nomination {
+pub(crate) enum Nomination {
     Keep,
     Clear,
     Preempt(Candidate),
@@ -38,7 +38,7 @@ pub enum Nomination {
 
 /// `next_node` is where the search starts. It moves on, so that all nodes of a large cluster get
 /// their turn.
-pub fn decide(context: Context<'_>, next_node: &mut usize) -> Result<Placement, Failure> {
+pub(crate) fn decide(context: Context<'_>, next_node: &mut usize) -> Result<Placement, Failure> {
     let nodes = &context.cache.nodes;
     let total = nodes.len();
     if total == 0 {

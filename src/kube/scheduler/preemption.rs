@@ -12,10 +12,10 @@ use crate::cache::{NodeInfo, PodInfo};
 use crate::filter::{Context, Filters, Reason, summary};
 
 /// The reason in a victim's condition `DisruptionTarget`.
-pub const REASON: &str = "PreemptionByScheduler";
+pub(crate) const REASON: &str = "PreemptionByScheduler";
 
 /// A node on which the Pod would fit without the victims.
-pub struct Candidate {
+pub(crate) struct Candidate {
     pub node: String,
     /// The most important first.
     pub victims: Vec<Arc<PodInfo>>,
@@ -51,7 +51,7 @@ fn sort_by_importance(pods: &mut [&Arc<PodInfo>]) {
 }
 
 /// Why the Pod may not preempt now, if so.
-pub fn why_ineligible(
+pub(crate) fn why_ineligible(
     context: Context<'_>,
     rejected: &[(&NodeInfo, Reason)],
 ) -> Option<&'static str> {
@@ -71,7 +71,10 @@ pub fn why_ineligible(
 }
 
 /// The best candidate among the rejected nodes, or why there is none.
-pub fn find(filters: &Filters<'_>, rejected: &[(&NodeInfo, Reason)]) -> Result<Candidate, String> {
+pub(crate) fn find(
+    filters: &Filters<'_>,
+    rejected: &[(&NodeInfo, Reason)],
+) -> Result<Candidate, String> {
     let Context { cache, profile, .. } = filters.context;
     let hopeful = rejected.iter().filter(|(_, why)| why.preemption_may_help());
     let nodes = Vec::from_iter(hopeful.filter_map(|(node, _)| cache.nodes.get(&node.name)));
@@ -96,7 +99,7 @@ pub fn find(filters: &Filters<'_>, rejected: &[(&NodeInfo, Reason)]) -> Result<C
 }
 
 /// The messages for nodes on which removing Pods would change nothing.
-pub fn not_helpful(nodes: usize) -> impl Iterator<Item = String> {
+pub(crate) fn not_helpful(nodes: usize) -> impl Iterator<Item = String> {
     repeat_n("Preemption is not helpful for scheduling".to_owned(), nodes)
 }
 

@@ -11,7 +11,7 @@ use crate::cache::PodInfo;
 
 /// What ends a Pod's wait before its timer does.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Wake {
+pub(crate) enum Wake {
     Never,
     /// A change to nodes or volumes, or a Pod that leaves its node.
     OnChange,
@@ -28,7 +28,7 @@ struct Entry {
 
 /// A Pod stays here until its binding is confirmed. Between `pop` and `wait`, it is in flight.
 #[derive(Default)]
-pub struct Queue {
+pub(crate) struct Queue {
     entries: HashMap<String, Entry>,
     arrivals: u64,
     active: BTreeMap<(Reverse<i64>, u64), String>,
@@ -39,7 +39,7 @@ pub struct Queue {
 
 impl Queue {
     /// Adds or updates a Pod. A new status is no reason to try again.
-    pub fn put(&mut self, pod: Arc<PodInfo>) {
+    pub(crate) fn put(&mut self, pod: Arc<PodInfo>) {
         let key = pod.key.clone();
         if let Some(entry) = self.entries.get_mut(&key)
             && entry.pod.uid() == pod.uid()
@@ -62,13 +62,13 @@ impl Queue {
         self.activate(key);
     }
 
-    pub fn remove(&mut self, key: &str) {
+    pub(crate) fn remove(&mut self, key: &str) {
         self.unlist(key);
         self.entries.remove(key);
     }
 
     /// The next Pod to try.
-    pub fn pop(&mut self) -> Option<Arc<PodInfo>> {
+    pub(crate) fn pop(&mut self) -> Option<Arc<PodInfo>> {
         while self.next_timer().is_some_and(|due| due <= Instant::now()) {
             let (_, key) = self.timers.pop_first()?;
             self.activate(key);
@@ -77,12 +77,12 @@ impl Queue {
         self.entries.get(&key).map(|entry| Arc::clone(&entry.pod))
     }
 
-    pub fn next_timer(&self) -> Option<Instant> {
+    pub(crate) fn next_timer(&self) -> Option<Instant> {
         self.timers.first().map(|(due, _)| *due)
     }
 
     /// Makes a Pod wait for at most `delay`.
-    pub fn wait(&mut self, key: &str, delay: Duration, wake: Wake) {
+    pub(crate) fn wait(&mut self, key: &str, delay: Duration, wake: Wake) {
         self.unlist(key);
         let Some(entry) = self.entries.get_mut(key) else {
             return;
@@ -98,7 +98,7 @@ impl Queue {
     }
 
     /// Makes a Pod wait after an error, twice as long as after the previous one.
-    pub fn back_off(&mut self, key: &str, [first, longest]: [Duration; 2]) {
+    pub(crate) fn back_off(&mut self, key: &str, [first, longest]: [Duration; 2]) {
         if let Some(entry) = self.entries.get_mut(key) {
             let delay = first.saturating_mul(1 << entry.errors).min(longest);
             entry.errors = (entry.errors + 1).min(30);
@@ -106,13 +106,13 @@ impl Queue {
         }
     }
 
-    pub fn wake_after_placement(&mut self) {
+    pub(crate) fn wake_after_placement(&mut self) {
         while let Some(key) = self.on_placement.pop_first() {
             self.activate(key);
         }
     }
 
-    pub fn wake_after_change(&mut self) {
+    pub(crate) fn wake_after_change(&mut self) {
         self.wake_after_placement();
         while let Some(key) = self.on_change.pop_first() {
             self.activate(key);

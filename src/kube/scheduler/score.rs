@@ -12,7 +12,7 @@ use crate::filter::{Context, affinity, resources, spread};
 
 /// The node with the highest weighted sum of scores. Kubernetes breaks ties at random; here the
 /// node with fewer Pods wins, and then the first by name, so that labs can be repeated.
-pub fn best<'a>(context: Context<'_>, nodes: &[&'a NodeInfo]) -> Option<&'a NodeInfo> {
+pub(crate) fn best<'a>(context: Context<'_>, nodes: &[&'a NodeInfo]) -> Option<&'a NodeInfo> {
     if let [] | [_] = nodes {
         return nodes.first().copied();
     }

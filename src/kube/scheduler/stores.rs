@@ -19,7 +19,7 @@ const BOUND_SPEC_FIELDS: &[&str] = &[
     "volumes",
 ];
 
-pub struct Stores {
+pub(crate) struct Stores {
     pub pods: Arc<Informer>,
     pub nodes: Arc<Informer>,
     pub namespaces: Arc<Informer>,
@@ -34,7 +34,7 @@ pub struct Stores {
 }
 
 impl Stores {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             pods: Informer::trimmed(&resources::PODS, "", trim_pod),
             nodes: Informer::trimmed(&resources::NODES, "", trim_node),
@@ -50,7 +50,7 @@ impl Stores {
         }
     }
 
-    pub fn all(&self) -> [&Arc<Informer>; 11] {
+    pub(crate) fn all(&self) -> [&Arc<Informer>; 11] {
         [
             &self.pods,
             &self.nodes,

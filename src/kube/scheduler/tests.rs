@@ -8,7 +8,7 @@ use kube_testkit::FakeApi;
 
 use crate::config::{Config, Plugin, Point};
 
-pub const NODE: &str = "status: {allocatable: {cpu: '4', memory: 4Gi, pods: '110'}}";
+pub(crate) const NODE: &str = "status: {allocatable: {cpu: '4', memory: 4Gi, pods: '110'}}";
 
 fn config(fields: &str) -> Result<Config, String> {
     let kind = "apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration";
@@ -16,7 +16,7 @@ fn config(fields: &str) -> Result<Config, String> {
 }
 
 /// Starts a scheduler with these fields in its configuration.
-pub fn start(api: &FakeApi, fields: &str) {
+pub(crate) fn start(api: &FakeApi, fields: &str) {
     crate::cycle::start(api.client(), api.clock(), config(fields).unwrap());
 }
 

@@ -17,7 +17,7 @@ const MAX_NOTE_BYTES: usize = 1024;
 
 /// Writes as one profile. Changed Pods go into the informer, so the next decision sees them.
 #[derive(Clone)]
-pub struct Writer {
+pub(crate) struct Writer {
     pub client: Client,
     pub clock: Clock,
     pub events: Recorder,
@@ -25,7 +25,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    pub async fn bind(&self, pod: &PodInfo, node: &str) -> Result<()> {
+    pub(crate) async fn bind(&self, pod: &PodInfo, node: &str) -> Result<()> {
         let (namespace, name) = (&pod.namespace, object::name(&pod.json));
         let binding = json!({"kind": "Binding", "apiVersion": "v1",
             "metadata": {"name": name, "namespace": namespace, "uid": pod.uid()},
@@ -41,7 +41,7 @@ impl Writer {
     }
 
     /// Records the event `FailedScheduling`.
-    pub fn warn(&self, pod: &PodInfo, why: &str) {
+    pub(crate) fn warn(&self, pod: &PodInfo, why: &str) {
         let mut note = why.to_owned();
         if note.len() > MAX_NOTE_BYTES {
             let end = (0..=MAX_NOTE_BYTES - 4).rfind(|&end| note.is_char_boundary(end));
@@ -52,7 +52,12 @@ impl Writer {
     }
 
     /// Sets the condition `PodScheduled`, and the nominated node, which may be empty.
-    pub async fn mark_unschedulable(&self, pod: &PodInfo, why: &str, node: &str) -> Result<()> {
+    pub(crate) async fn mark_unschedulable(
+        &self,
+        pod: &PodInfo,
+        why: &str,
+        node: &str,
+    ) -> Result<()> {
         let before = object::condition(&pod.json, "PodScheduled");
         let before = before.filter(|condition| condition["status"] == "False");
         if pod.nominated_node() == node && before.is_some_and(|old| old["message"] == why) {
@@ -70,7 +75,7 @@ impl Writer {
         self.write_status(new, node).await
     }
 
-    pub async fn clear_nomination(&self, pod: &PodInfo) -> Result<()> {
+    pub(crate) async fn clear_nomination(&self, pod: &PodInfo) -> Result<()> {
         self.write_status(PODS.with_type_meta(&pod.json), "").await
     }
 
@@ -83,7 +88,12 @@ impl Writer {
     }
 
     /// Marks a victim as disrupted, and deletes it with its usual grace period.
-    pub async fn preempt(&self, victim: &PodInfo, preemptor: &PodInfo, node: &str) -> Result<()> {
+    pub(crate) async fn preempt(
+        &self,
+        victim: &PodInfo,
+        preemptor: &PodInfo,
+        node: &str,
+    ) -> Result<()> {
         let scheduler = preemptor.view().scheduler_name();
         let condition = json!({"type": "DisruptionTarget", "status": "True",
             "reason": preemption::REASON, "lastTransitionTime": self.clock.rfc3339(),

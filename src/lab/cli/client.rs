@@ -59,7 +59,11 @@ fn send_request(socket: &Path, request: &Request, as_json: bool) -> io::Result<u
 ///
 /// # Errors
 /// The lab doesn't respond.
-pub fn send_to_session(session: &Session, request: &Request, as_json: bool) -> Result<u8, Error> {
+pub(crate) fn send_to_session(
+    session: &Session,
+    request: &Request,
+    as_json: bool,
+) -> Result<u8, Error> {
     let begun = Instant::now();
     loop {
         match send_request(&session.socket(), request, as_json) {

@@ -6,7 +6,7 @@ use lab_format::diagnostic::Diagnostic;
 use crate::paint::Paint;
 
 /// Renders an error in a lab file with a source snippet.
-pub fn render(mistake: &Diagnostic, paint: Paint) -> String {
+pub(crate) fn render(mistake: &Diagnostic, paint: Paint) -> String {
     let text = mistake.text();
     let inside = |at: usize| {
         let mut down = (0..=at.min(text.len())).rev();

@@ -1,12 +1,12 @@
 //! Prints errors.
 
-pub use engine::error::{Error, status};
+pub(crate) use engine::error::{Error, status};
 use lab_format::LoadError;
 
 use crate::{diagnostic, page::Page, paint::Paint};
 
 /// Prints `error` to standard error, with source snippets for errors in a lab file.
-pub fn show(error: &Error) {
+pub(crate) fn show(error: &Error) {
     if let Error::Load(LoadError::Invalid(mistakes)) = error {
         for mistake in mistakes {
             eprintln!("{}\n", diagnostic::render(mistake, Paint::for_stderr()));
@@ -17,7 +17,7 @@ pub fn show(error: &Error) {
 
 /// Prints an error message to standard error. Only the first line is wrapped, because the rest is
 /// another program's output.
-pub fn print_message(message: &str) {
+pub(crate) fn print_message(message: &str) {
     let text = format!("kubedrill: {message}");
     let (first, rest) = text.split_once('\n').unwrap_or((text.as_str(), ""));
     eprintln!("{}", Page::for_stderr().wrap_hanging("", "", first));

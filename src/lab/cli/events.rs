@@ -8,7 +8,7 @@ use crate::{page::Page, progress_line::ProgressLine};
 
 /// Does `work`, and shows its steps on a progress line that begins with `doing`. Other events are
 /// printed once that line is gone.
-pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
+pub(crate) fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
     let line = ProgressLine::on_stderr(doing);
     let (sender, others) = mpsc::channel();
     let result = work(&|event| match event {
@@ -22,7 +22,7 @@ pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T
 }
 
 /// Prints an event, unless it only reports progress.
-pub fn print_event(event: Event) {
+pub(crate) fn print_event(event: Event) {
     let text = match event {
         Event::Starting(_) | Event::Checking(_) => return,
         Event::Warning(text) => return crate::error::print_message(&text),

@@ -39,7 +39,7 @@ fn print_warnings(warnings: &[String]) {
 ///
 /// # Errors
 /// The sessions can't be listed.
-pub fn catalog() -> Result<Catalog, Error> {
+pub(crate) fn catalog() -> Result<Catalog, Error> {
     let catalog = Catalog::load(&host::home()?)?;
     print_warnings(&catalog.warnings);
     Ok(catalog)
@@ -49,7 +49,7 @@ pub fn catalog() -> Result<Catalog, Error> {
 ///
 /// # Errors
 /// It is set, but not to a directory.
-pub fn check_environment() -> Result<(), Error> {
+pub(crate) fn check_environment() -> Result<(), Error> {
     match env::var_os("KUBEDRILL_LABS").map(PathBuf::from) {
         Some(dir) if !dir.as_os_str().is_empty() && !dir.is_dir() => Err(Error::Usage(format!(
             "KUBEDRILL_LABS is {}, which is not a directory",
@@ -61,7 +61,7 @@ pub fn check_environment() -> Result<(), Error> {
 
 /// Resolves a path from the command line. If there is no `./labs`, a leading `labs` means the first
 /// of the search path.
-pub fn path(typed: &str) -> PathBuf {
+pub(crate) fn path(typed: &str) -> PathBuf {
     match (
         Path::new(typed).strip_prefix(LABS),
         SearchPath::from_env().first(),
@@ -72,7 +72,7 @@ pub fn path(typed: &str) -> PathBuf {
 }
 
 /// Canonicalizes `path`, unless it is built in.
-pub fn absolute(path: &Path) -> Result<PathBuf, Error> {
+pub(crate) fn absolute(path: &Path) -> Result<PathBuf, Error> {
     if standard::is_builtin(path) {
         return Ok(path.components().collect());
     }
@@ -88,7 +88,7 @@ fn labs_in(dir: &Path) -> Vec<PathBuf> {
 ///
 /// # Errors
 /// There is no such lab.
-pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
+pub(crate) fn lab(wanted: &str) -> Result<PathBuf, Error> {
     let dir = strip_lab_file(path(wanted));
     if let Some(lab) = lab_by_name(wanted) {
         warn_if_shadowed(&lab, wanted);
@@ -167,7 +167,7 @@ fn suggestions(catalog: &Catalog, wanted: &str, page: Page) -> String {
 ///
 /// # Errors
 /// There is no such lab or pack.
-pub fn assignment(wanted: &str) -> Result<Target, Error> {
+pub(crate) fn assignment(wanted: &str) -> Result<Target, Error> {
     let file = match SearchPath::trusted().lab(wanted) {
         Some(_) => None,
         None if is_pack(wanted.as_ref()) => Some(wanted.into()),
@@ -235,7 +235,7 @@ fn pack_by_name(wanted: &str) -> Option<PathBuf> {
 ///
 /// # Errors
 /// There is no such pack.
-pub fn pack(wanted: &str) -> Result<PathBuf, Error> {
+pub(crate) fn pack(wanted: &str) -> Result<PathBuf, Error> {
     let path = path(wanted);
     let found = if is_pack(&path) {
         Some(path)
@@ -267,7 +267,7 @@ pub fn pack(wanted: &str) -> Result<PathBuf, Error> {
 
 /// The exam packs that `wanted` names: a file, a directory of packs, or a name that no lab has.
 /// Empty if it is none of these.
-pub fn packs(wanted: &str) -> Vec<PathBuf> {
+pub(crate) fn packs(wanted: &str) -> Vec<PathBuf> {
     let path = path(wanted);
     if standard::is_dir(&path) {
         let inside = path.file_name().is_some_and(|name| name == PACKS);
@@ -287,7 +287,7 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
 ///
 /// # Errors
 /// No lab matches.
-pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
+pub(crate) fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
     let path = path(wanted);
     if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(wanted).is_none() {
         let labs = labs_in(&path);
@@ -306,7 +306,7 @@ pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
 ///
 /// # Errors
 /// Nothing matches.
-pub fn everything_in(wanted: &str) -> Result<(Vec<PathBuf>, Vec<PathBuf>), Error> {
+pub(crate) fn everything_in(wanted: &str) -> Result<(Vec<PathBuf>, Vec<PathBuf>), Error> {
     let (path, mut packs) = (path(wanted), packs(wanted));
     search(SearchPath::default(), |search| {
         let drills = search.drills_in(&path);

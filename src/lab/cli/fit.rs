@@ -6,7 +6,7 @@ use crate::page::Page;
 
 /// A part of a screen.
 #[derive(Debug, Clone)]
-pub struct Part {
+pub(crate) struct Part {
     text: String,
     /// The line that replaces truncated lines; `None` if the part is never truncated.
     rest: Option<String>,
@@ -14,7 +14,7 @@ pub struct Part {
 
 impl Part {
     /// A part that is never truncated. It is omitted if `text` is empty.
-    pub fn fixed(text: impl Into<String>) -> Self {
+    pub(crate) fn fixed(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
             rest: None,
@@ -22,7 +22,7 @@ impl Part {
     }
 
     /// A part that gets the remaining space, and ends with `rest` if it is truncated.
-    pub fn flexible(text: impl Into<String>, rest: impl Into<String>) -> Self {
+    pub(crate) fn flexible(text: impl Into<String>, rest: impl Into<String>) -> Self {
         Self {
             text: text.into(),
             rest: Some(rest.into()),
@@ -32,7 +32,7 @@ impl Part {
 
 /// Joins the parts with blank lines. If the page has a height, truncates them to fit above the
 /// prompt; later parts get space first.
-pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
+pub(crate) fn fit(mut parts: Vec<Part>, page: Page) -> String {
     parts.retain(|part| !part.text.trim().is_empty());
     if let Some(room) = page.available_rows() {
         let rows = |text: &str| text.lines().map(|line| rows(line, page)).sum::<usize>();
@@ -52,7 +52,7 @@ pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
 }
 
 /// How many terminal rows a line occupies once it wraps.
-pub fn rows(line: &str, page: Page) -> usize {
+pub(crate) fn rows(line: &str, page: Page) -> usize {
     // Colour escape sequences end with `m`, and take no room.
     let mut parts = line.split('\u{1b}');
     let first = parts.next().unwrap_or_default().width();
@@ -87,7 +87,7 @@ fn clip(text: &str, room: usize, rest: &str, page: Page) -> String {
 }
 
 /// The beginning of `text` on one line of at most `width` columns, cut between two words.
-pub fn excerpt(text: &str, width: usize) -> String {
+pub(crate) fn excerpt(text: &str, width: usize) -> String {
     let mut line = String::new();
     let mut words = text.split_whitespace().peekable();
     while let Some(word) = words.next() {

@@ -73,7 +73,7 @@ fn watched() -> MutexGuard<'static, Option<Watched>> {
 ///
 /// # Errors
 /// The handlers can't be installed.
-pub fn install_handlers(
+pub(crate) fn install_handlers(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
@@ -135,7 +135,7 @@ pub fn install_handlers(
 ///
 /// # Errors
 /// The handlers can't be installed.
-pub fn ending_signals() -> Result<Signals, Error> {
+pub(crate) fn ending_signals() -> Result<Signals, Error> {
     let failed = |error| Error::Failed(format!("could not install signal handlers: {error}"));
     let ending = [SIGHUP, SIGINT, SIGTERM];
     let signals = Signals::new(ending).map_err(failed)?;
@@ -160,7 +160,7 @@ fn exec_clean_up(session: &Session, status: i32) {
 }
 
 /// Calls `run`, which gives the terminal to a node's shell. A signal meanwhile restores the screen.
-pub fn with_shell<T>(run: impl FnOnce() -> T) -> T {
+pub(crate) fn with_shell<T>(run: impl FnOnce() -> T) -> T {
     HAS_SHELL.store(true, Ordering::SeqCst);
     let result = run();
     yield_to_signal();
@@ -169,7 +169,7 @@ pub fn with_shell<T>(run: impl FnOnce() -> T) -> T {
 }
 
 /// Cleans up after a shell that was cut off, perhaps in an editor.
-pub fn restore_screen() {
+pub(crate) fn restore_screen() {
     let mut out = io::stdout();
     if out.is_terminal() {
         // `print!` would escape it.
@@ -179,7 +179,7 @@ pub fn restore_screen() {
 
 /// Blocks if the handlers are ending the program, so that errors caused by the shutdown aren't
 /// reported. The desk doesn't install them: it waits for a signal, and then returns.
-pub fn yield_to_signal() {
+pub(crate) fn yield_to_signal() {
     while suspend::is_interrupted() && watched().is_some() {
         thread::sleep(Duration::from_millis(100));
     }
@@ -200,7 +200,7 @@ fn await_children() {
 
 /// If this process was started with [`CLEAN_UP`], deletes the interrupted session in `args[1]` and
 /// returns the exit status.
-pub fn clean_up(args: &[OsString]) -> Option<u8> {
+pub(crate) fn clean_up(args: &[OsString]) -> Option<u8> {
     let status = env::var(CLEAN_UP).ok()?.parse().ok()?;
     let dir = Path::new(args.get(1)?);
     let (home, name) = (host::home().ok()?, Name::from_dir(dir).ok()?);

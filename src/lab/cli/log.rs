@@ -10,7 +10,7 @@ use crate::error::Error;
 ///
 /// # Errors
 /// It is set to anything else.
-pub fn init() -> Result<(), Error> {
+pub(crate) fn init() -> Result<(), Error> {
     let Some(value) = env::var("KUBEDRILL_LOG")
         .ok()
         .filter(|value| !value.is_empty())

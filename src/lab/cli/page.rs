@@ -22,7 +22,7 @@ const VERBATIM_INDENT: usize = 4;
 
 /// How text is printed.
 #[derive(Debug, Clone, Copy)]
-pub struct Page {
+pub(crate) struct Page {
     pub paint: Paint,
     /// The terminal's width; `None` if the output is not a terminal, which disables wrapping.
     pub columns: Option<usize>,
@@ -31,11 +31,11 @@ pub struct Page {
 }
 
 impl Page {
-    pub fn for_stdout() -> Self {
+    pub(crate) fn for_stdout() -> Self {
         Self::for_stream(io::stdout(), Paint::for_stdout())
     }
 
-    pub fn for_stderr() -> Self {
+    pub(crate) fn for_stderr() -> Self {
         Self::for_stream(io::stderr(), Paint::for_stderr())
     }
 
@@ -52,12 +52,12 @@ impl Page {
     }
 
     /// The same page with unlimited height.
-    pub fn unlimited(self) -> Self {
+    pub(crate) fn unlimited(self) -> Self {
         Self { rows: None, ..self }
     }
 
     /// The same page with `lines` rows reserved for other output.
-    pub fn reserve_rows(self, lines: usize) -> Self {
+    pub(crate) fn reserve_rows(self, lines: usize) -> Self {
         Self {
             rows: self.rows.map(|rows| rows.saturating_sub(lines)),
             ..self
@@ -65,7 +65,7 @@ impl Page {
     }
 
     /// How many lines fit above the prompt; `None` if unlimited.
-    pub fn available_rows(self) -> Option<usize> {
+    pub(crate) fn available_rows(self) -> Option<usize> {
         self.rows.map(|rows| rows.saturating_sub(1).max(MIN_ROWS))
     }
 
@@ -76,7 +76,7 @@ impl Page {
 
     /// Wraps `words` with a hanging indent: `first` precedes the first line and `rest` the others.
     /// Both must have the same visible width; only `first` may be coloured.
-    pub fn wrap_hanging(self, first: &str, rest: &str, words: &str) -> String {
+    pub(crate) fn wrap_hanging(self, first: &str, rest: &str, words: &str) -> String {
         let Some(width) = self.width() else {
             return format!("{first}{words}");
         };
@@ -100,7 +100,7 @@ impl Page {
     }
 
     /// Wraps the long lines of a table, aligning continuation lines with the last column.
-    pub fn wrap_table(self, text: &str) -> String {
+    pub(crate) fn wrap_table(self, text: &str) -> String {
         let Some(width) = self.width() else {
             return text.to_owned();
         };
@@ -115,7 +115,7 @@ impl Page {
     }
 
     /// Wraps a shell command with backslashes, so that it can still be copied and run.
-    pub fn command(self, indent: &str, line: &str) -> String {
+    pub(crate) fn command(self, indent: &str, line: &str) -> String {
         let Some(columns) = self.columns.map(|columns| columns.max(MIN_COLUMNS)) else {
             return format!("{indent}{line}");
         };
@@ -141,7 +141,7 @@ impl Page {
 
     /// Indents `text` and reflows its paragraphs and list items, but not its indented blocks. If
     /// the page has no width, only indents.
-    pub fn text(self, indent: &str, text: &str) -> String {
+    pub(crate) fn text(self, indent: &str, text: &str) -> String {
         if self.columns.is_none() {
             let lines = text.trim().lines();
             return lines

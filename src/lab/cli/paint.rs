@@ -6,18 +6,18 @@ use owo_colors::Style;
 
 /// Whether and how to colour.
 #[derive(Debug, Clone, Copy)]
-pub struct Paint {
+pub(crate) struct Paint {
     pub on: bool,
 }
 
 impl Paint {
     /// Colours if standard output is a terminal and NO_COLOR is unset or empty.
-    pub fn for_stdout() -> Self {
+    pub(crate) fn for_stdout() -> Self {
         Self::on_terminal(std::io::stdout().is_terminal())
     }
 
     /// Like [`Self::for_stdout`], for standard error.
-    pub fn for_stderr() -> Self {
+    pub(crate) fn for_stderr() -> Self {
         Self::on_terminal(std::io::stderr().is_terminal())
     }
 
@@ -39,23 +39,23 @@ impl Paint {
         }
     }
 
-    pub fn bold(self, text: &str) -> String {
+    pub(crate) fn bold(self, text: &str) -> String {
         self.with(Style::new().bold(), text)
     }
 
-    pub fn dim(self, text: &str) -> String {
+    pub(crate) fn dim(self, text: &str) -> String {
         self.with(Style::new().dimmed(), text)
     }
 
-    pub fn green(self, text: &str) -> String {
+    pub(crate) fn green(self, text: &str) -> String {
         self.with(Style::new().green(), text)
     }
 
-    pub fn red(self, text: &str) -> String {
+    pub(crate) fn red(self, text: &str) -> String {
         self.with(Style::new().red(), text)
     }
 
-    pub fn yellow(self, text: &str) -> String {
+    pub(crate) fn yellow(self, text: &str) -> String {
         self.with(Style::new().yellow(), text)
     }
 }

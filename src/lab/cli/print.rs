@@ -28,12 +28,12 @@ macro_rules! eprintln {
     ($($words:tt)*) => { eprint!("{}\n", format_args!($($words)*)) };
 }
 
-pub fn write(mut stream: impl Write, paint: fn() -> Paint, text: &str) {
+pub(crate) fn write(mut stream: impl Write, paint: fn() -> Paint, text: &str) {
     let _ = stream.write_all(printable(text, paint()).as_bytes());
 }
 
 /// Prints commands for GitHub Actions, whose parts must have been escaped.
-pub fn workflow_commands(commands: &str) {
+pub(crate) fn workflow_commands(commands: &str) {
     for command in commands.lines().filter_map(|line| line.strip_prefix("::")) {
         let command = printable(command, Paint { on: false });
         let _ = writeln!(std::io::stdout(), "::{command}");
@@ -42,7 +42,7 @@ pub fn workflow_commands(commands: &str) {
 
 /// Escapes all control characters but tabs, line breaks and, with `paint`, colours, and whatever a
 /// CI runner would take for a command. The escapes are those of JSON, so JSON stays valid.
-pub fn printable(text: &str, paint: Paint) -> String {
+pub(crate) fn printable(text: &str, paint: Paint) -> String {
     let mut shown = String::with_capacity(text.len());
     for (at, one) in text.char_indices() {
         let rest = &text[at..];

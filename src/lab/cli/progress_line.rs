@@ -17,14 +17,14 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 const DEFAULT_COLUMNS: usize = 80;
 
 /// Shows the progress line after half a second, until dropped.
-pub struct ProgressLine {
+pub(crate) struct ProgressLine {
     sender: Option<Sender<String>>,
     shown: Option<JoinHandle<()>>,
 }
 
 impl ProgressLine {
     /// On standard error, if that is a terminal. `doing` is the line's first word.
-    pub fn on_stderr(doing: &'static str) -> Self {
+    pub(crate) fn on_stderr(doing: &'static str) -> Self {
         let stderr = io::stderr();
         if !stderr.is_terminal() {
             return Self {
@@ -64,7 +64,7 @@ impl ProgressLine {
     }
 
     /// Sets the name of the current step.
-    pub fn set_step(&self, what: &str) {
+    pub(crate) fn set_step(&self, what: &str) {
         if let Some(sender) = &self.sender {
             // The receiving thread outlives the sender.
             let _ = sender.send(escape_controls(what));

@@ -6,22 +6,22 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use crate::page::Page;
 
 /// A possible answer: its letter and its full text.
-pub type Choice = (char, &'static str);
+pub(crate) type Choice = (char, &'static str);
 
 /// Whether someone is there to see and answer a question.
-pub fn can_ask() -> bool {
+pub(crate) fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Asks until the user picks one of `choices`; an empty line picks the first. Returns its index, or
 /// `None` at the end of input.
-pub fn ask(question: &str, choices: &[Choice]) -> Option<usize> {
+pub(crate) fn ask(question: &str, choices: &[Choice]) -> Option<usize> {
     let question = Page::for_stdout().wrap_hanging("", "", question.trim_end());
     ask_from(&mut io::stdin().lock(), &format!("{question} "), choices)
 }
 
 /// Asks a yes-or-no question. An empty line and the end of input mean no.
-pub fn confirm(question: &str) -> bool {
+pub(crate) fn confirm(question: &str) -> bool {
     ask(&format!("{question} [y/N]"), &[('n', "no"), ('y', "yes")]) == Some(1)
 }
 

@@ -13,7 +13,7 @@ const MAX_SECRET_BYTES: u64 = 4096;
 ///
 /// # Errors
 /// The file is unreadable, empty or too long.
-pub fn read(file: Option<&Path>) -> Result<Option<Secret>, Error> {
+pub(crate) fn read(file: Option<&Path>) -> Result<Option<Secret>, Error> {
     let text = match file {
         Some(file) => read_file(file)
             .map_err(|why| Error::Usage(format!("--secret-file {}: {why}", file.display())))?,

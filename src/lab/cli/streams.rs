@@ -14,7 +14,7 @@ use crate::args::Format;
 /// Where a script's output goes. It is filtered unless it goes to a file, since it may end up on a
 /// terminal.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Destination {
+pub(crate) enum Destination {
     /// To our standard output and standard error.
     Both,
     /// To standard error, because standard output is for the grade.
@@ -36,7 +36,7 @@ impl From<Format> for Destination {
 ///
 /// # Errors
 /// Standard input can't be read, or there are no descriptors left.
-pub fn for_script(script: Option<Vec<u8>>, to: Destination) -> io::Result<Streams> {
+pub(crate) fn for_script(script: Option<Vec<u8>>, to: Destination) -> io::Result<Streams> {
     let (stdout, stderr) = (duplicate(io::stdout())?, duplicate(io::stderr())?);
     let identity = |file: &File| file.metadata().map(|found| (found.dev(), found.ino()));
     let is_separate = to == Destination::Both && identity(&stdout)? != identity(&stderr)?;
@@ -60,10 +60,10 @@ fn duplicate(stream: impl AsFd) -> io::Result<File> {
 }
 
 /// A writer that applies a [`TerminalFilter`].
-pub struct Filtered<W>(W, TerminalFilter);
+pub(crate) struct Filtered<W>(W, TerminalFilter);
 
 impl<W> Filtered<W> {
-    pub fn new(stream: W) -> Self {
+    pub(crate) fn new(stream: W) -> Self {
         Self(stream, TerminalFilter::default())
     }
 }

@@ -8,7 +8,7 @@ use std::{
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// The argument that makes kubedrill run as the worker.
-pub const SUBCOMMAND: &str = "render-templates";
+pub(crate) const SUBCOMMAND: &str = "render-templates";
 
 /// The largest built-in lab needs a few milliseconds and megabytes. Processor time doesn't depend
 /// on how busy the machine is.
@@ -18,7 +18,7 @@ const LIMITS: [(Resource, u64); 3] = [
     (Resource::RLIMIT_CORE, 0),
 ];
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg(SUBCOMMAND);
     command

@@ -19,7 +19,7 @@ use crate::{
     render::LabScreen,
 };
 
-pub struct Terminal;
+pub(crate) struct Terminal;
 
 impl Frontend for Terminal {
     fn attend(&self, lab: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {

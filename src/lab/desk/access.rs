@@ -13,7 +13,7 @@ use http::{
 };
 
 /// The headers of every response. xterm.js needs inline styles.
-pub const HEADERS: [(&str, &str); 6] = [
+pub(crate) const HEADERS: [(&str, &str); 6] = [
     (
         "content-security-policy",
         "default-src 'self'; style-src 'self' 'unsafe-inline'; base-uri 'none'; \
@@ -51,7 +51,7 @@ impl FromStr for PublicUrl {
 }
 
 /// The rules of one desk.
-pub struct Access {
+pub(crate) struct Access {
     token: String,
     address: SocketAddr,
     public_url: Option<PublicUrl>,
@@ -59,7 +59,7 @@ pub struct Access {
 
 impl Access {
     /// Draws a token for a desk that listens on `address`.
-    pub fn new(address: SocketAddr, public_url: Option<PublicUrl>) -> Result<Self, Error> {
+    pub(crate) fn new(address: SocketAddr, public_url: Option<PublicUrl>) -> Result<Self, Error> {
         let mut bytes = [0; 16];
         getrandom::fill(&mut bytes)
             .map_err(|error| Error::Failed(format!("could not draw a token: {error}")))?;
@@ -71,7 +71,7 @@ impl Access {
     }
 
     /// The page's URL. The token is in its fragment, which a browser never sends.
-    pub fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         let mut address = self.address;
         if address.ip().is_unspecified() {
             address.set_ip(Ipv4Addr::LOCALHOST.into());
@@ -82,7 +82,7 @@ impl Access {
     }
 
     /// Whether `token` is the right one. The time this takes doesn't tell how much of it is.
-    pub fn accepts(&self, token: &str) -> bool {
+    pub(crate) fn accepts(&self, token: &str) -> bool {
         let pairs = token.bytes().zip(self.token.bytes());
         let difference = pairs.fold(0, |all, (one, other)| {
             std::hint::black_box(all | (one ^ other))
@@ -92,7 +92,11 @@ impl Access {
 
     /// Checks `Host` and `Origin`, and says what is wrong. A browser sends no `Origin` for the page
     /// itself, but always for a WebSocket.
-    pub fn check(&self, headers: &HeaderMap, needs_origin: bool) -> Result<(), &'static str> {
+    pub(crate) fn check(
+        &self,
+        headers: &HeaderMap,
+        needs_origin: bool,
+    ) -> Result<(), &'static str> {
         let header = |name| Some(headers.get(name)?.to_str().unwrap_or("").to_lowercase());
         let Some(host) = header(HOST).filter(|host| self.is_own_host(host)) else {
             return Err(

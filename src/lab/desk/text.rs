@@ -13,12 +13,12 @@ use crate::protocol::{Node, Tag, Text};
 const MAX_DEPTH: usize = 16;
 
 /// Whether a link to `url` can only lead to another page.
-pub fn is_web_link(url: &str) -> bool {
+pub(crate) fn is_web_link(url: &str) -> bool {
     url.starts_with("https://") || url.starts_with("http://")
 }
 
 /// The tree for `source`.
-pub fn parse(source: &str) -> Text {
+pub(crate) fn parse(source: &str) -> Text {
     let mut text = Vec::new();
     for (is_verbatim, lines) in blocks(source) {
         if is_verbatim {

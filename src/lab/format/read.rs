@@ -43,7 +43,7 @@ pub(crate) struct Document<'a> {
 impl<'a> Document<'a> {
     /// Parses `text`; `file` is its name in messages. Fails at the first syntax error, control
     /// character or excessive nesting.
-    pub fn parse(file: &str, text: &'a str) -> Result<Self, LoadError> {
+    pub(crate) fn parse(file: &str, text: &'a str) -> Result<Self, LoadError> {
         let mut diagnostics = Diagnostics::new(file, text);
         match DeTable::parse(text) {
             Ok(root) => {
@@ -63,18 +63,18 @@ impl<'a> Document<'a> {
     }
 
     /// A top-level value as written, neither checked nor rendered. Null if it is absent.
-    pub fn peek(&self, key: &str) -> Value {
+    pub(crate) fn peek(&self, key: &str) -> Value {
         self.root.get(key).map_or(Value::Null, to_json)
     }
 
     /// Where the value of `key` in the top-level table `table` is written.
-    pub fn span(&self, table: &str, key: &str) -> Option<Range<usize>> {
+    pub(crate) fn span(&self, table: &str, key: &str) -> Option<Range<usize>> {
         Some(self.root.get(table)?.get_ref().get(key)?.span())
     }
 
     /// Reads the file as a `T`, whose schema is `schema`. The value may contain placeholders:
     /// validate it, then call [`Source::finish`].
-    pub fn read<T: DeserializeOwned>(
+    pub(crate) fn read<T: DeserializeOwned>(
         self,
         schema: &Value,
         vars: &BTreeMap<String, String>,

@@ -19,7 +19,7 @@ use crate::{
 
 /// A script that must get full marks.
 #[derive(Deserialize, JsonSchema)]
-pub struct Solution {
+pub(crate) struct Solution {
     /// The path of a bash script, relative to the lab's directory.
     script: String,
     /// A one-line title. Defaults to the path.
@@ -32,7 +32,7 @@ pub struct Solution {
 
 /// A wrong turn: a script that must lose exactly the given tasks.
 #[derive(Deserialize, JsonSchema)]
-pub struct WrongTurn {
+pub(crate) struct WrongTurn {
     /// The path of a bash script, relative to the lab's directory. With `changes`, this is
     /// usually a solution.
     script: String,
@@ -66,7 +66,7 @@ struct Change {
 
 impl Solution {
     /// Reads the script and validates the variables.
-    pub fn load(self, table: &Table<'_>, lab: &Lab) -> Script {
+    pub(crate) fn load(self, table: &Table<'_>, lab: &Lab) -> Script {
         let mut given = BTreeMap::new();
         for (name, value) in self.with {
             let message = match value {
@@ -94,7 +94,7 @@ impl Solution {
 
 impl WrongTurn {
     /// Reads the script, applies the changes and validates the task ids.
-    pub fn load(self, table: &Table<'_>, lab: &Lab) -> model::WrongTurn {
+    pub(crate) fn load(self, table: &Table<'_>, lab: &Lab) -> model::WrongTurn {
         let original = Solution {
             script: self.script,
             title: self.title,

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::{read::Document, vars};
 
 /// The variables that a `when` depends on or that a solution sets, with their possible values.
-pub fn find(document: &Document<'_>) -> BTreeMap<String, Vec<String>> {
+pub(crate) fn find(document: &Document<'_>) -> BTreeMap<String, Vec<String>> {
     let tables = |key| match document.peek(key) {
         Value::Array(tables) => tables,
         _ => Vec::new(),

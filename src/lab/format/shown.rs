@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::Lab;
 
 /// Fills in `shown` and `text_vars`. `head` and `tasks` are `[lab]` and `[[task]]` as written.
-pub fn classify(lab: &mut Lab, head: &Value, tasks: &Value) {
+pub(crate) fn classify(lab: &mut Lab, head: &Value, tasks: &Value) {
     let mut texts = vec![(&head["title"], &lab.title), (&head["intro"], &lab.intro)];
     for (written, task) in tasks.as_array().into_iter().flatten().zip(&lab.tasks) {
         texts.extend([

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 /// Returns the message and label for the parser's error `message` at `span`.
-pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, String) {
+pub(crate) fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, String) {
     let plain = |what: &str, expected: String| (what.to_owned(), expected);
     let at = span.start.min(text.len());
     let before = text.get(..at).unwrap_or_default();

@@ -21,7 +21,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// The file's top-level table.
-    pub fn root(&self) -> Table<'_> {
+    pub(crate) fn root(&self) -> Table<'_> {
         Table {
             source: self,
             path: String::new(),
@@ -29,7 +29,7 @@ impl Source {
     }
 
     /// Fails with all errors, if there were any.
-    pub fn finish(self) -> Result<(), LoadError> {
+    pub(crate) fn finish(self) -> Result<(), LoadError> {
         let found = self.diagnostics.into_inner().into_sorted();
         match found.is_empty() {
             true => Ok(()),

@@ -164,7 +164,7 @@ enum Renderer {
 pub(crate) struct Templates(Renderer);
 
 impl Templates {
-    pub fn new(file: &Path, vars: &Vars) -> Self {
+    pub(crate) fn new(file: &Path, vars: &Vars) -> Self {
         Self(match WORKER_COMMAND.get() {
             Some(command) if !standard::is_builtin(file) => Renderer::Idle(*command, vars.clone()),
             _ => Renderer::InProcess(Box::new(Engine::new(vars))),
@@ -188,7 +188,7 @@ impl Templates {
     }
 
     /// Renders the string at `span`. Returns `None` after reporting an error.
-    pub fn render(
+    pub(crate) fn render(
         &mut self,
         template: &str,
         span: Range<usize>,

@@ -44,7 +44,7 @@ impl Domain {
 }
 
 /// The schema of `[vars]`.
-pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+pub(crate) fn schema(generator: &mut SchemaGenerator) -> Schema {
     let domain = generator.subschema_for::<Domain>();
     json_schema!({
         "type": "object",
@@ -53,7 +53,7 @@ pub fn schema(generator: &mut SchemaGenerator) -> Schema {
 }
 
 /// Draws every variable in `[vars]`. An invalid one is empty, so that its uses aren't errors too.
-pub fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, String> {
+pub(crate) fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, String> {
     let mut vars = BTreeMap::new();
     for (name, definition) in definitions.as_object().into_iter().flatten() {
         let value =
@@ -64,7 +64,7 @@ pub fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, S
 }
 
 /// All values of a `pick`, or of a `number` that has at most eight. `None` if there is no choice.
-pub fn few_values(definition: &Value) -> Option<Vec<String>> {
+pub(crate) fn few_values(definition: &Value) -> Option<Vec<String>> {
     let mut values = match Domain::from_definition(definition)? {
         Domain::Pick(words) => words,
         Domain::Number(from, to) if to.abs_diff(from) < 8 => {
@@ -78,7 +78,7 @@ pub fn few_values(definition: &Value) -> Option<Vec<String>> {
 }
 
 /// Reports invalid definitions, and names in `given` that the lab doesn't define.
-pub fn validate(
+pub(crate) fn validate(
     root: &Table<'_>,
     definitions: &Map<String, Value>,
     given: &BTreeMap<String, String>,
@@ -135,7 +135,7 @@ fn draw(seed: u64, lab: &str, name: &str, domain: &Domain) -> String {
 }
 
 /// A number that looks random and is the same on every machine and in every release.
-pub fn stable_hash(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
+pub(crate) fn stable_hash(seed: u64, lab: &str, name: &str, at: u32) -> u64 {
     let mut hash = Sha256::new();
     hash.update(seed.to_be_bytes());
     for part in [lab, name] {

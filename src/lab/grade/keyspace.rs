@@ -30,7 +30,7 @@ impl Disk for ReadOnly {
 
 /// What happened to a key at a revision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub(crate) enum Change {
     Created,
     Updated,
     Deleted,
@@ -38,7 +38,7 @@ pub enum Change {
 
 /// The keyspace of a database file, limited to the keys of interest.
 #[derive(Debug, Default)]
-pub struct Keyspace {
+pub(crate) struct Keyspace {
     /// The newest main revision; 1 for an empty keyspace.
     pub revision: i64,
     /// The revision of the last compaction; 0 if there was none.
@@ -51,18 +51,18 @@ pub struct Keyspace {
 
 impl Keyspace {
     /// The current value of a key of interest; `None` if it doesn't exist.
-    pub fn value(&self, key: &str) -> Option<&Bytes> {
+    pub(crate) fn value(&self, key: &str) -> Option<&Bytes> {
         let is_deleted = matches!(self.changes(key).last(), Some((_, Change::Deleted)));
         self.last_value(key).filter(|_| !is_deleted)
     }
 
     /// The last value of a key of interest, even if the key has been deleted since.
-    pub fn last_value(&self, key: &str) -> Option<&Bytes> {
+    pub(crate) fn last_value(&self, key: &str) -> Option<&Bytes> {
         self.values.get(key.as_bytes())
     }
 
     /// The changes of a key of interest, oldest first.
-    pub fn changes(&self, key: &str) -> &[(i64, Change)] {
+    pub(crate) fn changes(&self, key: &str) -> &[(i64, Change)] {
         self.changes.get(key.as_bytes()).map_or(&[], Vec::as_slice)
     }
 }
@@ -71,7 +71,7 @@ impl Keyspace {
 ///
 /// # Errors
 /// It is not a valid bbolt file.
-pub fn open(file: File) -> bolt::Result<Db> {
+pub(crate) fn open(file: File) -> bolt::Result<Db> {
     let options = Options {
         read_only: true,
         ..Options::default()
@@ -84,7 +84,7 @@ pub fn open(file: File) -> bolt::Result<Db> {
 ///
 /// # Errors
 /// A page can't be read, or a record is invalid.
-pub fn read(tx: &ReadTx, interest: &[String]) -> Result<Keyspace, String> {
+pub(crate) fn read(tx: &ReadTx, interest: &[String]) -> Result<Keyspace, String> {
     let mut keyspace = Keyspace {
         revision: 1,
         ..Keyspace::default()

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The rotated and the current journal, as the sandbox's init writes them.
-pub const JOURNALS: [&str; 2] = [
+pub(crate) const JOURNALS: [&str; 2] = [
     "/var/log/journal/node.journal.1",
     "/var/log/journal/node.journal",
 ];
@@ -22,7 +22,7 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 ///
 /// # Errors
 /// A log exists but is unreadable.
-pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
+pub(crate) fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
     let mut paths: Vec<String> = JOURNALS.map(str::to_owned).to_vec();
     for pod in node.list(POD_LOGS)? {
         if !pod.starts_with("kube-system_etcd-") {
@@ -45,7 +45,7 @@ pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
 ///
 /// # Errors
 /// It is unreadable.
-pub fn for_each_line(
+pub(crate) fn for_each_line(
     node: &Node<'_>,
     path: &str,
     visit: &mut dyn FnMut(&str),

@@ -30,7 +30,7 @@ use crate::{
 
 /// A data directory at one moment.
 #[derive(Debug)]
-pub struct Member {
+pub(crate) struct Member {
     pub cluster_id: u64,
     pub member_id: u64,
     pub keyspace: Keyspace,
@@ -42,7 +42,7 @@ pub struct Member {
 ///
 /// # Errors
 /// The files are invalid, or changed while being read. A retry tells the two apart.
-pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String> {
+pub(crate) fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String> {
     let (before, used_bytes) = newest_transaction(&db)?;
     let copied = used_bytes <= MAX_COPY_BYTES;
     let source = if copied {

@@ -5,7 +5,7 @@ use kube_api::resources::Registry;
 use crate::verdict::Outcome;
 
 /// The failure for an object that should exist.
-pub fn missing(location: impl Into<String>, kind: &str, name: &str) -> Outcome {
+pub(crate) fn missing(location: impl Into<String>, kind: &str, name: &str) -> Outcome {
     let article = match kind.starts_with(['A', 'E', 'I', 'O']) {
         true => "an",
         false => "a",
@@ -16,7 +16,7 @@ pub fn missing(location: impl Into<String>, kind: &str, name: &str) -> Outcome {
 
 /// Names the object that an etcd key stores, as in `the Deployment web`. Other keys stay as they
 /// are.
-pub fn stored_at(key: &str) -> String {
+pub(crate) fn stored_at(key: &str) -> String {
     let described = Registry::builtin().iter().find_map(|resource| {
         let rest = key.strip_prefix(&resource.key_prefix(""))?;
         let kind = &resource.kind;

@@ -12,7 +12,7 @@ use sandbox::Sandbox;
 use crate::verdict::Outcome;
 
 /// One node, seen from outside.
-pub struct Node<'a> {
+pub(crate) struct Node<'a> {
     pub sandbox: &'a Sandbox,
     pub name: &'a str,
 }
@@ -21,7 +21,7 @@ pub struct Node<'a> {
 const ENXIO: i32 = 6;
 
 /// What exists at a path.
-pub enum Entry {
+pub(crate) enum Entry {
     Missing,
     /// A regular file.
     File(File, Metadata),
@@ -31,7 +31,7 @@ pub enum Entry {
 
 impl Node<'_> {
     /// Formats a path for messages, as `node:path`.
-    pub fn location(&self, path: &str) -> String {
+    pub(crate) fn location(&self, path: &str) -> String {
         format!("{}:{path}", self.name)
     }
 
@@ -39,7 +39,7 @@ impl Node<'_> {
     ///
     /// # Errors
     /// The grader can't access it.
-    pub fn entry(&self, path: &str) -> Result<Entry, Outcome> {
+    pub(crate) fn entry(&self, path: &str) -> Result<Entry, Outcome> {
         let file = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file,
             Err(error) if is_missing(&error) => {
@@ -63,7 +63,7 @@ impl Node<'_> {
     ///
     /// # Errors
     /// The grader can't access it.
-    pub fn list(&self, path: &str) -> Result<Vec<String>, Outcome> {
+    pub(crate) fn list(&self, path: &str) -> Result<Vec<String>, Outcome> {
         let dir = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(dir) => dir,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
@@ -86,7 +86,7 @@ impl Node<'_> {
     ///
     /// # Errors
     /// The grader can't access it.
-    pub fn owner(&self, path: &str) -> Result<Option<u32>, Outcome> {
+    pub(crate) fn owner(&self, path: &str) -> Result<Option<u32>, Outcome> {
         use std::os::unix::fs::MetadataExt;
         let metadata = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file.metadata(),
@@ -102,7 +102,7 @@ impl Node<'_> {
     }
 
     /// Whether `path` is a symbolic link.
-    pub fn is_link(&self, path: &str) -> bool {
+    pub(crate) fn is_link(&self, path: &str) -> bool {
         let path = Path::new(path);
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
             return false;
@@ -116,7 +116,7 @@ impl Node<'_> {
     }
 
     /// Like [`Self::text`], but a missing or unsuitable file fails the check, which wants `expected`.
-    pub fn required_text(&self, path: &str, expected: &str) -> Result<String, Outcome> {
+    pub(crate) fn required_text(&self, path: &str, expected: &str) -> Result<String, Outcome> {
         self.text(path).map_err(|outcome| match outcome {
             Ok(found) => Outcome::failed(self.location(path), found, expected),
             Err(cannot_check) => cannot_check,
@@ -128,7 +128,7 @@ impl Node<'_> {
     /// # Errors
     /// `Err(Ok(found))` describes a missing or unsuitable file. `Err(Err(outcome))` means that the
     /// grader can't access it.
-    pub fn text(&self, path: &str) -> Result<String, Result<String, Outcome>> {
+    pub(crate) fn text(&self, path: &str) -> Result<String, Result<String, Outcome>> {
         const MAX_BYTES: u64 = 1 << 20;
         match self.entry(path).map_err(Err)? {
             Entry::Missing => Err(Ok("no such file".into())),
@@ -146,11 +146,11 @@ impl Node<'_> {
         }
     }
 
-    pub fn unreadable(&self, path: &str, error: &io::Error) -> Outcome {
+    pub(crate) fn unreadable(&self, path: &str, error: &io::Error) -> Outcome {
         Outcome::io_error(self.location(path), error)
     }
 
-    pub fn cannot_check(&self, path: &str, reason: String) -> Outcome {
+    pub(crate) fn cannot_check(&self, path: &str, reason: String) -> Outcome {
         Outcome::error(self.location(path), reason)
     }
 }

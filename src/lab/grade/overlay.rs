@@ -15,7 +15,7 @@ const BLOCK_BYTES: usize = 1024;
 
 /// Unmodified blocks are read from the file without a lock, so that the grader never blocks a
 /// running member.
-pub struct Overlay {
+pub(crate) struct Overlay {
     file: File,
     written: Mutex<Written>,
 }
@@ -30,7 +30,7 @@ struct Written {
 impl Overlay {
     /// # Errors
     /// The file's metadata can't be read.
-    pub fn new(file: File) -> io::Result<Self> {
+    pub(crate) fn new(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
         let written = Written {
             blocks: HashMap::new(),

@@ -20,17 +20,17 @@ use crate::{
 };
 
 /// A key that every cluster has. The object's random UID identifies the cluster.
-pub const KUBE_SYSTEM: &str = "/registry/namespaces/kube-system";
+pub(crate) const KUBE_SYSTEM: &str = "/registry/namespaces/kube-system";
 
 /// How long to wait for a component to restart, or for a Pod to become ready.
-pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The error is an outcome too, so `?` ends a probe early with its finding.
-pub type Result<T = Outcome> = std::result::Result<T, Outcome>;
+pub(crate) type Result<T = Outcome> = std::result::Result<T, Outcome>;
 
 /// A kind of check. The struct's fields are the keys of `[[task.check]]`, and its doc comments
 /// become the reference page; [`lab_format::schema`] lists the supported types.
-pub trait Probe: DeserializeOwned + JsonSchema {
+pub(crate) trait Probe: DeserializeOwned + JsonSchema {
     /// The key that selects this probe. It must be a required field, and unique among all probes.
     const KEY: &str;
 
@@ -51,7 +51,7 @@ pub trait Probe: DeserializeOwned + JsonSchema {
 }
 
 /// Everything a probe can inspect.
-pub struct ProbeContext<'a> {
+pub(crate) struct ProbeContext<'a> {
     pub node: Node<'a>,
     /// The addresses of all nodes.
     pub addresses: &'a BTreeMap<String, Ipv4Addr>,
@@ -74,7 +74,10 @@ impl ProbeContext<'_> {
     ///
     /// # Errors
     /// Why it didn't answer.
-    pub async fn identity(&self, address: Ipv4Addr) -> std::result::Result<Identity, String> {
+    pub(crate) async fn identity(
+        &self,
+        address: Ipv4Addr,
+    ) -> std::result::Result<Identity, String> {
         let ask = async || self.etcd.identity(address).await;
         self.retry_budget.retry(SETTLE_TIMEOUT, ask).await
     }
@@ -83,7 +86,7 @@ impl ProbeContext<'_> {
     ///
     /// # Errors
     /// The Pod's node is down, or can't be inspected.
-    pub fn pod_network(&self, pod: &Value) -> sandbox::Result<Option<sandbox::NetworkView>> {
+    pub(crate) fn pod_network(&self, pod: &Value) -> sandbox::Result<Option<sandbox::NetworkView>> {
         // The kubelet mounts these files from the Pod's directory into each container.
         let directory = format!("/{}/", uid(pod));
         let has_mount = |source: &str, point: &str| {
@@ -94,7 +97,7 @@ impl ProbeContext<'_> {
     }
 
     /// Every node of the lab.
-    pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
         self.addresses.keys().map(|name| Node {
             sandbox: self.node.sandbox,
             name,
@@ -103,7 +106,7 @@ impl ProbeContext<'_> {
 }
 
 /// The UID of an object; empty if it has none.
-pub fn uid(object: &Value) -> String {
+pub(crate) fn uid(object: &Value) -> String {
     object
         .pointer("/metadata/uid")
         .and_then(Value::as_str)
@@ -112,12 +115,12 @@ pub fn uid(object: &Value) -> String {
 }
 
 /// Whether a stored object has the UID `wanted`.
-pub fn has_uid(stored: &[u8], wanted: &str) -> bool {
+pub(crate) fn has_uid(stored: &[u8], wanted: &str) -> bool {
     kube_api::storage::decode(stored).is_some_and(|object| uid(&object) == wanted)
 }
 
 /// Fails unless the keyspace contains all of `holds` and none of `lacks`.
-pub fn check_keys(
+pub(crate) fn check_keys(
     location: &str,
     keyspace: &Keyspace,
     holds: &[String],

@@ -15,7 +15,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The remaining budget. Successful waits are free, because a cluster starts piece by piece.
 #[derive(Debug)]
-pub struct RetryBudget(Mutex<Duration>);
+pub(crate) struct RetryBudget(Mutex<Duration>);
 
 impl Default for RetryBudget {
     fn default() -> Self {
@@ -29,7 +29,7 @@ impl RetryBudget {
     ///
     /// # Errors
     /// The error of the last attempt.
-    pub async fn retry<T, E>(
+    pub(crate) async fn retry<T, E>(
         &self,
         at_most: Duration,
         mut look: impl AsyncFnMut() -> Result<T, E>,

@@ -36,7 +36,12 @@ pub enum CommandOutput {
 const SANDBOX_FAILED: i32 = 125;
 
 /// Runs a script with a node's network and files, but none of its programs. Kills it after `seconds`.
-pub fn on_node(sandbox: &Sandbox, node: &str, script: String, seconds: u32) -> CommandOutput {
+pub(crate) fn on_node(
+    sandbox: &Sandbox,
+    node: &str,
+    script: String,
+    seconds: u32,
+) -> CommandOutput {
     let programs = Vec::from_iter(Place::Checks.programs());
     let mut command = match sandbox.inspect(node, &programs, &Exec::bash(shell::READER)) {
         Ok(command) => command,

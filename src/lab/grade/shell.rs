@@ -8,7 +8,7 @@ use serde_json::json;
 /// Reads the script from standard input. In an argument or a file, a link on the node could lead a
 /// check to it, and the check's message would quote it. The script ends with NUL, so that one that was
 /// cut short never runs.
-pub const READER: &str =
+pub(crate) const READER: &str =
     r#"IFS= read -rd '' || exit 125; exec </dev/null; eval "unset REPLY; $REPLY""#;
 
 /// `on_node PROGRAM ARGUMENT…` runs a program inside the node, which sees only these words.
@@ -21,7 +21,7 @@ pub fn quote(word: &str) -> String {
 
 /// The input for [`READER`] that runs `exec`. What it adds takes no line, so that bash's messages have
 /// the script's own line numbers.
-pub fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
+pub(crate) fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
     let mut script = ON_NODE.to_owned();
     if let Some(text) = kubeconfig {
         script += &format!("mkdir ~/.kube; echo {} >~/.kube/config; ", quote(text));
@@ -37,7 +37,7 @@ pub fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
 
 /// The grader's own access to the API server at `address`. The student's kubeconfig could lead to
 /// another server, or name a program to run.
-pub fn kubeconfig(certificates: &BTreeMap<String, String>, address: Ipv4Addr) -> String {
+pub(crate) fn kubeconfig(certificates: &BTreeMap<String, String>, address: Ipv4Addr) -> String {
     let data = |name: &str| certificates.get(name).map(go::base64::encode);
     let config = json!({
         "apiVersion": "v1",

@@ -25,14 +25,14 @@ static PATTERNS: LazyLock<[[Regex; 2]; ADDONS.len()]> =
 
 /// What the code of a scenario does with each add-on.
 #[derive(Default)]
-pub struct Addons {
+pub(crate) struct Addons {
     used: [bool; ADDONS.len()],
     installed: [bool; ADDONS.len()],
 }
 
 impl Addons {
     /// Takes note of commands or manifests.
-    pub fn scan(&mut self, code: &str) {
+    pub(crate) fn scan(&mut self, code: &str) {
         for (index, [used, installed]) in PATTERNS.iter().enumerate() {
             self.used[index] |= used.is_match(code);
             self.installed[index] |= installed.is_match(code);
@@ -40,7 +40,7 @@ impl Addons {
     }
 
     /// Those that the scenario uses without installing them.
-    pub fn expected(&self) -> Vec<&'static str> {
+    pub(crate) fn expected(&self) -> Vec<&'static str> {
         let indexes = (0..ADDONS.len()).filter(|&index| self.used[index] && !self.installed[index]);
         indexes.map(|index| ADDONS[index].0).collect()
     }

@@ -21,7 +21,7 @@ const MAX_ENTRIES: usize = 5000;
 const MAX_WILDCARDS: usize = 5;
 
 /// The steps that upload the assets. `nodes` stand for `host01`, `host02`…
-pub fn setup(
+pub(crate) fn setup(
     source: &mut Source<'_>,
     assets: &BTreeMap<String, Vec<Asset>>,
     nodes: &[&'static str],

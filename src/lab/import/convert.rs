@@ -30,7 +30,7 @@ struct Converter<'a> {
 }
 
 /// Converts the scenario in `dir`. The error says why it can't become a lab.
-pub fn convert(dir: &Path, index: &Index) -> Result<Draft, String> {
+pub(crate) fn convert(dir: &Path, index: &Index) -> Result<Draft, String> {
     let (mut source, details) = (Source::new(dir), &index.details);
     let machines = machines(&mut source, &index.backend.imageid)?;
     let node = machines.nodes()[0];

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Contents by their paths in the lab's directory.
-pub type Files = BTreeMap<String, Vec<u8>>;
+pub(crate) type Files = BTreeMap<String, Vec<u8>>;
 
 const SOLUTION: &str = "solutions/scenario.sh";
 
@@ -27,7 +27,7 @@ command = "echo 'none: the imported scenario has no verifier'; false"
 
 /// The machines of a lab.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Machines {
+pub(crate) enum Machines {
     OneNode,
     TwoNodes,
     /// One machine without Kubernetes.
@@ -35,7 +35,7 @@ pub enum Machines {
 }
 
 impl Machines {
-    pub fn nodes(self) -> &'static [&'static str] {
+    pub(crate) fn nodes(self) -> &'static [&'static str] {
         match self {
             Self::OneNode => &["controlplane"],
             Self::TwoNodes => &["controlplane", "node01"],
@@ -44,7 +44,7 @@ impl Machines {
     }
 }
 
-pub enum Setup {
+pub(crate) enum Setup {
     Copy {
         node: &'static str,
         file: String,
@@ -57,7 +57,7 @@ pub enum Setup {
 }
 
 #[derive(Default)]
-pub struct Task {
+pub(crate) struct Task {
     pub id: String,
     /// The name of its check.
     pub title: String,
@@ -74,7 +74,7 @@ pub struct Task {
     pub verifier: Option<String>,
 }
 
-pub struct Draft {
+pub(crate) struct Draft {
     pub title: String,
     pub intro: String,
     pub review: String,
@@ -90,11 +90,11 @@ pub struct Draft {
 }
 
 impl Draft {
-    pub fn has_solution(&self) -> bool {
+    pub(crate) fn has_solution(&self) -> bool {
         self.tasks.iter().any(|task| task.has_solution)
     }
 
-    pub fn into_files(mut self, id: &Name) -> Files {
+    pub(crate) fn into_files(mut self, id: &Name) -> Files {
         let mut text = self.head(id);
         text.extend(self.setup.iter().map(setup_table));
         text.extend(self.tasks.iter().map(task_table));

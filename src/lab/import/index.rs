@@ -5,14 +5,14 @@ use std::{collections::BTreeMap, path::Path};
 use lab_format::standard;
 use serde::{Deserialize, de::IgnoredAny};
 
-pub const FILE: &str = "index.json";
+pub(crate) const FILE: &str = "index.json";
 
 const MAX_STEPS: usize = 100;
 
 type Unknown = BTreeMap<String, IgnoredAny>;
 
 #[derive(Deserialize)]
-pub struct Index {
+pub(crate) struct Index {
     pub title: String,
     #[serde(default)]
     pub description: String,
@@ -28,7 +28,7 @@ pub struct Index {
 }
 
 #[derive(Deserialize)]
-pub struct Backend {
+pub(crate) struct Backend {
     pub imageid: String,
     #[serde(flatten)]
     unknown: Unknown,
@@ -36,7 +36,7 @@ pub struct Backend {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub struct Details {
+pub(crate) struct Details {
     pub intro: Page,
     pub steps: Vec<Page>,
     pub finish: Page,
@@ -49,7 +49,7 @@ pub struct Details {
 /// The introduction, a step or the last page. All but `title` are paths, and empty if absent.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub struct Page {
+pub(crate) struct Page {
     pub title: String,
     pub text: String,
     pub background: String,
@@ -67,7 +67,7 @@ pub struct Page {
 }
 
 #[derive(Deserialize)]
-pub struct Asset {
+pub(crate) struct Asset {
     /// A path or a pattern below `assets/`.
     pub file: String,
     /// A directory on the host.
@@ -79,7 +79,7 @@ pub struct Asset {
 }
 
 /// Reads the index of the scenario in `dir`. The error says what is wrong with it.
-pub fn read(dir: &Path) -> Result<Index, String> {
+pub(crate) fn read(dir: &Path) -> Result<Index, String> {
     let text = standard::read(dir, &dir.join(FILE)).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => {
             "there is no such file; name the directory of one scenario".to_owned()
@@ -96,7 +96,7 @@ pub fn read(dir: &Path) -> Result<Index, String> {
 
 impl Index {
     /// The fields that a lab has no use for, as in `details.steps[].answer`.
-    pub fn unused_fields(&self) -> Vec<String> {
+    pub(crate) fn unused_fields(&self) -> Vec<String> {
         let Details { intro, finish, .. } = &self.details;
         let mut tables = vec![
             ("", &self.unknown),
@@ -130,7 +130,7 @@ impl Index {
 }
 
 /// The minutes in a text such as `10-15 minutes` (the upper bound) or `1 hour 30 min`.
-pub fn minutes(time: &str) -> Option<u32> {
+pub(crate) fn minutes(time: &str) -> Option<u32> {
     let parts = crate::text::regex(r"(?i)(?:[\d.]+\s*(?:-|–|to)\s*)?([\d.]+)\s*([a-z]?)");
     let mut total = 0.0;
     for part in parts.captures_iter(time) {

@@ -44,7 +44,7 @@ const COMMANDS: [&str; 9] = [
 
 /// A block of code, or code within a line.
 #[derive(Debug)]
-pub struct Code {
+pub(crate) struct Code {
     pub text: String,
     /// Whether it is a block of shell commands, or has `{{exec}}`.
     pub is_shell: bool,
@@ -54,7 +54,7 @@ pub struct Code {
 
 /// Text with its code.
 #[derive(Debug, Default)]
-pub struct Section {
+pub(crate) struct Section {
     /// What a folded section shows while it is closed.
     pub summary: String,
     pub text: String,
@@ -63,7 +63,7 @@ pub struct Section {
 
 impl Section {
     /// Whether its summary announces a solution.
-    pub fn is_solution(&self) -> bool {
+    pub(crate) fn is_solution(&self) -> bool {
         let summary = self.summary.to_lowercase();
         let has = |words: &[&str]| words.iter().any(|word| summary.contains(word));
         has(&["solution", "answer"]) && !has(&["resolution"])
@@ -72,7 +72,7 @@ impl Section {
 
 /// A converted file.
 #[derive(Debug, Default)]
-pub struct Document {
+pub(crate) struct Document {
     pub body: Section,
     /// The outermost `<details>`.
     pub folded: Vec<Section>,
@@ -87,7 +87,7 @@ struct Reader {
     is_in_comment: bool,
 }
 
-pub fn parse(markdown: &str) -> Document {
+pub(crate) fn parse(markdown: &str) -> Document {
     let markdown = markdown.replace(|letter| is_unprintable(letter) || letter == '\r', "");
     let mut reader = Reader::default();
     let mut lines = markdown.lines();

@@ -47,7 +47,7 @@ static IMAGE: LazyLock<Regex> =
     LazyLock::new(|| regex(r#"(?:--image[= ]|\bimage: +)["']?([a-z0-9][\w./:@-]*)(?:["'\s,}]|$)"#));
 
 /// A note for each thing that `code` uses and nodes lack.
-pub fn missing(code: &str) -> BTreeSet<(Kind, String)> {
+pub(crate) fn missing(code: &str) -> BTreeSet<(Kind, String)> {
     let mut found = BTreeSet::new();
     let code = code.replace("\\\n", " ");
     for line in code.lines().filter(|line| !line.trim().starts_with('#')) {

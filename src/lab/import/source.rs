@@ -21,7 +21,7 @@ const COPIES: &str = "scenario";
 /// The most notes, so that they fit into `lab.toml`.
 const MAX_NOTES: usize = 200;
 
-pub struct Source<'a> {
+pub(crate) struct Source<'a> {
     pub dir: &'a Path,
     /// The files that were copied so far, by their paths in the lab.
     pub copies: Files,
@@ -32,7 +32,7 @@ pub struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    pub fn new(dir: &'a Path) -> Self {
+    pub(crate) fn new(dir: &'a Path) -> Self {
         Self {
             dir,
             copies: Files::new(),
@@ -43,7 +43,7 @@ impl<'a> Source<'a> {
     }
 
     /// Adds a note, unless another file already has the same one about something that nodes lack.
-    pub fn note(&mut self, kind: Kind, file: &str, message: &str) {
+    pub(crate) fn note(&mut self, kind: Kind, file: &str, message: &str) {
         let note = Note::new(kind, file, message);
         let is_need = matches!(kind, Kind::Program | Kind::Url | Kind::Image);
         let is_repeated = is_need && self.notes.iter().any(|old| old.message == note.message);
@@ -53,7 +53,7 @@ impl<'a> Source<'a> {
     }
 
     /// The notes, with the most serious kinds first.
-    pub fn notes(&self) -> Vec<Note> {
+    pub(crate) fn notes(&self) -> Vec<Note> {
         let mut notes: Vec<Note> = self.notes.iter().cloned().collect();
         if notes.len() == MAX_NOTES {
             let message = format!("only the first {MAX_NOTES} notes are listed");
@@ -63,7 +63,7 @@ impl<'a> Source<'a> {
     }
 
     /// Notes what the commands or manifests in `code` need and nodes lack.
-    pub fn scan(&mut self, file: &str, code: &str) {
+    pub(crate) fn scan(&mut self, file: &str, code: &str) {
         self.addons.scan(code);
         for (kind, message) in needs::missing(code).into_iter().take(MAX_NOTES) {
             self.note(kind, file, &message);
@@ -71,19 +71,19 @@ impl<'a> Source<'a> {
     }
 
     /// The text of `file`. `None` if that is empty, which stands for an absent field.
-    pub fn text(&mut self, file: &str) -> Option<String> {
+    pub(crate) fn text(&mut self, file: &str) -> Option<String> {
         let (_, bytes) = self.read(file, standard::MAX_FILE_BYTES)?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Copies `file` into the lab, byte for byte, and returns its path there.
-    pub fn copy(&mut self, file: &str) -> Option<String> {
+    pub(crate) fn copy(&mut self, file: &str) -> Option<String> {
         let (path, bytes) = self.read(file, standard::MAX_VERBATIM_BYTES)?;
         Some(self.keep(&path, bytes))
     }
 
     /// Like [`Self::copy`], for a script that the lab format must be able to read.
-    pub fn copy_verifier(&mut self, file: &str) -> Option<String> {
+    pub(crate) fn copy_verifier(&mut self, file: &str) -> Option<String> {
         let (path, bytes) = self.read(file, standard::MAX_FILE_BYTES)?;
         let reason = match str::from_utf8(&bytes) {
             Ok(text) if text.contains(is_unprintable) => "it has control characters",

@@ -4,12 +4,12 @@ use glob::{MatchOptions, Pattern};
 use regex_lite::Regex;
 
 /// Compiles a constant pattern.
-pub fn regex(pattern: &str) -> Regex {
+pub(crate) fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is valid")
 }
 
 /// Whether `pattern` matches `path`. Only `**` matches slashes.
-pub fn matches(pattern: &Pattern, path: &str) -> bool {
+pub(crate) fn matches(pattern: &Pattern, path: &str) -> bool {
     let options = MatchOptions {
         require_literal_separator: true,
         ..MatchOptions::new()
@@ -18,12 +18,12 @@ pub fn matches(pattern: &Pattern, path: &str) -> bool {
 }
 
 /// Whether the lab format refuses this character.
-pub fn is_unprintable(letter: char) -> bool {
+pub(crate) fn is_unprintable(letter: char) -> bool {
     letter.is_control() && !matches!(letter, '\n' | '\r' | '\t')
 }
 
 /// The first word of each command in `line`.
-pub fn programs(line: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn programs(line: &str) -> impl Iterator<Item = &str> {
     let is_prefix = |word: &&str| {
         word.contains('=')
             || matches!(

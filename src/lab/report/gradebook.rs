@@ -188,7 +188,7 @@ pub(crate) struct Part<'a> {
 }
 
 impl<'a> Part<'a> {
-    pub fn of_task(task: &'a TaskReport) -> Self {
+    pub(crate) fn of_task(task: &'a TaskReport) -> Self {
         Self {
             name: &task.id,
             points: Some(Hundredths(task.earned_hundredths)),
@@ -197,7 +197,7 @@ impl<'a> Part<'a> {
         }
     }
 
-    pub fn of_lab(lab: &'a LabGrade) -> Self {
+    pub(crate) fn of_lab(lab: &'a LabGrade) -> Self {
         Self {
             name: &lab.lab,
             points: lab.earned_weight,

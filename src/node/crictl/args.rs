@@ -8,7 +8,7 @@ use regex_lite::Regex;
 
 /// A flag of a command.
 #[derive(Debug, Clone, Copy)]
-pub struct Flag {
+pub(crate) struct Flag {
     name: &'static str,
     short: char,
     kind: Kind,
@@ -16,7 +16,7 @@ pub struct Flag {
 
 impl Flag {
     /// A boolean flag. `short` is a space if there is no short form.
-    pub const fn switch(name: &'static str, short: char) -> Self {
+    pub(crate) const fn switch(name: &'static str, short: char) -> Self {
         Self {
             name,
             short,
@@ -25,7 +25,7 @@ impl Flag {
     }
 
     /// A flag with a value.
-    pub const fn value(name: &'static str, short: char) -> Self {
+    pub(crate) const fn value(name: &'static str, short: char) -> Self {
         Self {
             name,
             short,
@@ -34,7 +34,7 @@ impl Flag {
     }
 
     /// A flag whose value is an integer.
-    pub const fn int(name: &'static str, short: char) -> Self {
+    pub(crate) const fn int(name: &'static str, short: char) -> Self {
         Self {
             name,
             short,
@@ -43,7 +43,7 @@ impl Flag {
     }
 
     /// The flag's line in the help text.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         let value = if self.kind == Kind::Bool {
             ""
         } else {
@@ -58,7 +58,7 @@ impl Flag {
 
 /// A command's parsed arguments.
 #[derive(Debug, Default)]
-pub struct Args {
+pub(crate) struct Args {
     flags: BTreeMap<&'static str, Vec<String>>,
     /// The positional arguments.
     pub rest: Vec<String>,
@@ -69,7 +69,7 @@ impl Args {
     ///
     /// # Errors
     /// A flag is unknown, or its value is missing or invalid.
-    pub fn parse(mut words: Vec<String>, known: &[Flag]) -> Result<Self, String> {
+    pub(crate) fn parse(mut words: Vec<String>, known: &[Flag]) -> Result<Self, String> {
         let find = |name: &str| {
             let flag = known
                 .iter()
@@ -105,7 +105,7 @@ impl Args {
     }
 
     /// The value of an integer flag; `None` if it is not set or negative.
-    pub fn count<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
+    pub(crate) fn count<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
         self.value(name)
             .filter(|text| !text.starts_with('-'))?
             .parse()
@@ -113,22 +113,22 @@ impl Args {
     }
 
     /// Whether a switch is on.
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.value(name).is_some_and(|value| value != "false")
     }
 
     /// The value of a flag.
-    pub fn value(&self, name: &str) -> Option<&str> {
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
         self.flags.get(name)?.last().map(String::as_str)
     }
 
     /// The value of a flag; empty if it is not set.
-    pub fn text(&self, name: &str) -> &str {
+    pub(crate) fn text(&self, name: &str) -> &str {
         self.value(name).unwrap_or_default()
     }
 
     /// The values of a flag that can be repeated, or hold a comma-separated list.
-    pub fn list(&self, name: &str) -> Vec<&str> {
+    pub(crate) fn list(&self, name: &str) -> Vec<&str> {
         self.flags
             .get(name)
             .into_iter()
@@ -138,7 +138,7 @@ impl Args {
     }
 
     /// The `key=value` pairs in a list flag. `noun` names one of them in the error.
-    pub fn pairs(&self, name: &str, noun: &str) -> Result<BTreeMap<String, String>, String> {
+    pub(crate) fn pairs(&self, name: &str, noun: &str) -> Result<BTreeMap<String, String>, String> {
         let parse = |pair: &str| match pair.split('=').collect::<Vec<_>>()[..] {
             [key, value] => Ok((key.to_owned(), value.to_owned())),
             _ => Err(format!("incorrectly specified {noun}: {pair}")),
@@ -147,26 +147,26 @@ impl Args {
     }
 
     /// The selector in `--label`.
-    pub fn labels(&self) -> Result<BTreeMap<String, String>, String> {
+    pub(crate) fn labels(&self) -> Result<BTreeMap<String, String>, String> {
         self.pairs("label", "label")
     }
 
     /// The regular expression in a flag. Without the flag, everything matches.
-    pub fn pattern(&self, name: &str) -> Result<Regex, String> {
+    pub(crate) fn pattern(&self, name: &str) -> Result<Regex, String> {
         let text = self.text(name);
         kube_api::pattern::compile(text)
             .map_err(|error| format!("invalid regular expression {text:?}: {error}"))
     }
 
     /// How many of the newest items `--last` or `--latest` ask for; `None` means all.
-    pub fn limit(&self) -> Option<usize> {
+    pub(crate) fn limit(&self) -> Option<usize> {
         self.count("last")
             .filter(|count| *count > 0)
             .or(self.has("latest").then_some(1))
     }
 
     /// The first positional argument, which is required.
-    pub fn id(&self) -> Result<&String, String> {
+    pub(crate) fn id(&self) -> Result<&String, String> {
         self.rest
             .first()
             .filter(|id| !id.is_empty())

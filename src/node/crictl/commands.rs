@@ -5,7 +5,7 @@ use crate::context::Cx;
 use crate::output::Result;
 use crate::{containers, images, logs, pods, stats, status, streams};
 
-pub struct Command {
+pub(crate) struct Command {
     /// The name and its aliases, separated by `, `.
     pub names: &'static str,
     /// The positional arguments. `...` allows any number.
@@ -16,7 +16,7 @@ pub struct Command {
     pub run: Option<fn(&Cx) -> Result>,
 }
 
-pub const HELP: Flag = Flag::switch("help", 'h');
+pub(crate) const HELP: Flag = Flag::switch("help", 'h');
 const ALL: Flag = Flag::switch("all", 'a');
 const FILTER: Flag = Flag::value("filter", 'f');
 const FORCE: Flag = Flag::switch("force", 'f');
@@ -30,7 +30,7 @@ const QUIET: Flag = Flag::switch("quiet", 'q');
 const TRANSPORT: Flag = Flag::value("transport", 'r');
 const TTY: Flag = Flag::switch("tty", 't');
 
-pub const GLOBAL: &[Flag] = &[
+pub(crate) const GLOBAL: &[Flag] = &[
     Flag::value("config", 'c'),
     Flag::switch("debug", 'D'),
     Flag::value("image-endpoint", 'i'),
@@ -63,7 +63,7 @@ const STATS: &[Flag] = &[
 ];
 
 #[rustfmt::skip]
-pub static COMMANDS: &[Command] = &[
+pub(crate) static COMMANDS: &[Command] = &[
     Command { names: "attach", usage: "CONTAINER-ID", about: "Connect to a container's main process", run: Some(streams::attach),
         flags: &[&[Flag::switch("stdin", 'i'), TRANSPORT, TTY]] },
     Command { names: "config", usage: "[KEY VALUE]", about: "Show or change crictl's settings", run: None,
@@ -115,7 +115,7 @@ pub static COMMANDS: &[Command] = &[
 ];
 
 /// For a command that only the real crictl has, what to do instead.
-pub fn unsupported(name: &str) -> Option<&'static str> {
+pub(crate) fn unsupported(name: &str) -> Option<&'static str> {
     Some(match name {
         "create" | "run" | "runp" | "update" | "update-runtime-config" => {
             "write a static Pod manifest, or use kubectl"
@@ -129,7 +129,7 @@ pub fn unsupported(name: &str) -> Option<&'static str> {
 }
 
 impl Command {
-    pub fn max_arguments(&self) -> usize {
+    pub(crate) fn max_arguments(&self) -> usize {
         if self.usage.contains("...") {
             usize::MAX
         } else {
@@ -137,7 +137,7 @@ impl Command {
         }
     }
 
-    pub fn help(&self) -> String {
+    pub(crate) fn help(&self) -> String {
         let name = self.names.split(',').next().unwrap_or_default();
         let mut options: Vec<String> = self.flags.concat().iter().map(Flag::line).collect();
         options.sort();
@@ -151,7 +151,7 @@ impl Command {
     }
 }
 
-pub fn help() -> String {
+pub(crate) fn help() -> String {
     let commands: String = COMMANDS
         .iter()
         .map(|command| format!("   {:20}{}\n", command.names, command.about))

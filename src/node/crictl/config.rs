@@ -89,7 +89,7 @@ fn setting(global: &Args, flag: &str, variable: &str) -> Option<String> {
 }
 
 /// The runtime's endpoint: from the flag, the environment, the file, or the default.
-pub fn endpoint(global: &Args) -> Result<String> {
+pub(crate) fn endpoint(global: &Args) -> Result<String> {
     let mut config = Config::new(global);
     let loaded = config.load();
     if global.has("config") {
@@ -112,7 +112,7 @@ pub fn endpoint(global: &Args) -> Result<String> {
     }
 }
 
-pub fn run(global: &Args, args: &Args) -> Result {
+pub(crate) fn run(global: &Args, args: &Args) -> Result {
     let mut config = Config::new(global);
     if config.path.exists() {
         config.load().context("load config file")?;

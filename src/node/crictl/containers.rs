@@ -71,7 +71,7 @@ fn select(cx: &Cx, running_only: bool) -> Result<Vec<Container>> {
 }
 
 /// The IDs of the containers that match the flags.
-pub fn select_ids(cx: &Cx, running_only: bool) -> Result<Vec<String>> {
+pub(crate) fn select_ids(cx: &Cx, running_only: bool) -> Result<Vec<String>> {
     Ok(select(cx, running_only)
         .context("listing containers")?
         .into_iter()
@@ -79,7 +79,7 @@ pub fn select_ids(cx: &Cx, running_only: bool) -> Result<Vec<String>> {
         .collect())
 }
 
-pub fn list(cx: &Cx) -> Result {
+pub(crate) fn list(cx: &Cx) -> Result {
     cx.args.labels()?;
     let containers =
         select(cx, !cx.args.has("all")).context("listing containers: list containers")?;
@@ -145,7 +145,7 @@ fn image_cell(cx: &Cx, image: String) -> Result<String> {
     })
 }
 
-pub fn status(cx: &Cx, id: &str) -> Result<v1::ContainerStatus> {
+pub(crate) fn status(cx: &Cx, id: &str) -> Result<v1::ContainerStatus> {
     let request = v1::InspectRequest {
         id: id.into(),
         verbose: false,
@@ -156,7 +156,7 @@ pub fn status(cx: &Cx, id: &str) -> Result<v1::ContainerStatus> {
         .unwrap_or_default())
 }
 
-pub fn inspect(cx: &Cx) -> Result {
+pub(crate) fn inspect(cx: &Cx) -> Result {
     let ids = match &cx.args.rest[..] {
         [] => &select_ids(cx, !cx.args.has("all"))?,
         ids => ids,
@@ -218,7 +218,7 @@ fn details(cx: &Cx, id: &str) -> Result<Details> {
     })
 }
 
-pub fn start(cx: &Cx) -> Result {
+pub(crate) fn start(cx: &Cx) -> Result {
     cx.args.id()?;
     for id in &cx.args.rest {
         cx.call(method::START_CONTAINER, &v1::Id { id: id.clone() })
@@ -228,7 +228,7 @@ pub fn start(cx: &Cx) -> Result {
     Ok(())
 }
 
-pub fn stop(cx: &Cx) -> Result {
+pub(crate) fn stop(cx: &Cx) -> Result {
     let usage = |message: &str| Err(Error::Exit(1, message.to_owned()));
     let ids = match (&cx.args.rest[..], cx.args.has("all")) {
         ([], true) => &select_ids(cx, true)?,
@@ -256,7 +256,7 @@ fn stop_one(cx: &Cx, id: &str) -> Result {
     print(&format!("{id}\n"))
 }
 
-pub fn remove(cx: &Cx) -> Result {
+pub(crate) fn remove(cx: &Cx) -> Result {
     let ids = if cx.args.has("all") {
         &select_ids(cx, false)?
     } else {

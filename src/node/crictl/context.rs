@@ -13,7 +13,7 @@ use crate::table::short_id;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub struct Cx {
+pub(crate) struct Cx {
     pub args: Args,
     pub client: cri::Client,
     pub executor: Runtime,
@@ -21,7 +21,7 @@ pub struct Cx {
 
 impl Cx {
     /// Fails unless a runtime answers at the endpoint.
-    pub fn connect(endpoint: &str, args: Args) -> Result<Self> {
+    pub(crate) fn connect(endpoint: &str, args: Args) -> Result<Self> {
         let socket = match go::url::split_scheme(endpoint) {
             (None | Some("unix"), path) => path,
             (Some("tcp"), _) => return Err("only support unix socket endpoint".into()),
@@ -54,7 +54,7 @@ impl Cx {
     }
 
     /// Calls a method and waits for the response.
-    pub fn call<Q: Message, R: Message + Default>(
+    pub(crate) fn call<Q: Message, R: Message + Default>(
         &self,
         method: Method<Q, R>,
         request: &Q,
@@ -72,7 +72,7 @@ impl Cx {
     }
 
     /// An ID as tables show it.
-    pub fn shorten(&self, id: &str) -> String {
+    pub(crate) fn shorten(&self, id: &str) -> String {
         if self.args.has("no-trunc") {
             id.to_owned()
         } else {

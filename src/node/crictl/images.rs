@@ -19,7 +19,7 @@ fn spec(name: &str) -> Option<v1::ImageSpec> {
 }
 
 /// Looks an image up by name or ID.
-pub fn find(cx: &Cx, name: &str) -> Result<Option<Image>> {
+pub(crate) fn find(cx: &Cx, name: &str) -> Result<Option<Image>> {
     Ok(cx
         .call(
             method::IMAGE_STATUS,
@@ -69,7 +69,7 @@ fn select(cx: &Cx) -> Result<Vec<Image>> {
     Ok(images)
 }
 
-pub fn list(cx: &Cx) -> Result {
+pub(crate) fn list(cx: &Cx) -> Result {
     let list = v1::ListImagesResponse {
         images: select(cx).context("listing images")?,
     };
@@ -142,7 +142,7 @@ fn verbose(image: &Image) -> String {
     }
 }
 
-pub fn inspect(cx: &Cx) -> Result {
+pub(crate) fn inspect(cx: &Cx) -> Result {
     let mut ids = cx.args.rest.clone();
     if ids.is_empty() {
         ids.extend(
@@ -174,14 +174,14 @@ pub fn inspect(cx: &Cx) -> Result {
     })
 }
 
-pub fn filesystem(cx: &Cx) -> Result {
+pub(crate) fn filesystem(cx: &Cx) -> Result {
     let usage = cx
         .call(method::IMAGE_FS_INFO, &Empty {})
         .context("image filesystem info request")?;
     output::document(&cx.args, &json!({ "status": json::value(&usage) }))
 }
 
-pub fn pull(cx: &Cx) -> Result {
+pub(crate) fn pull(cx: &Cx) -> Result {
     let name = cx.args.id().map_err(|_| "image name cannot be empty")?;
     let auth = match (cx.args.text("creds"), cx.args.text("auth")) {
         ("", "") => None,
@@ -207,7 +207,7 @@ pub fn pull(cx: &Cx) -> Result {
     print(&format!("Image is up to date for {}\n", image.id))
 }
 
-pub fn remove(cx: &Cx) -> Result {
+pub(crate) fn remove(cx: &Cx) -> Result {
     let mut ids = cx.args.rest.clone();
     if cx.args.has("prune") {
         let containers = cx

@@ -17,11 +17,11 @@ static SCHEMA: LazyLock<FileDescriptorProto> = LazyLock::new(|| {
 });
 
 /// Indented JSON, without a final newline.
-pub fn text<M: Name>(message: &M) -> String {
+pub(crate) fn text<M: Name>(message: &M) -> String {
     object(descriptor(M::NAME), &message.encode_to_vec())
 }
 
-pub fn value<M: Name>(message: &M) -> Value {
+pub(crate) fn value<M: Name>(message: &M) -> Value {
     text(message).parse().expect("valid JSON")
 }
 

@@ -11,7 +11,7 @@ use crate::containers;
 use crate::context::Cx;
 use crate::output::{Context as _, Result, log, write};
 
-pub const FLAGS: &[Flag] = &[
+pub(crate) const FLAGS: &[Flag] = &[
     Flag::switch("follow", 'f'),
     Flag::int("limit-bytes", ' '),
     Flag::switch("previous", 'p'),
@@ -22,7 +22,7 @@ pub const FLAGS: &[Flag] = &[
     Flag::switch("timestamps", 't'),
 ];
 
-pub fn run(cx: &Cx) -> Result {
+pub(crate) fn run(cx: &Cx) -> Result {
     let (args, id) = (&cx.args, cx.args.id()?);
     if args.has("reopen") {
         cx.call(method::REOPEN_CONTAINER_LOG, &v1::Id { id: id.clone() })

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::args::Args;
 
-pub const CLEAR_SCREEN: &str = "\x1b[2J\x1b[H";
+pub(crate) const CLEAR_SCREEN: &str = "\x1b[2J\x1b[H";
 
-pub enum Error {
+pub(crate) enum Error {
     /// Logged, with exit status 1.
     Failed(String),
     /// An exit status, and a message that is printed as is.
@@ -20,7 +20,7 @@ pub enum Error {
     Help,
 }
 
-pub type Result<T = ()> = std::result::Result<T, Error>;
+pub(crate) type Result<T = ()> = std::result::Result<T, Error>;
 
 impl<S: Into<String>> From<S> for Error {
     fn from(message: S) -> Self {
@@ -28,7 +28,7 @@ impl<S: Into<String>> From<S> for Error {
     }
 }
 
-pub trait Context<T> {
+pub(crate) trait Context<T> {
     /// Prefixes an error's message, like error wrapping in Go.
     fn context(self, prefix: &str) -> Result<T>;
 }
@@ -43,7 +43,7 @@ impl<T, E: Into<Error>> Context<T> for std::result::Result<T, E> {
 }
 
 /// Runs `action` for every ID, and then reports all failures.
-pub fn for_each(ids: &[String], action: &dyn Fn(&str) -> Result) -> Result {
+pub(crate) fn for_each(ids: &[String], action: &dyn Fn(&str) -> Result) -> Result {
     let mut failures = Vec::new();
     for id in ids {
         match action(id) {
@@ -59,7 +59,7 @@ pub fn for_each(ids: &[String], action: &dyn Fn(&str) -> Result) -> Result {
 }
 
 /// Like [`for_each`], for `rm`, `rmp` and `rmi`.
-pub fn remove_each(
+pub(crate) fn remove_each(
     args: &Args,
     plural: &str,
     ids: &[String],
@@ -76,7 +76,7 @@ pub fn remove_each(
 }
 
 /// Logs like logrus, whose format depends on whether standard error is a terminal.
-pub fn log(level: &str, message: &str) {
+pub(crate) fn log(level: &str, message: &str) {
     if !io::stderr().is_terminal() {
         return eprintln!(
             "time=\"{:.0}\" level={level} msg={}",
@@ -95,12 +95,12 @@ pub fn log(level: &str, message: &str) {
     );
 }
 
-pub fn print(text: &str) -> Result {
+pub(crate) fn print(text: &str) -> Result {
     write(&mut io::stdout(), text.as_bytes())
 }
 
 /// Exits if the pipe is closed, as SIGPIPE would.
-pub fn write(stream: &mut dyn io::Write, data: &[u8]) -> Result {
+pub(crate) fn write(stream: &mut dyn io::Write, data: &[u8]) -> Result {
     match stream.write_all(data).and_then(|()| stream.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => std::process::exit(141),
         outcome => outcome.map_err(|error| go::errno(&error)).context("write"),
@@ -108,7 +108,7 @@ pub fn write(stream: &mut dyn io::Write, data: &[u8]) -> Result {
 }
 
 /// A CRI timestamp in RFC 3339; 0 is Go's zero time.
-pub fn time(unix_nanos: i64) -> String {
+pub(crate) fn time(unix_nanos: i64) -> String {
     match Timestamp::from_nanosecond(unix_nanos.into()) {
         Ok(time) if unix_nanos != 0 => time.to_string(),
         _ => "0001-01-01T00:00:00Z".to_owned(),
@@ -116,7 +116,7 @@ pub fn time(unix_nanos: i64) -> String {
 }
 
 /// The sections `Labels:` and `Annotations:`, each omitted if empty.
-pub fn metadata(
+pub(crate) fn metadata(
     labels: &BTreeMap<String, String>,
     annotations: &BTreeMap<String, String>,
 ) -> String {
@@ -134,7 +134,7 @@ pub fn metadata(
 }
 
 /// Prints a list as JSON or YAML; `None` if `-o` asks for a table.
-pub fn structured(args: &Args, json: &dyn Fn() -> String) -> Option<Result> {
+pub(crate) fn structured(args: &Args, json: &dyn Fn() -> String) -> Option<Result> {
     Some(match args.text("output") {
         "" | "table" => return None,
         "json" => print(&(json() + "\n")),
@@ -145,7 +145,7 @@ pub fn structured(args: &Args, json: &dyn Fn() -> String) -> Option<Result> {
 
 /// What an `inspect` command shows of one object.
 #[derive(Default)]
-pub struct Details {
+pub(crate) struct Details {
     pub status: Value,
     /// The runtime's verbose information, usually JSON.
     pub info: BTreeMap<String, String>,
@@ -154,7 +154,7 @@ pub struct Details {
 }
 
 impl Details {
-    pub fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         let mut object = json!({ "status": self.status });
         for (key, text) in &self.info {
             let parsed = text.parse().ok().filter(Value::is_object);
@@ -164,7 +164,11 @@ impl Details {
     }
 }
 
-pub fn inspect(args: &Args, ids: &[String], fetch: &dyn Fn(&str) -> Result<Details>) -> Result {
+pub(crate) fn inspect(
+    args: &Args,
+    ids: &[String],
+    fetch: &dyn Fn(&str) -> Result<Details>,
+) -> Result {
     if ids.is_empty() {
         log("error", "No IDs provided or nothing found per filter");
         return Err(Error::Help);
@@ -190,7 +194,7 @@ pub fn inspect(args: &Args, ids: &[String], fetch: &dyn Fn(&str) -> Result<Detai
 }
 
 /// Prints a status as JSON or YAML, or through a template.
-pub fn document(args: &Args, value: &Value) -> Result {
+pub(crate) fn document(args: &Args, value: &Value) -> Result {
     let text = match args.text("output") {
         "" | "json" => go::json::indented(value, "  ").trim_end().to_owned(),
         "yaml" => go::yaml::to_string(value),

@@ -60,7 +60,7 @@ fn identity(id: &str, metadata: &PodSandboxMetadata) -> String {
     )
 }
 
-pub fn list(cx: &Cx) -> Result {
+pub(crate) fn list(cx: &Cx) -> Result {
     cx.args.labels()?;
     let items = select(cx).context("listing pod sandboxes: list pod sandboxes")?;
     let list = v1::ListPodSandboxResponse { items };
@@ -107,7 +107,7 @@ pub fn list(cx: &Cx) -> Result {
     })
 }
 
-pub fn inspect(cx: &Cx) -> Result {
+pub(crate) fn inspect(cx: &Cx) -> Result {
     let ids = match &cx.args.rest[..] {
         [] => &select_ids(cx)?,
         ids => ids,
@@ -145,7 +145,7 @@ fn details(cx: &Cx, id: &str) -> Result<Details> {
     })
 }
 
-pub fn stop(cx: &Cx) -> Result {
+pub(crate) fn stop(cx: &Cx) -> Result {
     cx.args.rest.first().ok_or(Error::Help)?;
     cx.args.rest.iter().try_for_each(|id| stop_one(cx, id))
 }
@@ -160,7 +160,7 @@ fn stop_one(cx: &Cx, id: &str) -> Result {
     print(&format!("Stopped sandbox {id}\n"))
 }
 
-pub fn remove(cx: &Cx) -> Result {
+pub(crate) fn remove(cx: &Cx) -> Result {
     let ids = if cx.args.has("all") {
         &select_ids(cx)?
     } else {

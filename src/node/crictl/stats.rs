@@ -21,7 +21,7 @@ fn id(cx: &Cx) -> String {
         .to_owned()
 }
 
-pub fn containers(cx: &Cx) -> Result {
+pub(crate) fn containers(cx: &Cx) -> Result {
     let filter = Some(v1::ContainerStatsFilter {
         id: id(cx),
         pod_sandbox_id: cx.args.text("pod").into(),
@@ -52,7 +52,7 @@ pub fn containers(cx: &Cx) -> Result {
     .context("get container stats")
 }
 
-pub fn pods(cx: &Cx) -> Result {
+pub(crate) fn pods(cx: &Cx) -> Result {
     let filter = Some(v1::PodSandboxStatsFilter {
         id: id(cx),
         label_selector: cx.args.labels()?,

@@ -8,7 +8,7 @@ use crate::context::Cx;
 use crate::json;
 use crate::output::{self, Context as _, Details, Result, print};
 
-pub fn version(cx: &Cx) -> Result {
+pub(crate) fn version(cx: &Cx) -> Result {
     let response = cx
         .call(method::VERSION, &Empty {})
         .context("getting the runtime version")?;
@@ -21,7 +21,7 @@ pub fn version(cx: &Cx) -> Result {
     ))
 }
 
-pub fn info(cx: &Cx) -> Result {
+pub(crate) fn info(cx: &Cx) -> Result {
     const CONTEXT: &str = "getting status of runtime";
     let response = cx
         .call(
@@ -63,7 +63,7 @@ fn omit_empty(mut object: Value) -> Value {
     object
 }
 
-pub fn runtime_config(cx: &Cx) -> Result {
+pub(crate) fn runtime_config(cx: &Cx) -> Result {
     let response = cx
         .call(method::RUNTIME_CONFIG, &Empty {})
         .context("get runtime config: call RuntimeConfig RPC")?;

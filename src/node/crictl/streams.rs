@@ -12,7 +12,7 @@ use crate::output::{self, Context as _, Error, Result, print};
 /// With any of these, `exec` takes no container ID.
 const FILTERS: [&str; 7] = ["image", "label", "last", "latest", "name", "pod", "state"];
 
-pub fn exec(cx: &Cx) -> Result {
+pub(crate) fn exec(cx: &Cx) -> Result {
     let by_filter = FILTERS.iter().any(|flag| cx.args.has(flag));
     let (ids, command) = match &cx.args.rest[..] {
         command @ [_, ..] if by_filter => (containers::select_ids(cx, true)?, command),
@@ -68,7 +68,7 @@ fn exec_sync(cx: &Cx, id: &str, command: &[String]) -> Result {
     )
 }
 
-pub fn attach(cx: &Cx) -> Result {
+pub(crate) fn attach(cx: &Cx) -> Result {
     let (stdin, tty) = (cx.args.has("stdin"), cx.args.has("tty"));
     let request = v1::AttachRequest {
         container_id: cx.args.id()?.clone(),
@@ -104,7 +104,7 @@ fn stream(cx: &Cx, url: &v1::Url, stdin: bool, tty: bool) -> Result {
         .map_err(|error| error.to_string())?)
 }
 
-pub fn port_forward(cx: &Cx) -> Result {
+pub(crate) fn port_forward(cx: &Cx) -> Result {
     let (id, ports) = cx
         .args
         .rest

@@ -1,7 +1,7 @@
 //! Tables and numbers as crictl prints them.
 
 /// Columns at least 20 characters wide, three spaces apart. Cells are separated by tabs.
-pub fn table(rows: &[String]) -> String {
+pub(crate) fn table(rows: &[String]) -> String {
     let rows: Vec<Vec<String>> = rows
         .iter()
         .map(|row| row.split('\t').map(str::to_owned).collect())
@@ -10,7 +10,7 @@ pub fn table(rows: &[String]) -> String {
 }
 
 /// How long ago a CRI timestamp was.
-pub fn age(unix_nanos: i64) -> String {
+pub(crate) fn age(unix_nanos: i64) -> String {
     ago(((jiff::Timestamp::now().as_nanosecond() - i128::from(unix_nanos)) / 1_000_000_000) as i64)
 }
 
@@ -34,7 +34,7 @@ fn ago(seconds: i64) -> String {
 }
 
 /// A size with at least three significant `digits` (docker/go-units 0.5 `size.go`).
-pub fn size(bytes: u64, digits: usize) -> String {
+pub(crate) fn size(bytes: u64, digits: usize) -> String {
     let mut size = bytes as f64;
     let mut units = ["B", "kB", "MB", "GB"].into_iter();
     let mut unit = units.next().unwrap_or_default();
@@ -56,7 +56,7 @@ pub fn size(bytes: u64, digits: usize) -> String {
 }
 
 /// The first 13 digits of an id.
-pub fn short_id(id: &str) -> String {
+pub(crate) fn short_id(id: &str) -> String {
     let id = id.strip_prefix("sha256:").unwrap_or(id);
     id.chars().take(13).collect()
 }

@@ -43,7 +43,7 @@ impl Store {
 }
 
 impl<'a> Import<'a> {
-    pub fn new(store: &'a Store, source: &'a dyn Blobs) -> Self {
+    pub(crate) fn new(store: &'a Store, source: &'a dyn Blobs) -> Self {
         Self {
             store,
             source,
@@ -53,7 +53,7 @@ impl<'a> Import<'a> {
     }
 
     /// Copies what this platform needs of an index or manifest, and returns the manifest.
-    pub fn image(&mut self, top: &Descriptor) -> Result<Descriptor> {
+    pub(crate) fn image(&mut self, top: &Descriptor) -> Result<Descriptor> {
         let mut current = top.clone();
         for _ in 0..MAX_INDEX_DEPTH {
             let document = self.fetch_document(&current)?;

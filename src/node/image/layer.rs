@@ -134,7 +134,7 @@ pub(crate) struct Tree {
 
 impl Tree {
     /// Creates `root`, whose parent must be private.
-    pub fn create(root: &Path) -> io::Result<Self> {
+    pub(crate) fn create(root: &Path) -> io::Result<Self> {
         fs::create_dir(root)?;
         chmod(root, 0o755)?;
         Ok(Self {
@@ -147,7 +147,7 @@ impl Tree {
     }
 
     /// Applies an uncompressed layer.
-    pub fn apply(&mut self, layer: &mut dyn Read) -> io::Result<()> {
+    pub(crate) fn apply(&mut self, layer: &mut dyn Read) -> io::Result<()> {
         self.fresh.clear();
         for_each_entry(layer, &mut |entry| {
             let name = clean_path(&entry.path()?);
@@ -156,7 +156,7 @@ impl Tree {
         })
     }
 
-    pub fn finish(self) -> io::Result<()> {
+    pub(crate) fn finish(self) -> io::Result<()> {
         self.modes
             .iter()
             .rev()

@@ -38,7 +38,7 @@ pub(crate) fn architecture() -> &'static str {
 pub(crate) struct Digest(String);
 
 impl Digest {
-    pub fn parse(text: &str) -> Result<Self> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         let is_hex = |hex: &str| hex.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
         Err(Error::other(match text.split_once(':') {
             Some(("sha256", hex)) if hex.len() != 64 => "invalid checksum digest length",
@@ -49,15 +49,15 @@ impl Digest {
     }
 
     /// The digest after which a blob or a tree is named; `None` for any other name.
-    pub fn from_file_name(name: &std::ffi::OsStr) -> Option<Self> {
+    pub(crate) fn from_file_name(name: &std::ffi::OsStr) -> Option<Self> {
         Self::parse(&format!("sha256:{}", name.to_str()?)).ok()
     }
 
-    pub fn from_bytes(bytes: &[u8]) -> Self {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
         Self(format!("{:x}", Sha256::digest(bytes)))
     }
 
-    pub fn hex(&self) -> &str {
+    pub(crate) fn hex(&self) -> &str {
         &self.0
     }
 }
@@ -72,12 +72,12 @@ impl fmt::Display for Digest {
 pub(crate) struct HashingReader<'a>(&'a mut dyn Read, Sha256);
 
 impl<'a> HashingReader<'a> {
-    pub fn new(reader: &'a mut dyn Read) -> Self {
+    pub(crate) fn new(reader: &'a mut dyn Read) -> Self {
         Self(reader, Sha256::new())
     }
 
     /// Reads the rest, and returns the digest of everything.
-    pub fn finish(mut self) -> io::Result<Digest> {
+    pub(crate) fn finish(mut self) -> io::Result<Digest> {
         io::copy(&mut self, &mut io::sink())?;
         Ok(Digest(format!("{:x}", self.1.finalize())))
     }
@@ -100,7 +100,7 @@ pub(crate) struct Descriptor {
 }
 
 impl Descriptor {
-    pub fn for_blob(media_type: &str, bytes: &[u8]) -> Self {
+    pub(crate) fn for_blob(media_type: &str, bytes: &[u8]) -> Self {
         Self {
             media_type: media_type.into(),
             digest: Digest::from_bytes(bytes),
@@ -108,7 +108,7 @@ impl Descriptor {
         }
     }
 
-    pub fn parse(value: &Value) -> Result<Self> {
+    pub(crate) fn parse(value: &Value) -> Result<Self> {
         let size = value["size"].as_u64();
         if text(&value["mediaType"]).len() > MAX_MEDIA_TYPE_BYTES {
             return Err(Error::other("invalid media type"));
@@ -120,7 +120,7 @@ impl Descriptor {
         })
     }
 
-    pub fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         json!({"mediaType": self.media_type, "digest": self.digest.to_string(), "size": self.size_bytes})
     }
 }
@@ -132,7 +132,7 @@ pub(crate) struct Manifest {
 }
 
 impl Manifest {
-    pub fn parse(value: &Value) -> Result<Self> {
+    pub(crate) fn parse(value: &Value) -> Result<Self> {
         if value["schemaVersion"] != 2 {
             return Err(Error::other(
                 "only manifests of schema version 2 are supported",
@@ -145,7 +145,7 @@ impl Manifest {
         })
     }
 
-    pub fn to_bytes(&self) -> Vec<u8> {
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let layers: Vec<_> = self.layers.iter().map(Descriptor::to_json).collect();
         let config = self.config.to_json();
         json!({"schemaVersion": 2, "mediaType": MANIFEST, "config": config, "layers": layers})
@@ -153,7 +153,7 @@ impl Manifest {
             .into()
     }
 
-    pub fn blobs(&self) -> impl Iterator<Item = &Descriptor> {
+    pub(crate) fn blobs(&self) -> impl Iterator<Item = &Descriptor> {
         self.layers.iter().chain([&self.config])
     }
 }

@@ -94,7 +94,7 @@ pub(crate) struct Recipe {
 
 impl Recipe {
     /// `None` if there is no recipe or no such tag. A digest names exact contents, so it has none.
-    pub fn find(reference: &Reference) -> Option<Self> {
+    pub(crate) fn find(reference: &Reference) -> Option<Self> {
         let reference = &reference.original();
         let image = reference.to_string();
         if reference.digest.is_some() || !catalog::exists(&image) {
@@ -175,7 +175,7 @@ impl Recipe {
     }
 
     /// The image's OCI configuration.
-    pub fn spec(&self, layer: &Digest) -> String {
+    pub(crate) fn spec(&self, layer: &Digest) -> String {
         let own = self.own_part();
         let set = |key| -> Map<_, _> {
             self.inherited(key)
@@ -214,7 +214,7 @@ impl Recipe {
     }
 
     /// The image's only layer, uncompressed.
-    pub fn layer(&self) -> io::Result<Vec<u8>> {
+    pub(crate) fn layer(&self) -> io::Result<Vec<u8>> {
         let mut layer = Layer(tar::Builder::new(Vec::new()));
         layer.file(PROGRAM, "")?;
         for (key, path) in [("users", "/etc/passwd"), ("groups", "/etc/group")] {

@@ -53,7 +53,7 @@ pub(crate) struct Reference {
 }
 
 impl Reference {
-    pub fn parse(text: &str) -> Result<Self> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         let invalid = |why: String| {
             Error::invalid_name(format!("failed to parse image reference {text:?}: {why}"))
         };
@@ -83,7 +83,7 @@ impl Reference {
     }
 
     /// See [`original_name`].
-    pub fn original(&self) -> Self {
+    pub(crate) fn original(&self) -> Self {
         let name = self.to_string();
         let original = MIRRORS.iter().find_map(|(mirror, origin)| {
             Self::parse(&format!("{origin}{}", name.strip_prefix(mirror)?)).ok()
@@ -92,7 +92,7 @@ impl Reference {
     }
 
     /// The name without tag and digest.
-    pub fn repository(&self) -> String {
+    pub(crate) fn repository(&self) -> String {
         format!("{}/{}", self.registry, self.path)
     }
 }

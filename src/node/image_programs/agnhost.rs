@@ -13,7 +13,7 @@ use crate::web::{Request, Response};
 /// How long `liveness` is healthy.
 const LIFETIME: Duration = Duration::from_secs(10);
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let (command, args) = args
         .split_first()
         .ok_or("Usage: agnhost liveness|netexec|pause|serve-hostname")?;

@@ -58,7 +58,7 @@ fn serve(
     Ok(0)
 }
 
-pub fn mysqld(name: &'static str, args: &[String]) -> Outcome {
+pub(crate) fn mysqld(name: &'static str, args: &[String]) -> Outcome {
     let variable = format!("{}_VERSION", name[..name.len() - 1].to_uppercase());
     if shows_version(args, &format!("{name}  Ver"), &variable) {
         return Ok(0);
@@ -88,7 +88,7 @@ fn postgres_port() -> String {
     env::var("PGPORT").unwrap_or("5432".into())
 }
 
-pub fn postgres(args: &[String]) -> Outcome {
+pub(crate) fn postgres(args: &[String]) -> Outcome {
     if shows_version(args, "postgres (PostgreSQL)", "PG_VERSION") {
         return Ok(0);
     }
@@ -125,7 +125,7 @@ fn accepts(host: &str, port: &str) -> bool {
         .is_some_and(|address| process::connect(address, TIMEOUT).is_ok())
 }
 
-pub fn mysqladmin(args: &[String]) -> Outcome {
+pub(crate) fn mysqladmin(args: &[String]) -> Outcome {
     let options = Options::parse(
         "mysqladmin",
         "h|host= P|port= u|user= p|password? s|silent",
@@ -144,7 +144,7 @@ pub fn mysqladmin(args: &[String]) -> Outcome {
     Ok(0)
 }
 
-pub fn pg_isready(args: &[String]) -> Outcome {
+pub(crate) fn pg_isready(args: &[String]) -> Outcome {
     let options = Options::parse(
         "pg_isready",
         "h|host= p|port= U|username= d|dbname= t|timeout= q|quiet",

@@ -12,7 +12,7 @@ use crate::web::{Request, Response, Server, Site};
 const CPU_PER_REQUEST: Duration = Duration::from_millis(100);
 
 /// Serves until SIGTERM or SIGINT.
-pub fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
+pub(crate) fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
     let (signals, mut server) = (Signals::block(&[]), Server::default());
     if !listen.contains(':') {
         return Err(format!(
@@ -29,15 +29,15 @@ pub fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
 }
 
 /// Logs like Go's package `log`.
-pub fn log(message: &str) {
+pub(crate) fn log(message: &str) {
     eprintln!("{} {message}", now("%Y/%m/%d %T"));
 }
 
-pub fn text_response(status: u16, body: String) -> Response {
+pub(crate) fn text_response(status: u16, body: String) -> Response {
     Response::text(status, "text/plain; charset=utf-8", body).dated()
 }
 
-pub fn hello_app(_: &[String]) -> Outcome {
+pub(crate) fn hello_app(_: &[String]) -> Outcome {
     let port = env::var("PORT").unwrap_or("8080".into());
     log(&format!("Server listening on port {port}"));
     let site = |request: &Request| {
@@ -53,7 +53,7 @@ pub fn hello_app(_: &[String]) -> Outcome {
     serve(&format!(":{port}"), Arc::new(site)).map(|_| 2)
 }
 
-pub fn http_echo(mut args: &[String]) -> Outcome {
+pub(crate) fn http_echo(mut args: &[String]) -> Outcome {
     let exit = |status, message: &str| {
         eprintln!("{message}");
         Ok(status)
@@ -132,7 +132,7 @@ fn logged_response(request: &Request, content_type: &str, body: String) -> Respo
     Response::text(200, content_type, body).dated()
 }
 
-pub fn echoserver(_: &[String]) -> Outcome {
+pub(crate) fn echoserver(_: &[String]) -> Outcome {
     serve(
         ":8080",
         Arc::new(|request: &Request| {
@@ -182,7 +182,7 @@ fn describe(request: &Request) -> String {
     )
 }
 
-pub fn hpa_example(_: &[String]) -> Outcome {
+pub(crate) fn hpa_example(_: &[String]) -> Outcome {
     let site = |request: &Request| {
         let used = || {
             ClockId::CLOCK_THREAD_CPUTIME_ID

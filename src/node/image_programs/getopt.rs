@@ -4,7 +4,7 @@ use posix::getopt::Parser;
 
 use crate::process::unsupported;
 
-pub struct Options {
+pub(crate) struct Options {
     program: &'static str,
     given: Vec<(&'static str, String)>,
     pub operands: Vec<String>,
@@ -14,7 +14,7 @@ impl Options {
     /// `spec` has a word per option, such as `q`, `O|output-document=` or `password?`. With `=` it
     /// takes a value, with `?` only an attached one. Options are looked up by their first name. A
     /// leading `+` ends the options at the first operand.
-    pub fn parse(
+    pub(crate) fn parse(
         program: &'static str,
         spec: &'static str,
         args: &[String],
@@ -45,7 +45,7 @@ impl Options {
         })
     }
 
-    pub fn all(&self, name: &str) -> Vec<&str> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&str> {
         self.given
             .iter()
             .filter(|(given, _)| *given == name)
@@ -54,15 +54,15 @@ impl Options {
     }
 
     /// The last value.
-    pub fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.all(name).pop()
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.get(name).is_some()
     }
 
-    pub fn number(&self, name: &str, default: u16) -> Result<u16, String> {
+    pub(crate) fn number(&self, name: &str, default: u16) -> Result<u16, String> {
         self.get(name).map_or(Ok(default), |text| {
             text.parse()
                 .map_err(|_| format!("{}: invalid number '{text}'", self.program))
@@ -72,7 +72,7 @@ impl Options {
 
 /// Splits a line at white space. A word may be quoted, and then has the escapes `\n`, `\t`, `\\` and
 /// that of its quote.
-pub fn split_words(line: &str) -> Vec<String> {
+pub(crate) fn split_words(line: &str) -> Vec<String> {
     let (mut words, mut rest) = (Vec::new(), line.chars());
     while let Some(first) = rest.find(|c| !c.is_whitespace()) {
         let mut word = String::new();

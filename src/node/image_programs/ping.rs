@@ -71,7 +71,7 @@ impl Limits {
     }
 }
 
-pub fn run(args: &[String], is_busybox: bool) -> Outcome {
+pub(crate) fn run(args: &[String], is_busybox: bool) -> Outcome {
     let options = Options::parse("ping", "4 n q c= i= s= t= w= W=", args)?;
     let host = options
         .operands

@@ -14,19 +14,19 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 
-pub use posix::{Outcome, hostname, strerror};
+pub(crate) use posix::{Outcome, hostname, strerror};
 
-pub fn unsupported(program: &str, what: &str) -> String {
+pub(crate) fn unsupported(program: &str, what: &str) -> String {
     format!("{what} is not supported by kubedrill's built-in {program}")
 }
 
 /// The current time in UTC.
-pub fn now(format: &str) -> String {
+pub(crate) fn now(format: &str) -> String {
     jiff::Timestamp::now().strftime(format).to_string()
 }
 
 /// A size such as `64k`, `150M` or `1g`, in powers of 1024.
-pub fn parse_bytes(text: &str) -> Option<u64> {
+pub(crate) fn parse_bytes(text: &str) -> Option<u64> {
     let digits = text.trim_end_matches(char::is_alphabetic);
     let power = ["", "k", "m", "g"]
         .iter()
@@ -35,11 +35,11 @@ pub fn parse_bytes(text: &str) -> Option<u64> {
 }
 
 /// Signals that are received synchronously. Process 1 gets no others.
-pub struct Signals(SignalFd);
+pub(crate) struct Signals(SignalFd);
 
 impl Signals {
     /// SIGINT, SIGTERM and `others`. Call this before starting any thread.
-    pub fn block(others: &[Signal]) -> Self {
+    pub(crate) fn block(others: &[Signal]) -> Self {
         let set: SigSet = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGCHLD]
             .iter()
             .chain(others)
@@ -54,7 +54,7 @@ impl Signals {
     }
 
     /// Waits for the next one, reaping orphans meanwhile.
-    pub fn next(&self) -> Signal {
+    pub(crate) fn next(&self) -> Signal {
         loop {
             while waitpid(None, Some(WaitPidFlag::WNOHANG))
                 .is_ok_and(|status| status != WaitStatus::StillAlive)
@@ -75,7 +75,7 @@ impl std::os::fd::AsFd for Signals {
     }
 }
 
-pub fn pause(args: &[String]) -> Outcome {
+pub(crate) fn pause(args: &[String]) -> Outcome {
     // `kubeadm upgrade` runs this in a Job, to see that the cluster can run Pods.
     if args.iter().any(|arg| arg.eq_ignore_ascii_case("-v")) {
         println!("pause.c v3.10.2");
@@ -93,7 +93,7 @@ const DAEMON_VARIABLE: &str = "KUBEDRILL_DAEMONIZED";
 
 /// Runs this command again in the background, and waits until that calls [`notify_ready`] or fails.
 /// Returns `None` in the background process.
-pub fn daemonize() -> Option<Outcome> {
+pub(crate) fn daemonize() -> Option<Outcome> {
     if env::var_os(DAEMON_VARIABLE).is_some() {
         return None;
     }
@@ -117,7 +117,7 @@ pub fn daemonize() -> Option<Outcome> {
 }
 
 /// Releases the process that waits in [`daemonize`], if there is one.
-pub fn notify_ready() {
+pub(crate) fn notify_ready() {
     use nix::unistd::{dup2_stderr, dup2_stdin, dup2_stdout, write};
     if let Ok(name) = env::var(DAEMON_VARIABLE)
         && let Ok(null) = File::options().read(true).write(true).open("/dev/null")
@@ -129,7 +129,7 @@ pub fn notify_ready() {
 }
 
 /// Sends a signal to the process whose ID is the text of a PID file.
-pub fn signal(pid: &str, signal: Signal) -> io::Result<()> {
+pub(crate) fn signal(pid: &str, signal: Signal) -> io::Result<()> {
     let pid = pid
         .trim()
         .parse()
@@ -143,7 +143,7 @@ pub fn signal(pid: &str, signal: Signal) -> io::Result<()> {
 }
 
 /// Serves connections in the background, until the listener is shut down.
-pub fn accept(listener: TcpListener, serve: Arc<dyn Fn(TcpStream) + Send + Sync>) {
+pub(crate) fn accept(listener: TcpListener, serve: Arc<dyn Fn(TcpStream) + Send + Sync>) {
     thread::spawn(move || {
         for stream in listener.incoming() {
             let serve = serve.clone();
@@ -158,7 +158,7 @@ pub fn accept(listener: TcpListener, serve: Arc<dyn Fn(TcpStream) + Send + Sync>
 }
 
 /// All addresses of a host, or the message of C's `gai_strerror`.
-pub fn addresses(host: &str) -> Result<Vec<std::net::IpAddr>, String> {
+pub(crate) fn addresses(host: &str) -> Result<Vec<std::net::IpAddr>, String> {
     match (host, 0).to_socket_addrs() {
         Ok(found) => Ok(found.map(|address| address.ip()).collect()),
         Err(error) => Err(strerror(&error).rsplit(": ").take(1).collect()),
@@ -166,7 +166,7 @@ pub fn addresses(host: &str) -> Result<Vec<std::net::IpAddr>, String> {
 }
 
 /// Looks up `host` or `host:port`, preferring IPv4. An empty host and `*` mean any address.
-pub fn resolve(authority: &str, default_port: u16) -> Option<SocketAddr> {
+pub(crate) fn resolve(authority: &str, default_port: u16) -> Option<SocketAddr> {
     let (host, port) = match authority
         .rsplit_once(':')
         .filter(|_| !authority.ends_with(']'))
@@ -186,7 +186,7 @@ pub fn resolve(authority: &str, default_port: u16) -> Option<SocketAddr> {
 }
 
 /// Like [`resolve`], but a number alone is a port.
-pub fn listen_address(text: &str) -> Option<SocketAddr> {
+pub(crate) fn listen_address(text: &str) -> Option<SocketAddr> {
     match text.bytes().all(|byte| byte.is_ascii_digit()) {
         true => resolve("", text.parse().ok()?),
         false => resolve(text, 80),
@@ -194,14 +194,14 @@ pub fn listen_address(text: &str) -> Option<SocketAddr> {
 }
 
 /// The timeout also applies to every read.
-pub fn connect(address: SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
+pub(crate) fn connect(address: SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
     let stream = TcpStream::connect_timeout(&address, timeout)?;
     stream.set_read_timeout(Some(timeout))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
-pub fn is_timeout(error: &io::Error) -> bool {
+pub(crate) fn is_timeout(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock
@@ -209,10 +209,10 @@ pub fn is_timeout(error: &io::Error) -> bool {
 }
 
 /// A log file.
-pub struct Log(File);
+pub(crate) struct Log(File);
 
 impl Log {
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
         // Reopening a standard stream fails if its pipe belongs to another user.
         Ok(Self(
             match [path, &path.read_link().unwrap_or_default()].map(Path::to_str) {
@@ -228,7 +228,7 @@ impl Log {
     }
 
     /// A full disk doesn't stop a server.
-    pub fn line(&self, text: &str) {
+    pub(crate) fn line(&self, text: &str) {
         let _ = (&self.0).write_all(format!("{text}\n").as_bytes());
     }
 }

@@ -6,7 +6,7 @@ use std::{thread, time::Duration};
 use crate::getopt::Options;
 use crate::process::{Outcome, parse_bytes};
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse(
         "stress",
         "c|cpu= m|vm= vm-bytes= vm-hang= vm-keep t|timeout= q|quiet v|verbose",

@@ -20,7 +20,7 @@ static PROBE_TLS: LazyLock<tls::ClientConfig> = LazyLock::new(|| tls::client(Tru
 
 /// A running container.
 #[derive(Clone)]
-pub struct Target {
+pub(crate) struct Target {
     pub context: Arc<Context>,
     pub pod: Arc<Value>,
     pub spec: Value,
@@ -29,7 +29,7 @@ pub struct Target {
     pub address: String,
 }
 
-pub enum Failure {
+pub(crate) enum Failure {
     /// The container gave the wrong answer, or none.
     Failed(String),
     /// The action could not be tried. This doesn't count towards a probe's threshold.
@@ -38,7 +38,7 @@ pub enum Failure {
 use Failure::{Errored, Failed};
 
 /// What becomes of the connection after an HTTP request.
-pub enum Connection {
+pub(crate) enum Connection {
     /// It is closed, as the real kubelet always does.
     Close,
     /// It serves the next request too, as long as all of them succeed.
@@ -49,14 +49,14 @@ pub enum Connection {
 const MAX_OUTPUT_BYTES: usize = 10 << 10;
 
 impl Target {
-    pub fn record(&self, kind: &str, reason: &str, message: &str) {
+    pub(crate) fn record(&self, kind: &str, reason: &str, message: &str) {
         self.context
             .recorder
             .record(&self.pod, text(&self.spec, "name"), kind, reason, message);
     }
 
     /// Runs a probe once.
-    pub async fn probe(
+    pub(crate) async fn probe(
         &self,
         probe: &Value,
         limit: Duration,
@@ -88,7 +88,7 @@ impl Target {
     }
 
     /// Runs the hook in `lifecycle.FIELD`, if there is one, and reports a failure under `title`.
-    pub async fn hook(&self, field: &str, title: &str) -> Result<(), String> {
+    pub(crate) async fn hook(&self, field: &str, title: &str) -> Result<(), String> {
         let Some(hook) = self.spec["lifecycle"].get(field) else {
             return Ok(());
         };

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
 
 /// An address of this machine that `node` resolves to, or else that of the default route.
-pub fn detect(node: &str) -> Ipv4Addr {
+pub(crate) fn detect(node: &str) -> Ipv4Addr {
     let is_own = |ip: &Ipv4Addr| {
         let is_special = ip.is_loopback() || ip.is_link_local() || ip.is_multicast();
         !is_special && !ip.is_unspecified() && UdpSocket::bind((*ip, 0)).is_ok()

@@ -6,10 +6,10 @@ use std::time::Duration;
 const INITIAL: Duration = Duration::from_secs(10);
 const MAX: Duration = Duration::from_secs(300);
 /// A container that has run this long starts over without a back-off.
-pub const RESET_AFTER: Duration = Duration::from_secs(600);
+pub(crate) const RESET_AFTER: Duration = Duration::from_secs(600);
 
 /// The delay that follows `delay`.
-pub fn next(delay: Duration) -> Duration {
+pub(crate) fn next(delay: Duration) -> Duration {
     (delay * 2).clamp(INITIAL, MAX)
 }
 

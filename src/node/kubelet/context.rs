@@ -13,7 +13,7 @@ use crate::{
     config::Config, config::resources::Resources, events::Recorder, paths::Paths, runtime::Health,
 };
 
-pub struct Context {
+pub(crate) struct Context {
     pub config: Config,
     pub clock: Clock,
     pub paths: Paths,
@@ -28,18 +28,18 @@ pub struct Context {
 
 impl Context {
     /// The current time.
-    pub fn now(&self) -> Timestamp {
+    pub(crate) fn now(&self) -> Timestamp {
         Timestamp::from_microsecond(self.clock.now_us()).unwrap_or_default()
     }
 
     /// The time since a timestamp of the runtime.
-    pub fn since(&self, time_ns: i64) -> Duration {
+    pub(crate) fn since(&self, time_ns: i64) -> Duration {
         let elapsed_ns = self.now().as_nanosecond() - i128::from(time_ns);
         Duration::from_nanos(elapsed_ns.try_into().unwrap_or(0))
     }
 
     /// Gets the ConfigMap or Secret that `reference` names. It is null if it is missing and optional.
-    pub async fn referenced(
+    pub(crate) async fn referenced(
         &self,
         kind: &Resource,
         pod: &Value,
@@ -58,7 +58,7 @@ impl Context {
 }
 
 /// The decoded entries of a ConfigMap's or Secret's `data` or `binaryData`.
-pub fn entries(source: &Value, field: &str) -> BTreeMap<String, Vec<u8>> {
+pub(crate) fn entries(source: &Value, field: &str) -> BTreeMap<String, Vec<u8>> {
     let is_encoded = source["kind"] == "Secret" || field == "binaryData";
     let mut entries = BTreeMap::new();
     for (key, value) in object::map(source, field).into_iter().flatten() {

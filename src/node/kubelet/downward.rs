@@ -4,7 +4,7 @@ use kube_api::{object, pod_resources::Amounts, quantity::Quantity};
 use serde_json::Value;
 
 /// A quantity; a manifest may also give it as a number.
-pub fn quantity(value: &Value) -> Option<Quantity> {
+pub(crate) fn quantity(value: &Value) -> Option<Quantity> {
     match value {
         Value::Number(number) => Quantity::parse(&number.to_string()),
         _ => Quantity::parse(value.as_str()?),
@@ -13,7 +13,7 @@ pub fn quantity(value: &Value) -> Option<Quantity> {
 
 /// The value of the `fieldRef` or `resourceFieldRef` in `source`. `container` is the default for
 /// `containerName`, and `allocatable` that for limits.
-pub fn resolve(
+pub(crate) fn resolve(
     pod: &Value,
     container: &Value,
     source: &Value,

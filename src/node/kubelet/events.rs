@@ -12,14 +12,14 @@ const DELAY: Duration = Duration::from_millis(20);
 
 /// Records events in the background.
 #[derive(Clone)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     events: EventSink,
     clock: Clock,
     node: String,
 }
 
 impl Recorder {
-    pub fn new(client: Client, clock: Clock, node: &str) -> Self {
+    pub(crate) fn new(client: Client, clock: Clock, node: &str) -> Self {
         let events = EventSink::start(client, DELAY);
         Self {
             events,
@@ -29,7 +29,14 @@ impl Recorder {
     }
 
     /// `kind` is `Normal` or `Warning`; `container` is empty for the Pod itself.
-    pub fn record(&self, about: &Value, container: &str, kind: &str, reason: &str, message: &str) {
+    pub(crate) fn record(
+        &self,
+        about: &Value,
+        container: &str,
+        kind: &str,
+        reason: &str,
+        message: &str,
+    ) {
         let (now_us, seconds) = (self.clock.now_us(), self.clock.rfc3339());
         let namespace = match object::namespace(about) {
             "" => "default",

@@ -24,7 +24,7 @@ const POLL_PERIOD: Duration = Duration::from_secs(1);
 type Parsed = HashMap<PathBuf, (String, Value)>;
 
 /// Sends the full list of static Pods whenever it may have changed, until the receiver is dropped.
-pub async fn watch(
+pub(crate) async fn watch(
     dir: PathBuf,
     node: String,
     check_every: Duration,

@@ -14,13 +14,13 @@ use serde_json::Value;
 use crate::{context::Context, paths::Paths};
 
 /// The log of one run of a container.
-pub struct Log {
+pub(crate) struct Log {
     file: PathBuf,
     link: PathBuf,
 }
 
 impl Log {
-    pub fn new(paths: &Paths, pod: &Value, container: &str, attempt: u32, id: &str) -> Self {
+    pub(crate) fn new(paths: &Paths, pod: &Value, container: &str, attempt: u32, id: &str) -> Self {
         let (name, namespace) = (object::name(pod), object::namespace(pod));
         let link = format!("{name}_{namespace}_{container}-{id}.log");
         Self {
@@ -31,7 +31,7 @@ impl Log {
         }
     }
 
-    pub fn create_link(&self) {
+    pub(crate) fn create_link(&self) {
         let _ = self.link.parent().map(fs::create_dir_all);
         let _ = std::os::unix::fs::symlink(&self.file, &self.link);
     }
@@ -50,13 +50,13 @@ impl Log {
         files
     }
 
-    pub fn is_full_or_missing(&self, context: &Context) -> bool {
+    pub(crate) fn is_full_or_missing(&self, context: &Context) -> bool {
         let limit_bytes = context.config.rotation.max_size_bytes;
         !fs::metadata(&self.file).is_ok_and(|metadata| metadata.len() < limit_bytes)
     }
 
     /// Renames the file if it is too large. Returns whether the runtime must reopen it.
-    pub fn rotate(&self, context: &Context) -> bool {
+    pub(crate) fn rotate(&self, context: &Context) -> bool {
         let rotation = context.config.rotation;
         if !self.is_full_or_missing(context) {
             return false;
@@ -71,14 +71,14 @@ impl Log {
         fs::rename(&self.file, self.file.with_extension(extension)).is_ok()
     }
 
-    pub fn remove(&self) {
+    pub(crate) fn remove(&self) {
         for file in self.rotated().iter().chain([&self.file, &self.link]) {
             let _ = fs::remove_file(file);
         }
     }
 
     /// The last 80 lines, and at most 2 KiB, for `FallbackToLogsOnError`.
-    pub fn tail(&self) -> String {
+    pub(crate) fn tail(&self) -> String {
         let options = Options {
             tail_lines: Some(80),
             ..Options::default()
@@ -92,7 +92,7 @@ impl Log {
 }
 
 /// The end of a file; empty if it is unreadable.
-pub fn tail(path: &Path, limit_bytes: u64) -> String {
+pub(crate) fn tail(path: &Path, limit_bytes: u64) -> String {
     use std::io::{Read, Seek, SeekFrom};
     let mut bytes = Vec::new();
     let _ = fs::File::open(path).and_then(|mut file| {

@@ -6,26 +6,26 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 /// The annotations of Kubernetes 1.32 (`pkg/kubelet/types/pod_update.go`).
-pub const CONFIG_HASH: &str = "kubernetes.io/config.hash";
-pub const CONFIG_SOURCE: &str = "kubernetes.io/config.source";
-pub const CONFIG_SEEN: &str = "kubernetes.io/config.seen";
-pub const CONFIG_MIRROR: &str = "kubernetes.io/config.mirror";
+pub(crate) const CONFIG_HASH: &str = "kubernetes.io/config.hash";
+pub(crate) const CONFIG_SOURCE: &str = "kubernetes.io/config.source";
+pub(crate) const CONFIG_SEEN: &str = "kubernetes.io/config.seen";
+pub(crate) const CONFIG_MIRROR: &str = "kubernetes.io/config.mirror";
 
 /// Whether a Pod comes from a manifest. The sync loop overwrites the annotation on the API's Pods.
-pub fn is_static(pod: &Value) -> bool {
+pub(crate) fn is_static(pod: &Value) -> bool {
     object::annotation(pod, CONFIG_SOURCE) == "file"
 }
 
 /// Why a file isn't a valid static Pod.
 #[derive(Debug)]
-pub enum Error {
+pub(crate) enum Error {
     Parse(String),
     /// The validation errors.
     Invalid(Vec<String>),
 }
 
 /// Parses a manifest. `now` is when the file was seen, in RFC 3339 format.
-pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Error> {
+pub(crate) fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Error> {
     let mut documents = go::yaml::parse_documents(text).map_err(|e| Error::Parse(e.to_string()))?;
     documents.retain(|document| !document.is_null());
     if documents.len() != 1 {
@@ -116,7 +116,7 @@ fn validate(pod: &Value) -> Vec<String> {
 }
 
 /// Builds the mirror Pod for a static Pod.
-pub fn mirror(pod: &Value, node_uid: &str) -> Value {
+pub(crate) fn mirror(pod: &Value, node_uid: &str) -> Value {
     let mut mirror = pod.clone();
     let node = object::text(pod, "spec.nodeName").to_owned();
     object::remove(&mut mirror, "metadata.uid");

@@ -29,7 +29,7 @@ const POD_CIDR_FILE: &str = "/var/lib/kubedrill/pod-cidr";
 
 /// Registers the node, sends heartbeats, and publishes its UID. As with the real
 /// kubelet, a deleted Node isn't registered again until the kubelet restarts.
-pub async fn run(
+pub(crate) async fn run(
     context: Arc<Context>,
     mut pressure: watch::Receiver<Conditions>,
     uid: watch::Sender<String>,

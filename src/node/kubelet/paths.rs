@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::config::Config;
 
 /// The kubelet's directories.
-pub struct Paths {
+pub(crate) struct Paths {
     /// `/` on a node.
     pub root: PathBuf,
     /// Usually `/var/lib/kubelet`.
@@ -18,7 +18,7 @@ pub struct Paths {
 }
 
 impl Paths {
-    pub fn new(root: &Path, config: &Config) -> Self {
+    pub(crate) fn new(root: &Path, config: &Config) -> Self {
         let below = |dir: &Path| root.join(dir.strip_prefix("/").unwrap_or(dir));
         Self {
             root: root.into(),
@@ -28,29 +28,29 @@ impl Paths {
     }
 
     /// Holds one directory per Pod, named after its UID.
-    pub fn pods(&self) -> PathBuf {
+    pub(crate) fn pods(&self) -> PathBuf {
         self.kubelet.join("pods")
     }
 
     /// The directory with a Pod's volumes, hosts file and termination messages.
-    pub fn pod_dir(&self, pod: &Value) -> PathBuf {
+    pub(crate) fn pod_dir(&self, pod: &Value) -> PathBuf {
         self.pods().join(object::uid(pod))
     }
 
     /// The file in which one run of a container leaves its termination message.
-    pub fn termination_log(&self, pod: &Value, container: &str, attempt: u32) -> PathBuf {
+    pub(crate) fn termination_log(&self, pod: &Value, container: &str, attempt: u32) -> PathBuf {
         let file = format!("containers/{container}/{attempt:08x}");
         self.pod_dir(pod).join(file)
     }
 
     /// The directory with a Pod's logs.
-    pub fn log_dir(&self, pod: &Value) -> PathBuf {
+    pub(crate) fn log_dir(&self, pod: &Value) -> PathBuf {
         let (namespace, name, uid) = (object::namespace(pod), object::name(pod), object::uid(pod));
         self.pod_logs.join(format!("{namespace}_{name}_{uid}"))
     }
 
     /// The directory with a link to each container's log.
-    pub fn log_links(&self) -> PathBuf {
+    pub(crate) fn log_links(&self) -> PathBuf {
         self.root.join("var/log/containers")
     }
 }

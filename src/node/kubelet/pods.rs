@@ -10,24 +10,28 @@ use tokio::sync::{mpsc, watch};
 
 /// The node's Pods with their current status, for the kubelet's server.
 #[derive(Clone, Default)]
-pub struct Pods(Arc<Mutex<BTreeMap<String, Value>>>);
+pub(crate) struct Pods(Arc<Mutex<BTreeMap<String, Value>>>);
 
 impl Pods {
-    pub fn list(&self) -> Vec<Value> {
+    pub(crate) fn list(&self) -> Vec<Value> {
         self.0.lock().values().cloned().collect()
     }
 
-    pub fn insert(&self, pod: Value) {
+    pub(crate) fn insert(&self, pod: Value) {
         self.0.lock().insert(object::uid(&pod).to_owned(), pod);
     }
 
-    pub fn remove(&self, uid: &str) {
+    pub(crate) fn remove(&self, uid: &str) {
         self.0.lock().remove(uid);
     }
 }
 
 /// Sends changes to the Pods that are bound to `node`, forever.
-pub async fn watch_pods(client: Client, node: String, changes: mpsc::UnboundedSender<Change>) {
+pub(crate) async fn watch_pods(
+    client: Client,
+    node: String,
+    changes: mpsc::UnboundedSender<Change>,
+) {
     let path = format!(
         "{}?fieldSelector=spec.nodeName%3D{node}",
         resources::PODS.path("", "")
@@ -36,7 +40,7 @@ pub async fn watch_pods(client: Client, node: String, changes: mpsc::UnboundedSe
 }
 
 /// Keeps the list of all Services up to date, forever. It is `None` until the API has answered.
-pub async fn watch_services(client: Client, services: watch::Sender<Option<Vec<Value>>>) {
+pub(crate) async fn watch_services(client: Client, services: watch::Sender<Option<Vec<Value>>>) {
     let report = |change| {
         services.send_modify(|services| {
             let services = services.get_or_insert_default();

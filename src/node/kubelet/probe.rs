@@ -23,7 +23,7 @@ const EAGER_PERIOD: Duration = Duration::from_millis(25);
 
 /// Events use these names.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Kind {
+pub(crate) enum Kind {
     Startup,
     Liveness,
     Readiness,
@@ -31,19 +31,19 @@ pub enum Kind {
 
 impl Kind {
     /// The name in field names and messages.
-    pub fn name(self) -> String {
+    pub(crate) fn name(self) -> String {
         format!("{self:?}").to_lowercase()
     }
 
     /// A container's probe of this kind; null if it has none.
-    pub fn spec(self, container: &Value) -> &Value {
+    pub(crate) fn spec(self, container: &Value) -> &Value {
         &container[self.name() + "Probe"]
     }
 }
 
 /// What a container's probes have found so far.
 #[derive(Clone, Copy, Default, PartialEq)]
-pub struct ProbeResults {
+pub(crate) struct ProbeResults {
     pub started: bool,
     pub ready: bool,
     /// The startup or liveness probe, once it has failed for good.
@@ -51,7 +51,7 @@ pub struct ProbeResults {
 }
 
 /// The probes of one run of a container. Dropping this stops them.
-pub struct Probes {
+pub(crate) struct Probes {
     prober: Arc<Prober>,
     _task: JoinSet<()>,
 }
@@ -66,7 +66,7 @@ struct Prober {
 
 impl Probes {
     /// `age` is how long the container has been running, and `known` what an earlier kubelet found.
-    pub fn start(
+    pub(crate) fn start(
         target: Target,
         age: Duration,
         mut known: ProbeResults,
@@ -98,11 +98,11 @@ impl Probes {
     }
 
     /// Ends the startup and liveness probes. Readiness still matters while a Pod terminates.
-    pub fn keep_only_readiness(&self) {
+    pub(crate) fn keep_only_readiness(&self) {
         self.prober.terminating.notify_one();
     }
 
-    pub fn results(&self) -> ProbeResults {
+    pub(crate) fn results(&self) -> ProbeResults {
         *self.prober.results.lock()
     }
 }

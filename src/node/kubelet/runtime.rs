@@ -13,9 +13,9 @@ use tokio::{
 use crate::{manifest::CONFIG_SOURCE, paths::Paths};
 
 /// The label that ties sandboxes and containers to their Pod.
-pub const POD_UID: &str = "io.kubernetes.pod.uid";
+pub(crate) const POD_UID: &str = "io.kubernetes.pod.uid";
 /// The annotation that lets a container be stopped properly once its Pod is unknown.
-pub const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
+pub(crate) const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
 
 /// How long the runtime may be unreachable, at startup and later. It restarts much faster.
 const DOWN_AFTER: Duration = Duration::from_secs(3);
@@ -36,7 +36,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What the Node reports about its runtime.
 #[derive(Clone, Default, PartialEq)]
-pub struct Health {
+pub(crate) struct Health {
     /// Such as `containerd://2.2.0`.
     pub version: String,
     pub is_down: bool,
@@ -59,7 +59,7 @@ impl Health {
     }
 
     /// Why the Node isn't ready.
-    pub fn problem(&self) -> Option<String> {
+    pub(crate) fn problem(&self) -> Option<String> {
         let mut errors = self.runtime_errors();
         errors.extend(self.network_error.clone());
         aggregate(&errors)
@@ -78,7 +78,7 @@ fn aggregate(errors: &[String]) -> Option<String> {
 ///
 /// # Errors
 /// The real kubelet's message.
-pub async fn connect(endpoint: &str) -> Result<(Client, Health), String> {
+pub(crate) async fn connect(endpoint: &str) -> Result<(Client, Health), String> {
     let began = Instant::now();
     loop {
         let client = Client::new(endpoint.strip_prefix("unix://").unwrap_or(endpoint));
@@ -138,7 +138,7 @@ async fn network_error(client: &Client) -> cri::Result<Option<String>> {
 }
 
 /// Keeps `health` up to date, forever.
-pub async fn monitor(client: Client, clock: Clock, health: watch::Sender<Health>) {
+pub(crate) async fn monitor(client: Client, clock: Clock, health: watch::Sender<Health>) {
     let started = Instant::now();
     let (mut last_seen, mut next_log, mut is_healthy) = (started, started, false);
     loop {
@@ -196,7 +196,7 @@ fn log_problem(health: &Health, error: Option<String>) {
 
 /// Sends a Pod's UID whenever something of it stops or is removed, forever. `None` stands for all
 /// Pods: events may have been missed.
-pub async fn watch_events(client: Client, changed: mpsc::UnboundedSender<Option<String>>) {
+pub(crate) async fn watch_events(client: Client, changed: mpsc::UnboundedSender<Option<String>>) {
     use v1::ContainerEventType::{ContainerDeletedEvent, ContainerStoppedEvent};
     loop {
         if let Ok(mut events) = client.open(method::GET_CONTAINER_EVENTS.path, &[]).await {
@@ -220,7 +220,7 @@ pub async fn watch_events(client: Client, changed: mpsc::UnboundedSender<Option<
 }
 
 /// Calls a method that takes the ID of a sandbox or a container.
-pub async fn call_with_id(
+pub(crate) async fn call_with_id(
     client: &Client,
     method: Method<v1::Id, v1::Empty>,
     id: &str,
@@ -232,7 +232,7 @@ pub async fn call_with_id(
 }
 
 /// The sandboxes and containers of one Pod, or of all, newest first.
-pub async fn list(
+pub(crate) async fn list(
     client: &Client,
     uid: Option<&str>,
 ) -> cri::Result<(Vec<v1::PodSandbox>, Vec<v1::Container>)> {
@@ -256,7 +256,7 @@ pub async fn list(
 }
 
 /// The Pods that an earlier kubelet left behind, with just enough of their specs to stop them.
-pub async fn leftovers(client: &Client, paths: &Paths) -> cri::Result<Vec<Value>> {
+pub(crate) async fn leftovers(client: &Client, paths: &Paths) -> cri::Result<Vec<Value>> {
     let (sandboxes, containers) = list(client, None).await?;
     let mut pods = BTreeMap::new();
     let entries = std::fs::read_dir(paths.pods());

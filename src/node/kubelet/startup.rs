@@ -26,7 +26,7 @@ const CHECKPOINTS: [(&str, &str); 2] = [
 ///
 /// # Errors
 /// The real kubelet's message.
-pub fn configure(flags: &Flags) -> Result<Config, String> {
+pub(crate) fn configure(flags: &Flags) -> Result<Config, String> {
     for notice in flags.deprecation_notices() {
         eprintln!("{notice}");
     }
@@ -46,7 +46,7 @@ pub fn configure(flags: &Flags) -> Result<Config, String> {
 ///
 /// # Errors
 /// The real kubelet's message.
-pub fn prepare(config: &Config, paths: &Paths) -> Result<Resources, String> {
+pub(crate) fn prepare(config: &Config, paths: &Paths) -> Result<Resources, String> {
     let swaps = fs::read_to_string(paths.root.join("proc/swaps")).unwrap_or_default();
     // The first line is a heading.
     if swaps.trim().lines().count() > 1 {

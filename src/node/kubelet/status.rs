@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use crate::state::RESIZE_CONDITIONS;
 
 /// A pending status update.
-pub struct StatusUpdate {
+pub(crate) struct StatusUpdate {
     /// `/api/v1/namespaces/<ns>/pods/<name>`.
     pub path: String,
     pub uid: String,
@@ -24,7 +24,7 @@ const FIRST_RETRY: Duration = Duration::from_millis(200);
 const LAST_RETRY: Duration = Duration::from_secs(1);
 
 /// Writes updates until the sender is dropped.
-pub async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpdate>) {
+pub(crate) async fn run(client: Client, mut updates: mpsc::UnboundedReceiver<StatusUpdate>) {
     let mut queue: VecDeque<StatusUpdate> = VecDeque::new();
     let mut pause = FIRST_RETRY;
     loop {
@@ -92,6 +92,6 @@ async fn write(client: &Client, update: &StatusUpdate) -> kube_client::Result<()
 }
 
 /// The options that delete exactly this Pod, at once.
-pub fn delete_options(uid: &str) -> Value {
+pub(crate) fn delete_options(uid: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "preconditions": {"uid": uid}})
 }

@@ -13,7 +13,7 @@ pub(crate) const MODIFIED: u64 = 1_725_926_400;
 
 /// Builds an archive such as `etcd-v3.5.16-linux-amd64.tar.gz`. Its programs are links or scripts
 /// that run the binary of the node, because copies would take many megabytes each.
-pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
+pub(crate) fn release(name: &str, programs: &[&str]) -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     let readme = format!(
         "# {name}\n\n\

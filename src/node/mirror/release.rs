@@ -18,7 +18,7 @@ pub(crate) const BASE_URLS: [(&str, bool); 2] = [
 ];
 
 /// Looks up a URL. `machine` is the architecture as etcd names it: `amd64`, `arm64`.
-pub fn look_up(url: &str, machine: &str) -> Lookup {
+pub(crate) fn look_up(url: &str, machine: &str) -> Lookup {
     // Without a scheme, clients use http and are redirected to https.
     let url = match url.split_once("://") {
         Some(("https", _)) => url.to_owned(),

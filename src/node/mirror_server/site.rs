@@ -9,12 +9,12 @@ use crate::Files;
 
 const GITHUB: &str = "github.com";
 /// Where GitHub redirects the downloads of releases.
-pub const GITHUB_ASSETS: &str = "release-assets.githubusercontent.com";
+pub(crate) const GITHUB_ASSETS: &str = "release-assets.githubusercontent.com";
 /// A remark that the nodes' `curl` and `wget` show.
 const NOTE: &str = "kubedrill-note";
 const NOT_FOUND: &str = "the lab has no internet access, and serves only some files of this site";
 
-pub fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<Vec<u8>> {
+pub(crate) fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<Vec<u8>> {
     let (head, mut body) = match request.method {
         Method::GET | Method::HEAD => get(files, request, is_tls),
         _ => {

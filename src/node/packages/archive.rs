@@ -9,14 +9,14 @@ use crate::md5::md5;
 
 /// What is at a path in a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Contents {
+pub(crate) enum Contents {
     Directory,
     File(Vec<u8>),
     Link(PathBuf),
 }
 
 #[derive(Debug, Clone)]
-pub struct Entry {
+pub(crate) struct Entry {
     /// Absolute; the root is `/.`, as dpkg lists it.
     pub path: String,
     pub mode: u32,
@@ -24,7 +24,7 @@ pub struct Entry {
 }
 
 /// A package's contents.
-pub struct Archive {
+pub(crate) struct Archive {
     pub control: Paragraph,
     /// The other control files, such as `/postinst`.
     pub info: Vec<Entry>,
@@ -33,13 +33,13 @@ pub struct Archive {
 
 /// Why a file isn't a package.
 #[derive(Debug)]
-pub enum Error {
+pub(crate) enum Error {
     NotAnArchive,
     Damaged(String),
 }
 
 impl Archive {
-    pub fn parse(bytes: &[u8]) -> Result<Self, Error> {
+    pub(crate) fn parse(bytes: &[u8]) -> Result<Self, Error> {
         let members = bytes
             .strip_prefix(b"!<arch>\n")
             .ok_or(Error::NotAnArchive)?;
@@ -68,14 +68,14 @@ impl Archive {
     }
 
     /// The paths of the files that belong to the administrator.
-    pub fn conffiles(&self) -> Vec<String> {
+    pub(crate) fn conffiles(&self) -> Vec<String> {
         let text = text_of(&self.info, "/conffiles");
         let paths = text.lines().filter(|line| line.starts_with('/'));
         paths.map(str::to_owned).collect()
     }
 
     /// The package's files in dpkg's `info`: their extensions, modes and contents.
-    pub fn info_files(&self) -> Vec<(&str, u32, Vec<u8>)> {
+    pub(crate) fn info_files(&self) -> Vec<(&str, u32, Vec<u8>)> {
         let (mut list, mut sums, conffiles) = (String::new(), String::new(), self.conffiles());
         for entry in &self.data {
             list += &format!("{}\n", entry.path);

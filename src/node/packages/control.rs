@@ -6,11 +6,11 @@ use crate::version::Relation;
 
 /// The fields of a package, a repository or a source. A value's further lines keep their indent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Paragraph(Vec<(String, String)>);
+pub(crate) struct Paragraph(Vec<(String, String)>);
 
 impl Paragraph {
     /// All paragraphs of a file. Comments and lines that are no fields are skipped.
-    pub fn parse_all(text: &str) -> Vec<Self> {
+    pub(crate) fn parse_all(text: &str) -> Vec<Self> {
         let mut all = vec![Self::default()];
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             let last = all.len() - 1;
@@ -29,7 +29,7 @@ impl Paragraph {
     }
 
     /// A field's value; empty if it is missing.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         let found = self
             .0
             .iter()
@@ -38,7 +38,7 @@ impl Paragraph {
     }
 
     /// Replaces a field. An empty value removes it.
-    pub fn set(&mut self, name: &str, value: &str) {
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
         self.0.retain(|(own, _)| !own.eq_ignore_ascii_case(name));
         if !value.is_empty() {
             self.0.push((name.into(), value.into()));
@@ -46,34 +46,34 @@ impl Paragraph {
     }
 
     /// Puts the fields that `order` names first, in that order.
-    pub fn sorted(mut self, order: &str) -> Self {
+    pub(crate) fn sorted(mut self, order: &str) -> Self {
         let place = |name: &str| order.split(' ').position(|known| known == name);
         self.0
             .sort_by_key(|(name, _)| place(name).unwrap_or(usize::MAX));
         self
     }
 
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         self.get("Package")
     }
 
-    pub fn version(&self) -> &str {
+    pub(crate) fn version(&self) -> &str {
         self.get("Version")
     }
 
     /// The first line of the description.
-    pub fn summary(&self) -> &str {
+    pub(crate) fn summary(&self) -> &str {
         self.get("Description").lines().next().unwrap_or_default()
     }
 
     /// The groups of alternatives that the package needs.
-    pub fn dependencies(&self) -> Vec<Vec<Relation>> {
+    pub(crate) fn dependencies(&self) -> Vec<Vec<Relation>> {
         let fields = ["Pre-Depends", "Depends"].map(|field| Relation::parse_all(self.get(field)));
         fields.concat()
     }
 
     /// Whether this package is, or provides, what `relation` asks for.
-    pub fn satisfies(&self, relation: &Relation) -> bool {
+    pub(crate) fn satisfies(&self, relation: &Relation) -> bool {
         let provided = Relation::parse_all(self.get("Provides")).concat();
         let provides = |other: &Relation| match &other.limit {
             _ if other.name != relation.name => false,
@@ -85,12 +85,12 @@ impl Paragraph {
     }
 
     /// Whether this package's `field`, such as `Conflicts`, applies to another package.
-    pub fn names(&self, field: &str, other: &Self) -> bool {
+    pub(crate) fn names(&self, field: &str, other: &Self) -> bool {
         let relations = Relation::parse_all(self.get(field)).concat();
         self.name() != other.name() && relations.iter().any(|one| other.satisfies(one))
     }
 
-    pub fn conflicts_with(&self, other: &Self) -> bool {
+    pub(crate) fn conflicts_with(&self, other: &Self) -> bool {
         self.names("Conflicts", other) || other.names("Conflicts", self)
     }
 }

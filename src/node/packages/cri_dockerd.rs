@@ -16,7 +16,7 @@ Usage: cri-dockerd [--container-runtime-endpoint unix://PATH | fd://]
 Serves the Container Runtime Interface. On a kubedrill node, containerd does the work.";
 
 /// Runs the daemon.
-pub fn run(args: &[String]) -> posix::Outcome {
+pub(crate) fn run(args: &[String]) -> posix::Outcome {
     let mut endpoint = "unix:///var/run/cri-dockerd.sock";
     let mut parser = Parser::new(args);
     while let Some(option) = parser.next_option() {

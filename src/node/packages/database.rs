@@ -12,10 +12,10 @@ use nix::libc;
 
 use crate::control::Paragraph;
 
-pub const STATUS: &str = "/var/lib/dpkg/status";
-pub const INFO: &str = "/var/lib/dpkg/info";
-pub const UPDATES: &str = "/var/lib/dpkg/updates";
-pub const FRONTEND_LOCK: &str = "/var/lib/dpkg/lock-frontend";
+pub(crate) const STATUS: &str = "/var/lib/dpkg/status";
+pub(crate) const INFO: &str = "/var/lib/dpkg/info";
+pub(crate) const UPDATES: &str = "/var/lib/dpkg/updates";
+pub(crate) const FRONTEND_LOCK: &str = "/var/lib/dpkg/lock-frontend";
 
 const FIELD_ORDER: &str = "Package Essential Status Priority Section Installed-Size Origin \
     Maintainer Bugs Architecture Multi-Arch Source Version Config-Version Replaces Provides Depends \
@@ -23,7 +23,7 @@ const FIELD_ORDER: &str = "Package Essential Status Priority Section Installed-S
 
 /// What the administrator wants.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Selection {
+pub(crate) enum Selection {
     #[default]
     Unknown,
     Install,
@@ -33,11 +33,11 @@ pub enum Selection {
 }
 
 impl Selection {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         ["unknown", "install", "hold", "deinstall", "purge"][self as usize]
     }
 
-    pub fn parse(name: &str) -> Option<Self> {
+    pub(crate) fn parse(name: &str) -> Option<Self> {
         use Selection::{Deinstall, Hold, Install, Purge, Unknown};
         let all = [Unknown, Install, Hold, Deinstall, Purge];
         all.into_iter().find(|one| one.name() == name)
@@ -46,7 +46,7 @@ impl Selection {
 
 /// How far a package is installed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum State {
+pub(crate) enum State {
     #[default]
     NotInstalled,
     ConfigFiles,
@@ -67,14 +67,14 @@ const STATES: [(State, &str, char); 6] = [
 ];
 
 impl State {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         STATES[self as usize].1
     }
 }
 
 /// What dpkg knows about a package.
 #[derive(Debug, Clone, Default)]
-pub struct Record {
+pub(crate) struct Record {
     /// Without `Status`, `Conffiles` and `Config-Version`.
     pub fields: Paragraph,
     pub selection: Selection,
@@ -89,7 +89,7 @@ pub struct Record {
 
 impl Record {
     /// The record of a package that isn't installed.
-    pub fn absent(name: &str, architecture: &str) -> Self {
+    pub(crate) fn absent(name: &str, architecture: &str) -> Self {
         let mut record = Self::default();
         record.fields.set("Package", name);
         record.fields.set("Architecture", architecture);
@@ -124,7 +124,7 @@ impl Record {
     }
 
     /// Its paragraph in `status`.
-    pub fn paragraph(&self) -> Paragraph {
+    pub(crate) fn paragraph(&self) -> Paragraph {
         let mut fields = self.fields.clone();
         let flag = if self.needs_reinstall {
             "reinstreq"
@@ -143,14 +143,14 @@ impl Record {
     }
 
     /// The three letters of `dpkg -l`.
-    pub fn abbreviation(&self) -> String {
+    pub(crate) fn abbreviation(&self) -> String {
         let selection = ['u', 'i', 'h', 'r', 'p'][self.selection as usize];
         let flag = if self.needs_reinstall { 'R' } else { ' ' };
         String::from_iter([selection, STATES[self.state as usize].2, flag])
     }
 
     /// Whether more than its conffiles is there.
-    pub fn is_present(&self) -> bool {
+    pub(crate) fn is_present(&self) -> bool {
         self.state > State::ConfigFiles
     }
 }
@@ -178,12 +178,12 @@ pub fn status(text: &str, name: &str) -> Option<Status> {
 }
 
 /// All records, by name.
-pub struct Database {
+pub(crate) struct Database {
     pub records: BTreeMap<String, Record>,
 }
 
 impl Database {
-    pub fn load() -> Result<Self, String> {
+    pub(crate) fn load() -> Result<Self, String> {
         let mut records = BTreeMap::new();
         for path in [STATUS.into()].into_iter().chain(journal()) {
             let text = match fs::read(&path) {
@@ -202,22 +202,22 @@ impl Database {
     }
 
     /// Whether a run of dpkg ended without [`Self::save`].
-    pub fn was_interrupted() -> bool {
+    pub(crate) fn was_interrupted() -> bool {
         !journal().is_empty()
     }
 
     /// The record of a package that is at least partly installed.
-    pub fn present(&self, name: &str) -> Option<&Record> {
+    pub(crate) fn present(&self, name: &str) -> Option<&Record> {
         self.records.get(name).filter(|record| record.is_present())
     }
 
     /// All such records.
-    pub fn all_present(&self) -> impl Iterator<Item = &Record> {
+    pub(crate) fn all_present(&self) -> impl Iterator<Item = &Record> {
         self.records.values().filter(|record| record.is_present())
     }
 
     /// Stores a record in the journal.
-    pub fn put(&mut self, record: &Record) -> Result<(), String> {
+    pub(crate) fn put(&mut self, record: &Record) -> Result<(), String> {
         let path = Path::new(UPDATES).join(format!("{:04}", journal().len()));
         write(&path, 0o644, record.paragraph().to_string().as_bytes())?;
         self.records
@@ -226,7 +226,7 @@ impl Database {
     }
 
     /// Writes `status`, and empties the journal.
-    pub fn save(&self) -> Result<(), String> {
+    pub(crate) fn save(&self) -> Result<(), String> {
         let text = status_text(self.records.values());
         write(Path::new(STATUS), 0o644, text.as_bytes())?;
         // The oldest first: what an interruption leaves must be the newest changes.
@@ -236,7 +236,7 @@ impl Database {
     }
 
     /// Like [`Self::load`], for a caller that has the lock and will change something.
-    pub fn load_for_writing() -> Result<Self, String> {
+    pub(crate) fn load_for_writing() -> Result<Self, String> {
         let database = Self::load()?;
         if Self::was_interrupted() {
             database.save()?;
@@ -246,7 +246,7 @@ impl Database {
 }
 
 /// The contents of `status`.
-pub fn status_text<'a>(records: impl Iterator<Item = &'a Record>) -> String {
+pub(crate) fn status_text<'a>(records: impl Iterator<Item = &'a Record>) -> String {
     let is_worth_keeping = |record: &&Record| {
         record.state != State::NotInstalled
             || matches!(record.selection, Selection::Install | Selection::Hold)
@@ -264,7 +264,7 @@ fn journal() -> Vec<PathBuf> {
 }
 
 /// A directory's entries, sorted; none if it can't be read.
-pub fn files_in(directory: &str) -> Vec<PathBuf> {
+pub(crate) fn files_in(directory: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     paths.sort();
@@ -272,28 +272,28 @@ pub fn files_in(directory: &str) -> Vec<PathBuf> {
 }
 
 /// One of a package's files in [`INFO`], such as its `list`.
-pub fn info_path(package: &str, extension: &str) -> PathBuf {
+pub(crate) fn info_path(package: &str, extension: &str) -> PathBuf {
     format!("{INFO}/{package}.{extension}").into()
 }
 
 /// The paths that belong to a package.
-pub fn list(package: &str) -> Vec<String> {
+pub(crate) fn list(package: &str) -> Vec<String> {
     let text = fs::read_to_string(info_path(package, "list")).unwrap_or_default();
     text.lines().map(str::to_owned).collect()
 }
 
-pub fn write_list(package: &str, paths: &[String]) -> Result<(), String> {
+pub(crate) fn write_list(package: &str, paths: &[String]) -> Result<(), String> {
     let text: String = paths.iter().map(|path| format!("{path}\n")).collect();
     write(&info_path(package, "list"), 0o644, text.as_bytes())
 }
 
-pub fn failure(verb: &str, path: &Path, error: &io::Error) -> String {
+pub(crate) fn failure(verb: &str, path: &Path, error: &io::Error) -> String {
     let (path, reason) = (path.display(), posix::strerror(error));
     format!("unable to {verb} '{path}': {reason}")
 }
 
 /// Replaces a file atomically, and creates its directory if necessary.
-pub fn write(path: &Path, mode: u32, bytes: &[u8]) -> Result<(), String> {
+pub(crate) fn write(path: &Path, mode: u32, bytes: &[u8]) -> Result<(), String> {
     let temporary = PathBuf::from(format!("{}.dpkg-tmp", path.display()));
     let attempt = || {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -311,14 +311,14 @@ pub fn write(path: &Path, mode: u32, bytes: &[u8]) -> Result<(), String> {
 }
 
 /// Why a lock can't be had.
-pub enum LockError {
+pub(crate) enum LockError {
     Open(io::Error),
     /// By the process with this ID.
     Held(i32),
 }
 
 /// Locks a file as apt and dpkg do, until the result is dropped.
-pub fn lock(path: &str) -> Result<File, LockError> {
+pub(crate) fn lock(path: &str) -> Result<File, LockError> {
     let _ = Path::new(path).parent().map(fs::create_dir_all);
     let mut options = File::options();
     let options = options.write(true).create(true).truncate(false).mode(0o640);

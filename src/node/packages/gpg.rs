@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use posix::{getopt::Parser, strerror};
 
 /// Runs the program, and returns its exit status.
-pub fn run(args: &[String]) -> u8 {
+pub(crate) fn run(args: &[String]) -> u8 {
     dearmor(args).map_or_else(
         |message| {
             eprintln!("gpg: {message}");

@@ -28,7 +28,7 @@ const FILES: [(&str, &str); 17] = [
 ];
 
 /// Whether the node has this package in that way.
-pub fn provides(package: &str) -> bool {
+pub(crate) fn provides(package: &str) -> bool {
     let mut rows = FILES.iter();
     let row = rows.find(|(names, _)| names.split(' ').any(|name| name == package));
     let file = row.map_or(package, |(_, file)| file);

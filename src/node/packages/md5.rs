@@ -8,7 +8,7 @@ const SHIFTS: [[u32; 4]; 4] = [
 ];
 
 /// In hexadecimal, as `md5sum` prints it.
-pub fn md5(bytes: &[u8]) -> String {
+pub(crate) fn md5(bytes: &[u8]) -> String {
     let mut padded = [bytes, &[0x80]].concat();
     padded.resize((padded.len() + 8).next_multiple_of(64) - 8, 0);
     padded.extend((bytes.len() as u64 * 8).to_le_bytes());

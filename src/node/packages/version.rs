@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 
 /// Compares two versions as Debian's policy says. An empty one comes first.
-pub fn compare(left: &str, right: &str) -> Ordering {
+pub(crate) fn compare(left: &str, right: &str) -> Ordering {
     let parts = split(left).into_iter().zip(split(right));
     let first = left.is_empty().cmp(&right.is_empty()).reverse();
     parts.fold(first, |order, (a, b)| order.then(compare_part(a, b)))
@@ -42,7 +42,7 @@ fn take_run<'a>(rest: &mut &'a str) -> (Vec<i32>, usize, &'a str) {
 }
 
 /// Whether `left OPERATOR right` holds; `None` for an unknown operator.
-pub fn holds(left: &str, operator: &str, right: &str) -> Option<bool> {
+pub(crate) fn holds(left: &str, operator: &str, right: &str) -> Option<bool> {
     let order = compare(left, right);
     Some(match operator {
         "lt" | "<<" => order.is_lt(),
@@ -57,7 +57,7 @@ pub fn holds(left: &str, operator: &str, right: &str) -> Option<bool> {
 
 /// A package in a field such as `Depends`: `cri-tools (>= 1.30.0)`.
 #[derive(Debug, Clone)]
-pub struct Relation {
+pub(crate) struct Relation {
     pub name: String,
     /// An operator and a version.
     pub limit: Option<(String, String)>,
@@ -65,7 +65,7 @@ pub struct Relation {
 
 impl Relation {
     /// A field's groups of alternatives.
-    pub fn parse_all(field: &str) -> Vec<Vec<Self>> {
+    pub(crate) fn parse_all(field: &str) -> Vec<Vec<Self>> {
         let groups = field.split(',').filter(|group| !group.trim().is_empty());
         groups
             .map(|group| group.split('|').map(Self::parse).collect())
@@ -83,7 +83,7 @@ impl Relation {
         }
     }
 
-    pub fn allows(&self, version: &str) -> bool {
+    pub(crate) fn allows(&self, version: &str) -> bool {
         let mut limits = self.limit.iter();
         limits.all(|(operator, limit)| holds(version, operator, limit) == Some(true))
     }

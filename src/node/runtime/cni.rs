@@ -15,13 +15,13 @@ use tokio::process::Command;
 use crate::config::Config;
 use crate::records::Pod;
 
-pub const NOT_INITIALIZED: &str = "cni plugin not initialized";
+pub(crate) const NOT_INITIALIZED: &str = "cni plugin not initialized";
 const INTERFACE: &str = "eth0";
 /// How long a plugin may run. containerd gives it the kubelet's deadline, of two to four minutes.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The first configuration in the directory, in the form of a list.
-pub fn load(config: &Config) -> Result<Value, String> {
+pub(crate) fn load(config: &Config) -> Result<Value, String> {
     let dir = &config.cni_conf_dir;
     let files = fs::read_dir(dir)
         .into_iter()
@@ -60,12 +60,12 @@ fn plugins(list: &Value) -> &[Value] {
     list["plugins"].as_array().map_or(&[], Vec::as_slice)
 }
 
-pub fn parse(json: &str) -> Value {
+pub(crate) fn parse(json: &str) -> Value {
     serde_json::from_str(json).unwrap_or_default()
 }
 
 /// Connects the Pod to its `network`, and returns the result.
-pub fn add(config: &Config, pod: &Pod) -> Result<String, String> {
+pub(crate) fn add(config: &Config, pod: &Pod) -> Result<String, String> {
     let list = parse(&pod.network);
     let mut result = Value::Null;
     for plugin in plugins(&list) {
@@ -83,7 +83,7 @@ pub fn add(config: &Config, pod: &Pod) -> Result<String, String> {
 }
 
 /// Undoes [`add`], also a partial one. Calls all plugins even if one fails.
-pub fn delete(config: &Config, pod: &Pod) -> Result<(), String> {
+pub(crate) fn delete(config: &Config, pod: &Pod) -> Result<(), String> {
     let (list, result) = (parse(&pod.network), parse(&pod.network_result));
     let mut outcome = Ok(());
     for plugin in plugins(&list).iter().rev() {
@@ -98,7 +98,7 @@ pub fn delete(config: &Config, pod: &Pod) -> Result<(), String> {
 }
 
 /// The Pod's addresses in a result, IPv4 first.
-pub fn addresses(result: &str) -> Vec<String> {
+pub(crate) fn addresses(result: &str) -> Vec<String> {
     let result = parse(result);
     let mut found = Vec::new();
     for ip in result["ips"].as_array().into_iter().flatten() {

@@ -7,16 +7,16 @@ use toml::{Table, Value};
 
 use crate::log;
 
-pub const DEFAULT: &str = include_str!("default.toml");
+pub(crate) const DEFAULT: &str = include_str!("default.toml");
 const DEFAULT_PATH: &str = "/etc/containerd/config.toml";
 
-pub const CRI: &str = "io.containerd.grpc.v1.cri";
+pub(crate) const CRI: &str = "io.containerd.grpc.v1.cri";
 const IMAGES: &str = "io.containerd.cri.v1.images";
 const RUNTIME: &str = "io.containerd.cri.v1.runtime";
 /// The only runtime type that is installed.
-pub const RUNC: &str = "io.containerd.runc.v2";
+pub(crate) const RUNC: &str = "io.containerd.runc.v2";
 
-pub struct Config {
+pub(crate) struct Config {
     pub root: PathBuf,
     pub state: PathBuf,
     pub address: PathBuf,
@@ -39,7 +39,7 @@ pub struct Config {
 
 impl Config {
     /// `None` means the default file, which may be missing.
-    pub fn load(path: Option<&str>) -> Result<Config, String> {
+    pub(crate) fn load(path: Option<&str>) -> Result<Config, String> {
         let file = Path::new(path.unwrap_or(DEFAULT_PATH));
         let text = match std::fs::read_to_string(file) {
             Err(error) if path.is_none() && error.kind() == std::io::ErrorKind::NotFound => {

@@ -23,7 +23,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 /// signal and use up its whole grace period.
 const STARTUP_NANOS: i64 = 5_000_000_000;
 
-pub fn create(runtime: &Runtime, request: CreateContainerRequest) -> Result<Id> {
+pub(crate) fn create(runtime: &Runtime, request: CreateContainerRequest) -> Result<Id> {
     let (_guard, pod) = runtime.lock_pod(&request.pod_sandbox_id)?;
     runtime.require_ready(&pod)?;
     let config = request.config.unwrap_or_default();
@@ -51,7 +51,7 @@ pub fn create(runtime: &Runtime, request: CreateContainerRequest) -> Result<Id> 
     Ok(Id { id })
 }
 
-pub fn start(runtime: &Arc<Runtime>, request: Id) -> Result<Empty> {
+pub(crate) fn start(runtime: &Arc<Runtime>, request: Id) -> Result<Empty> {
     let (_guard, mut container) = runtime.lock_container(&request.id)?;
     let (id, state) = (container.id().to_owned(), container.status.state());
     if state != ContainerState::ContainerCreated {
@@ -120,7 +120,7 @@ fn track_task(runtime: &Arc<Runtime>, mut container: Container, task: Task) {
 }
 
 /// Catches up with what has happened since the previous daemon ended.
-pub fn recover(runtime: &Arc<Runtime>) -> Result<()> {
+pub(crate) fn recover(runtime: &Arc<Runtime>) -> Result<()> {
     for container in runtime.containers.list() {
         match runtime.tasks.open(container.id()) {
             Ok(task) if container.status.state() != ContainerState::ContainerExited => {
@@ -137,7 +137,7 @@ pub fn recover(runtime: &Arc<Runtime>) -> Result<()> {
 }
 
 /// Kills the task if it still runs, records how it ended, and deletes it. The caller holds the lock.
-pub fn kill(runtime: &Runtime, container: &Container) -> Result<()> {
+pub(crate) fn kill(runtime: &Runtime, container: &Container) -> Result<()> {
     let what = format!("kill container {:?}", container.id());
     match runtime.tasks.open(container.id()) {
         _ if !container.is_running() => {}
@@ -194,7 +194,7 @@ fn record_exit(
     runtime.publish(&id, &pod_id, ContainerStoppedEvent);
 }
 
-pub fn stop(runtime: &Runtime, request: StopContainerRequest) -> Result<()> {
+pub(crate) fn stop(runtime: &Runtime, request: StopContainerRequest) -> Result<()> {
     // The grace period passes without the lock, so that a Pod's containers can stop in parallel.
     let (guard, container) = runtime.lock_container(&request.container_id)?;
     drop(guard);
@@ -216,14 +216,14 @@ pub fn stop(runtime: &Runtime, request: StopContainerRequest) -> Result<()> {
     kill(runtime, &container)
 }
 
-pub fn remove(runtime: &Runtime, request: Id) -> Result<()> {
+pub(crate) fn remove(runtime: &Runtime, request: Id) -> Result<()> {
     let (_guard, container) = runtime.lock_container(&request.id)?;
     delete(runtime, &container)?;
     images::prune(runtime)
 }
 
 /// Deletes everything but the log, which is the kubelet's. The caller holds the lock.
-pub fn delete(runtime: &Runtime, container: &Container) -> Result<()> {
+pub(crate) fn delete(runtime: &Runtime, container: &Container) -> Result<()> {
     kill(runtime, container)?;
     runtime.containers.delete(container.id())?;
     runtime.cpu_samples.lock().remove(container.id());
@@ -232,7 +232,7 @@ pub fn delete(runtime: &Runtime, container: &Container) -> Result<()> {
 }
 
 /// Fields that are zero in the request keep their values.
-pub fn update_resources(
+pub(crate) fn update_resources(
     runtime: &Runtime,
     request: UpdateContainerResourcesRequest,
 ) -> Result<Empty> {
@@ -255,7 +255,7 @@ pub fn update_resources(
     Ok(Empty {})
 }
 
-pub fn reopen_log(runtime: &Runtime, request: Id) -> Result<Empty> {
+pub(crate) fn reopen_log(runtime: &Runtime, request: Id) -> Result<Empty> {
     runtime
         .running_task(&request.id)?
         .reopen_log()
@@ -263,7 +263,10 @@ pub fn reopen_log(runtime: &Runtime, request: Id) -> Result<Empty> {
     Ok(Empty {})
 }
 
-pub fn status(runtime: &Runtime, request: InspectRequest) -> Result<ContainerStatusResponse> {
+pub(crate) fn status(
+    runtime: &Runtime,
+    request: InspectRequest,
+) -> Result<ContainerStatusResponse> {
     let container = runtime.containers.get(&request.id)?;
     let mut info = BTreeMap::new();
     if request.verbose {
@@ -292,7 +295,7 @@ pub fn status(runtime: &Runtime, request: InspectRequest) -> Result<ContainerSta
     })
 }
 
-pub fn select(runtime: &Runtime, filter: &ContainerFilter) -> Vec<Arc<Container>> {
+pub(crate) fn select(runtime: &Runtime, filter: &ContainerFilter) -> Vec<Arc<Container>> {
     let mut containers = runtime.containers.list();
     containers.retain(|container| {
         container.id().starts_with(&filter.id)
@@ -305,7 +308,10 @@ pub fn select(runtime: &Runtime, filter: &ContainerFilter) -> Vec<Arc<Container>
     containers
 }
 
-pub fn list(runtime: &Runtime, request: ListContainersRequest) -> Result<ListContainersResponse> {
+pub(crate) fn list(
+    runtime: &Runtime,
+    request: ListContainersRequest,
+) -> Result<ListContainersResponse> {
     let mut containers = Vec::new();
     for container in select(runtime, &request.filter.unwrap_or_default()) {
         let status = container.status.clone();

@@ -17,7 +17,7 @@ use crate::log::{self, Context as _};
 use crate::state::{Runtime, spawn};
 use crate::{containers, rpc, streams};
 
-pub fn run(config: Config) -> Result<(), String> {
+pub(crate) fn run(config: Config) -> Result<(), String> {
     let executor = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

@@ -100,7 +100,7 @@ async fn read_some(source: &mut (dyn AsyncRead + Send + Unpin)) -> Option<Vec<u8
 }
 
 /// Runs a command and collects its output.
-pub async fn sync(runtime: &Runtime, request: ExecSyncRequest) -> Result<ExecSyncResponse> {
+pub(crate) async fn sync(runtime: &Runtime, request: ExecSyncRequest) -> Result<ExecSyncResponse> {
     let (mut process, _) = Process::start(
         runtime,
         &request.container_id,
@@ -136,7 +136,7 @@ pub async fn sync(runtime: &Runtime, request: ExecSyncRequest) -> Result<ExecSyn
 }
 
 /// Runs a command with a client's streams, and returns its exit code.
-pub async fn stream(
+pub(crate) async fn stream(
     runtime: &Runtime,
     id: &str,
     exec: &sandbox::Exec,

@@ -45,7 +45,7 @@ fn sources(runtime: &Runtime, credentials: Option<(String, String)>) -> Sources 
 }
 
 /// An image that must have been pulled.
-pub fn resolve(runtime: &Runtime, spec: Option<&ImageSpec>) -> Result<Image> {
+pub(crate) fn resolve(runtime: &Runtime, spec: Option<&ImageSpec>) -> Result<Image> {
     let found = runtime.images.find(name(spec)).map_err(to_status)?;
     found.ok_or_else(|| {
         Status::not_found(format!(
@@ -56,7 +56,7 @@ pub fn resolve(runtime: &Runtime, spec: Option<&ImageSpec>) -> Result<Image> {
 }
 
 /// The pause image, pulled if necessary.
-pub fn sandbox_image(runtime: &Runtime) -> Result<Image> {
+pub(crate) fn sandbox_image(runtime: &Runtime) -> Result<Image> {
     let name = &runtime.config.sandbox_image;
     let sources = Sources {
         recipes: true,
@@ -69,7 +69,7 @@ pub fn sandbox_image(runtime: &Runtime) -> Result<Image> {
 }
 
 /// A root file system that keeps its changes in the directory of a record.
-pub fn root(runtime: &Runtime, image: &Image, dir: &Path) -> Result<ImageRoot> {
+pub(crate) fn root(runtime: &Runtime, image: &Image, dir: &Path) -> Result<ImageRoot> {
     Ok(ImageRoot {
         tree: runtime.images.unpack(image).map_err(to_status)?,
         changes: dir.join("snapshot"),
@@ -79,7 +79,7 @@ pub fn root(runtime: &Runtime, image: &Image, dir: &Path) -> Result<ImageRoot> {
 
 /// Deletes the files of removed images that no container uses any more. A pause process doesn't
 /// count, since it opens no files once it runs.
-pub fn prune(runtime: &Runtime) -> Result<()> {
+pub(crate) fn prune(runtime: &Runtime) -> Result<()> {
     let _trees = runtime.trees.write();
     let mut in_use = Vec::new();
     for container in runtime.containers.list() {
@@ -113,7 +113,7 @@ fn describe(runtime: &Runtime, image: Image) -> cri::v1::Image {
 }
 
 /// Like containerd, ignores the request's filter.
-pub fn list(runtime: &Runtime, _: Empty) -> Result<ListImagesResponse> {
+pub(crate) fn list(runtime: &Runtime, _: Empty) -> Result<ListImagesResponse> {
     let images = runtime.images.list().map_err(to_status)?;
     Ok(ListImagesResponse {
         images: images
@@ -123,7 +123,10 @@ pub fn list(runtime: &Runtime, _: Empty) -> Result<ListImagesResponse> {
     })
 }
 
-pub fn status(runtime: &Runtime, request: ImageStatusRequest) -> Result<ImageStatusResponse> {
+pub(crate) fn status(
+    runtime: &Runtime,
+    request: ImageStatusRequest,
+) -> Result<ImageStatusResponse> {
     let image = runtime
         .images
         .find(name(request.image.as_ref()))
@@ -151,7 +154,7 @@ fn credentials(auth: AuthConfig) -> Option<(String, String)> {
     Some((user.to_owned(), password.to_owned()))
 }
 
-pub fn pull(runtime: &Runtime, request: PullImageRequest) -> Result<Id> {
+pub(crate) fn pull(runtime: &Runtime, request: PullImageRequest) -> Result<Id> {
     let sources = sources(runtime, request.auth.and_then(credentials));
     let image = runtime
         .images
@@ -161,7 +164,7 @@ pub fn pull(runtime: &Runtime, request: PullImageRequest) -> Result<Id> {
     Ok(Id { id: image.id })
 }
 
-pub fn remove(runtime: &Runtime, request: RemoveImageRequest) -> Result<()> {
+pub(crate) fn remove(runtime: &Runtime, request: RemoveImageRequest) -> Result<()> {
     runtime
         .images
         .remove(name(request.image.as_ref()))
@@ -169,14 +172,14 @@ pub fn remove(runtime: &Runtime, request: RemoveImageRequest) -> Result<()> {
     prune(runtime)
 }
 
-pub fn fs_info(runtime: &Runtime, _: Empty) -> Result<ImageFsInfoResponse> {
+pub(crate) fn fs_info(runtime: &Runtime, _: Empty) -> Result<ImageFsInfoResponse> {
     Ok(ImageFsInfoResponse {
         image_filesystems: vec![fs_usage(runtime, runtime.images.usage())],
         container_filesystems: Vec::new(),
     })
 }
 
-pub fn fs_usage(runtime: &Runtime, (bytes, inodes): (u64, u64)) -> FilesystemUsage {
+pub(crate) fn fs_usage(runtime: &Runtime, (bytes, inodes): (u64, u64)) -> FilesystemUsage {
     FilesystemUsage {
         timestamp: now_nanos(),
         fs_id: Some(FilesystemIdentifier {

@@ -10,9 +10,9 @@ use crate::cni;
 use crate::config::Config;
 use crate::state::Runtime;
 
-pub const VERSION: &str = "v2.2.0";
+pub(crate) const VERSION: &str = "v2.2.0";
 
-pub fn version(_: &Runtime, _: Empty) -> Result<VersionResponse> {
+pub(crate) fn version(_: &Runtime, _: Empty) -> Result<VersionResponse> {
     Ok(VersionResponse {
         version: "0.1.0".into(),
         runtime_name: "containerd".into(),
@@ -21,7 +21,7 @@ pub fn version(_: &Runtime, _: Empty) -> Result<VersionResponse> {
     })
 }
 
-pub fn config(runtime: &Runtime, _: Empty) -> Result<RuntimeConfigResponse> {
+pub(crate) fn config(runtime: &Runtime, _: Empty) -> Result<RuntimeConfigResponse> {
     let driver = if runtime.config.systemd_cgroup {
         CgroupDriver::Systemd
     } else {
@@ -34,7 +34,7 @@ pub fn config(runtime: &Runtime, _: Empty) -> Result<RuntimeConfigResponse> {
     })
 }
 
-pub fn status(runtime: &Runtime, request: StatusRequest) -> Result<StatusResponse> {
+pub(crate) fn status(runtime: &Runtime, request: StatusRequest) -> Result<StatusResponse> {
     let ready = |kind: &str| RuntimeCondition {
         r#type: kind.into(),
         status: true,

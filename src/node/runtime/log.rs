@@ -5,11 +5,11 @@ use std::io::Write as _;
 
 use cri::Status;
 
-pub fn info(message: &str) {
+pub(crate) fn info(message: &str) {
     write("info", message);
 }
 
-pub fn error(message: &str) {
+pub(crate) fn error(message: &str) {
     write("error", message);
 }
 
@@ -23,7 +23,7 @@ fn write(level: &str, message: &str) {
 }
 
 /// Wraps errors as Go does, with the gRPC code `Unknown`.
-pub trait Context<T> {
+pub(crate) trait Context<T> {
     /// `what` completes "failed to …".
     fn failed_to(self, what: &str) -> cri::Result<T>;
 }

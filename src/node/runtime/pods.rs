@@ -16,7 +16,7 @@ use crate::records::{Pod, has_labels, new_id, now_nanos};
 use crate::state::Runtime;
 use crate::{cni, containers, images};
 
-pub fn run(runtime: &Runtime, request: RunPodSandboxRequest) -> Result<Id> {
+pub(crate) fn run(runtime: &Runtime, request: RunPodSandboxRequest) -> Result<Id> {
     let id = new_id()?;
     let mut pod = Pod {
         id: id.clone(),
@@ -224,12 +224,12 @@ fn tear_down(runtime: &Runtime, mut pod: Pod) -> Result<()> {
     Ok(())
 }
 
-pub fn stop(runtime: &Runtime, request: Id) -> Result<()> {
+pub(crate) fn stop(runtime: &Runtime, request: Id) -> Result<()> {
     let (_guard, pod) = runtime.lock_pod(&request.id)?;
     tear_down(runtime, pod)
 }
 
-pub fn remove(runtime: &Runtime, request: Id) -> Result<()> {
+pub(crate) fn remove(runtime: &Runtime, request: Id) -> Result<()> {
     let (_guard, pod) = runtime.lock_pod(&request.id)?;
     let id = pod.id.clone();
     tear_down(runtime, pod)?;
@@ -241,7 +241,10 @@ pub fn remove(runtime: &Runtime, request: Id) -> Result<()> {
     images::prune(runtime)
 }
 
-pub fn status(runtime: &Runtime, request: InspectRequest) -> Result<PodSandboxStatusResponse> {
+pub(crate) fn status(
+    runtime: &Runtime,
+    request: InspectRequest,
+) -> Result<PodSandboxStatusResponse> {
     let pod = runtime.pods.get(&request.id)?;
     let mut info = BTreeMap::new();
     if request.verbose {
@@ -264,7 +267,10 @@ pub fn status(runtime: &Runtime, request: InspectRequest) -> Result<PodSandboxSt
     })
 }
 
-pub fn list(runtime: &Runtime, request: ListPodSandboxRequest) -> Result<ListPodSandboxResponse> {
+pub(crate) fn list(
+    runtime: &Runtime,
+    request: ListPodSandboxRequest,
+) -> Result<ListPodSandboxResponse> {
     let filter = request.filter.unwrap_or_default();
     let mut items = Vec::new();
     for pod in runtime.pods.list() {

@@ -19,7 +19,7 @@ use crate::log::{self, Context as _};
 
 /// A Pod sandbox.
 #[derive(Clone, Message)]
-pub struct Pod {
+pub(crate) struct Pod {
     #[prost(string, tag = 1)]
     pub id: String,
     #[prost(message, required, tag = 2)]
@@ -40,12 +40,12 @@ pub struct Pod {
 }
 
 impl Pod {
-    pub fn metadata(&self) -> PodSandboxMetadata {
+    pub(crate) fn metadata(&self) -> PodSandboxMetadata {
         self.config.metadata.clone().unwrap_or_default()
     }
 
     /// Unique on the node.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         let PodSandboxMetadata {
             name,
             uid,
@@ -56,14 +56,14 @@ impl Pod {
     }
 
     /// The node's, unless the Pod has its own.
-    pub fn hostname(&self) -> String {
+    pub(crate) fn hostname(&self) -> String {
         match self.config.hostname.as_str() {
             "" => posix::hostname(),
             name => name.to_owned(),
         }
     }
 
-    pub fn security(&self) -> LinuxSandboxSecurityContext {
+    pub(crate) fn security(&self) -> LinuxSandboxSecurityContext {
         self.config
             .linux
             .as_ref()
@@ -71,18 +71,18 @@ impl Pod {
             .unwrap_or_default()
     }
 
-    pub fn modes(&self) -> NamespaceOption {
+    pub(crate) fn modes(&self) -> NamespaceOption {
         self.security().namespace_options.unwrap_or_default()
     }
 
     /// The file of its network namespace, unless it uses the node's.
-    pub fn netns(&self) -> String {
+    pub(crate) fn netns(&self) -> String {
         format!("/run/netns/cni-{:.32}", self.id)
     }
 }
 
 #[derive(Clone, Message)]
-pub struct Container {
+pub(crate) struct Container {
     #[prost(string, tag = 1)]
     pub pod_id: String,
     #[prost(message, required, tag = 2)]
@@ -100,21 +100,21 @@ pub struct Container {
 }
 
 impl Container {
-    pub fn id(&self) -> &str {
+    pub(crate) fn id(&self) -> &str {
         &self.status.id
     }
 
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.status.state() == ContainerState::ContainerRunning
     }
 
-    pub fn spec(&self) -> Result<ContainerSpec> {
+    pub(crate) fn spec(&self) -> Result<ContainerSpec> {
         serde_json::from_str(&self.spec_json).failed_to("get container spec")
     }
 }
 
 /// Records by ID. Each has a directory, which also holds the files that belong to it.
-pub struct Table<T> {
+pub(crate) struct Table<T> {
     kind: &'static str,
     dir: PathBuf,
     records: Mutex<BTreeMap<String, Arc<T>>>,
@@ -122,7 +122,7 @@ pub struct Table<T> {
 
 impl<T: Message + Default> Table<T> {
     /// Reads all records, and deletes the directories that a crash has left without one.
-    pub fn load(kind: &'static str, dir: PathBuf) -> Result<Self> {
+    pub(crate) fn load(kind: &'static str, dir: PathBuf) -> Result<Self> {
         let what = format!("load {}", dir.display());
         fs::create_dir_all(&dir).failed_to(&what)?;
         let mut records = BTreeMap::new();
@@ -144,16 +144,16 @@ impl<T: Message + Default> Table<T> {
         })
     }
 
-    pub fn dir(&self, id: &str) -> PathBuf {
+    pub(crate) fn dir(&self, id: &str) -> PathBuf {
         self.dir.join(id)
     }
 
-    pub fn list(&self) -> Vec<Arc<T>> {
+    pub(crate) fn list(&self) -> Vec<Arc<T>> {
         self.records.lock().values().cloned().collect()
     }
 
     /// Looks up an ID or a prefix of one, which must be unique.
-    pub fn get(&self, id: &str) -> Result<Arc<T>> {
+    pub(crate) fn get(&self, id: &str) -> Result<Arc<T>> {
         let records = self.records.lock();
         let mut found = records
             .range(id.to_owned()..)
@@ -172,7 +172,7 @@ impl<T: Message + Default> Table<T> {
     }
 
     /// Adds or replaces a record. If the disk is full, that fails, but still happens in memory.
-    pub fn put(&self, id: &str, record: T) -> Result<()> {
+    pub(crate) fn put(&self, id: &str, record: T) -> Result<()> {
         let dir = self.dir(id);
         let saved = fs::create_dir_all(&dir)
             .and_then(|()| fs::write(dir.join("status.new"), record.encode_to_vec()))
@@ -182,13 +182,13 @@ impl<T: Message + Default> Table<T> {
     }
 
     /// Like [`Table::put`] for what has already happened: a failure is only logged.
-    pub fn update(&self, id: &str, record: T) {
+    pub(crate) fn update(&self, id: &str, record: T) {
         if let Err(error) = self.put(id, record) {
             log::error(error.message());
         }
     }
 
-    pub fn delete(&self, id: &str) -> Result<()> {
+    pub(crate) fn delete(&self, id: &str) -> Result<()> {
         remove_tree(&self.dir(id)).failed_to(&format!("remove {} root directory", self.kind))?;
         self.records.lock().remove(id);
         Ok(())
@@ -196,17 +196,20 @@ impl<T: Message + Default> Table<T> {
 }
 
 /// 64 random hexadecimal digits.
-pub fn new_id() -> Result<String> {
+pub(crate) fn new_id() -> Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).failed_to("generate an ID")?;
     Ok(HEXLOWER.encode(&bytes))
 }
 
-pub fn now_nanos() -> i64 {
+pub(crate) fn now_nanos() -> i64 {
     jiff::Timestamp::now().as_nanosecond() as i64
 }
 
-pub fn has_labels(labels: &BTreeMap<String, String>, selector: &BTreeMap<String, String>) -> bool {
+pub(crate) fn has_labels(
+    labels: &BTreeMap<String, String>,
+    selector: &BTreeMap<String, String>,
+) -> bool {
     selector
         .iter()
         .all(|(key, value)| labels.get(key) == Some(value))

@@ -13,7 +13,7 @@ use prost::Message;
 use crate::state::{Runtime, blocking};
 use crate::{containers, exec, images, info, log, pods, stats, streams};
 
-pub async fn handle_request(
+pub(crate) async fn handle_request(
     runtime: Arc<Runtime>,
     streams: Arc<streams::Server>,
     request: Request<Incoming>,

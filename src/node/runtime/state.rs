@@ -19,7 +19,7 @@ use crate::records::{Container, Pod, Table, now_nanos};
 /// A subscriber that falls this far behind is disconnected.
 const EVENT_BACKLOG: usize = 1000;
 
-pub struct Runtime {
+pub(crate) struct Runtime {
     pub config: Config,
     pub pods: Table<Pod>,
     pub containers: Table<Container>,
@@ -36,7 +36,7 @@ pub struct Runtime {
 }
 
 /// See [`Runtime::lock`].
-pub struct Guard<'a>(&'a Runtime, String);
+pub(crate) struct Guard<'a>(&'a Runtime, String);
 
 impl Drop for Guard<'_> {
     fn drop(&mut self) {
@@ -46,7 +46,7 @@ impl Drop for Guard<'_> {
 }
 
 impl Runtime {
-    pub fn load(config: Config) -> Result<Runtime> {
+    pub(crate) fn load(config: Config) -> Result<Runtime> {
         let tasks = config.state.join("io.containerd.runtime.v2.task/k8s.io");
         Ok(Runtime {
             pods: Table::load("sandbox", config.root.join(CRI).join("sandboxes"))?,
@@ -64,7 +64,7 @@ impl Runtime {
 
     /// Blocks until nobody else holds `key`. Every change to a sandbox or one of its containers
     /// holds the sandbox's ID, and reads the record only after that. Readers need no lock.
-    pub fn lock(&self, key: &str) -> Guard<'_> {
+    pub(crate) fn lock(&self, key: &str) -> Guard<'_> {
         let mut locked = self.locked.lock();
         while !locked.insert(key.to_owned()) {
             self.unlocked.wait(&mut locked);
@@ -72,12 +72,12 @@ impl Runtime {
         Guard(self, key.to_owned())
     }
 
-    pub fn lock_pod(&self, id: &str) -> Result<(Guard<'_>, Pod)> {
+    pub(crate) fn lock_pod(&self, id: &str) -> Result<(Guard<'_>, Pod)> {
         let id = &self.pods.get(id)?.id;
         Ok((self.lock(id), Pod::clone(&*self.pods.get(id)?)))
     }
 
-    pub fn lock_container(&self, id: &str) -> Result<(Guard<'_>, Container)> {
+    pub(crate) fn lock_container(&self, id: &str) -> Result<(Guard<'_>, Container)> {
         let found = self.containers.get(id)?;
         Ok((
             self.lock(&found.pod_id),
@@ -85,14 +85,14 @@ impl Runtime {
         ))
     }
 
-    pub fn containers_of(&self, pod_id: &str) -> Vec<Arc<Container>> {
+    pub(crate) fn containers_of(&self, pod_id: &str) -> Vec<Arc<Container>> {
         let mut containers = self.containers.list();
         containers.retain(|container| container.pod_id == pod_id);
         containers
     }
 
     /// The task of a container that must be running.
-    pub fn running_task(&self, id: &str) -> Result<Task> {
+    pub(crate) fn running_task(&self, id: &str) -> Result<Task> {
         let container = self.containers.get(id)?;
         if !container.is_running() {
             let state = container.status.state().as_str_name();
@@ -102,11 +102,11 @@ impl Runtime {
     }
 
     /// The main process of a container or a sandbox, while it runs.
-    pub fn pid(&self, id: &str) -> Option<i32> {
+    pub(crate) fn pid(&self, id: &str) -> Option<i32> {
         self.tasks.open(id).ok()?.pid()
     }
 
-    pub fn namespaces(&self, pod: &Pod) -> PodNamespaces {
+    pub(crate) fn namespaces(&self, pod: &Pod) -> PodNamespaces {
         let modes = pod.modes();
         PodNamespaces {
             dir: self.config.state.join(CRI).join("sandboxes").join(&pod.id),
@@ -116,13 +116,13 @@ impl Runtime {
     }
 
     /// False after a stop, a reboot, or the death of its pause process.
-    pub fn is_ready(&self, pod: &Pod) -> bool {
+    pub(crate) fn is_ready(&self, pod: &Pod) -> bool {
         pod.is_up
             && self.namespaces(pod).dir.exists()
             && (pod.modes().pid() != NamespaceMode::Pod || self.pid(&pod.id).is_some())
     }
 
-    pub fn require_ready(&self, pod: &Pod) -> Result<()> {
+    pub(crate) fn require_ready(&self, pod: &Pod) -> Result<()> {
         if self.is_ready(pod) {
             return Ok(());
         }
@@ -132,7 +132,7 @@ impl Runtime {
         )))
     }
 
-    pub fn pod_state(&self, pod: &Pod) -> i32 {
+    pub(crate) fn pod_state(&self, pod: &Pod) -> i32 {
         if self.is_ready(pod) {
             PodSandboxState::SandboxReady.into()
         } else {
@@ -140,7 +140,7 @@ impl Runtime {
         }
     }
 
-    pub fn pod_status(&self, pod: &Pod) -> PodSandboxStatus {
+    pub(crate) fn pod_status(&self, pod: &Pod) -> PodSandboxStatus {
         let mut ips = cni::addresses(&pod.network_result).into_iter();
         PodSandboxStatus {
             id: pod.id.clone(),
@@ -162,7 +162,7 @@ impl Runtime {
         }
     }
 
-    pub fn container_statuses(&self, pod_id: &str) -> Vec<ContainerStatus> {
+    pub(crate) fn container_statuses(&self, pod_id: &str) -> Vec<ContainerStatus> {
         self.containers_of(pod_id)
             .iter()
             .map(|container| container.status.clone())
@@ -170,14 +170,14 @@ impl Runtime {
     }
 
     /// All events from now on, encoded.
-    pub fn subscribe(&self) -> mpsc::Receiver<Vec<u8>> {
+    pub(crate) fn subscribe(&self) -> mpsc::Receiver<Vec<u8>> {
         let (sender, events) = mpsc::channel(EVENT_BACKLOG);
         self.subscribers.lock().push(sender);
         events
     }
 
     /// Announces a change to the container or sandbox `id`.
-    pub fn publish(&self, id: &str, pod_id: &str, kind: ContainerEventType) {
+    pub(crate) fn publish(&self, id: &str, pod_id: &str, kind: ContainerEventType) {
         if self.subscribers.lock().is_empty() {
             return;
         }
@@ -195,12 +195,14 @@ impl Runtime {
 }
 
 /// Compiles tokio's task machinery once instead of once for each future.
-pub fn spawn(task: BoxFuture<'static, ()>) {
+pub(crate) fn spawn(task: BoxFuture<'static, ()>) {
     tokio::spawn(task);
 }
 
 /// Runs `work` on the blocking pool. It finishes even if the caller gives up.
-pub async fn blocking<T: Send + 'static>(work: Box<dyn FnOnce() -> Result<T> + Send>) -> Result<T> {
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: Box<dyn FnOnce() -> Result<T> + Send>,
+) -> Result<T> {
     let (sender, result) = tokio::sync::oneshot::channel();
     let job: Box<dyn FnOnce() + Send> = Box::new(|| drop(sender.send(work())));
     tokio::task::spawn_blocking(job);

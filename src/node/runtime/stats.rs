@@ -134,14 +134,14 @@ fn measure_pod(runtime: &Runtime, processes: &Processes, pod: &Pod) -> PodSandbo
     }
 }
 
-pub fn container(runtime: &Runtime, request: Id) -> Result<ContainerStatsResponse> {
+pub(crate) fn container(runtime: &Runtime, request: Id) -> Result<ContainerStatsResponse> {
     let container = runtime.containers.get(&request.id)?;
     Ok(ContainerStatsResponse {
         stats: Some(measure(runtime, &Processes::on_node(), &container).0),
     })
 }
 
-pub fn list_containers(
+pub(crate) fn list_containers(
     runtime: &Runtime,
     request: ListContainerStatsRequest,
 ) -> Result<ListContainerStatsResponse> {
@@ -167,7 +167,7 @@ pub fn list_containers(
     Ok(ListContainerStatsResponse { stats })
 }
 
-pub fn pod(runtime: &Runtime, request: Id) -> Result<PodSandboxStatsResponse> {
+pub(crate) fn pod(runtime: &Runtime, request: Id) -> Result<PodSandboxStatsResponse> {
     let pod = runtime.pods.get(&request.id)?;
     runtime.require_ready(&pod)?;
     Ok(PodSandboxStatsResponse {
@@ -175,7 +175,7 @@ pub fn pod(runtime: &Runtime, request: Id) -> Result<PodSandboxStatsResponse> {
     })
 }
 
-pub fn list_pods(
+pub(crate) fn list_pods(
     runtime: &Runtime,
     request: ListPodSandboxStatsRequest,
 ) -> Result<ListPodSandboxStatsResponse> {

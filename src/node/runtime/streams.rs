@@ -37,14 +37,14 @@ struct Pending {
     action: Action,
 }
 
-pub struct Server {
+pub(crate) struct Server {
     runtime: Arc<Runtime>,
     address: std::net::SocketAddr,
     pending: Mutex<Vec<Pending>>,
 }
 
 impl Server {
-    pub fn new(runtime: Arc<Runtime>, address: std::net::SocketAddr) -> Self {
+    pub(crate) fn new(runtime: Arc<Runtime>, address: std::net::SocketAddr) -> Self {
         Self {
             runtime,
             address,
@@ -52,7 +52,7 @@ impl Server {
         }
     }
 
-    pub fn exec(&self, request: ExecRequest) -> Result<Url> {
+    pub(crate) fn exec(&self, request: ExecRequest) -> Result<Url> {
         let options = Options {
             stdin: request.stdin,
             stdout: request.stdout,
@@ -66,7 +66,7 @@ impl Server {
         self.command("exec", &request.container_id, options, Some(exec))
     }
 
-    pub fn attach(&self, request: AttachRequest) -> Result<Url> {
+    pub(crate) fn attach(&self, request: AttachRequest) -> Result<Url> {
         let options = Options {
             stdin: request.stdin,
             stdout: request.stdout,
@@ -97,7 +97,7 @@ impl Server {
         self.issue_url(verb, task.id(), Action::Command(options, exec))
     }
 
-    pub fn port_forward(&self, request: PortForwardRequest) -> Result<Url> {
+    pub(crate) fn port_forward(&self, request: PortForwardRequest) -> Result<Url> {
         let ports: std::result::Result<_, _> =
             request.port.into_iter().map(u16::try_from).collect();
         let ports = ports.map_err(|_| Status::invalid_argument("a port is out of range"))?;
@@ -129,7 +129,7 @@ impl Server {
         Ok(Url { url })
     }
 
-    pub fn respond(&self, request: Request<Incoming>) -> Response<Body> {
+    pub(crate) fn respond(&self, request: Request<Incoming>) -> Response<Body> {
         let found = self
             .pending
             .lock()

@@ -8,7 +8,7 @@ const VARIABLE: &str = "_SCRIPT_SHELL";
 
 /// Call before opening a shell. If a script hasn't handed it any lines, as within a function, the
 /// lines meant for it would run in the script's own shell. So this ends the script and this process.
-pub fn stop_if_shell_has_no_input(program: &str) {
+pub(crate) fn stop_if_shell_has_no_input(program: &str) {
     let value = std::env::var(VARIABLE).unwrap_or_default();
     if let Some((pid, pipe)) = value.split_once(' ')
         && let Ok(pid @ 2..) = pid.parse()

@@ -15,24 +15,24 @@ use tempfile::TempDir;
 use crate::grpc::Client;
 use crate::{Result, proto};
 
-pub const NO_FSYNC: &[&str] = &["--unsafe-no-fsync"];
+pub(crate) const NO_FSYNC: &[&str] = &["--unsafe-no-fsync"];
 
 /// A `kubedrill` binary, or an `etcd` binary with `etcdctl` and `etcdutl` next to it.
-pub struct Program {
+pub(crate) struct Program {
     pub path: PathBuf,
     /// The release that a `kubedrill` binary follows.
     pub minor: Minor,
 }
 
 impl Program {
-    pub fn new(path: &str) -> Self {
+    pub(crate) fn new(path: &str) -> Self {
         Self {
             path: path.into(),
             minor: Minor::default(),
         }
     }
 
-    pub fn command(&self, tool: &str) -> Command {
+    pub(crate) fn command(&self, tool: &str) -> Command {
         let name = self.path.file_name().unwrap_or_default().to_string_lossy();
         let mut command = Command::new(&self.path);
         if name.starts_with("kubedrill") {
@@ -48,7 +48,7 @@ impl Program {
 }
 
 /// A field of `/proc/PID/status`, such as `VmHWM`.
-pub fn memory_mib(process: &Child, field: &str) -> Result<f64> {
+pub(crate) fn memory_mib(process: &Child, field: &str) -> Result<f64> {
     let status = fs::read_to_string(format!("/proc/{}/status", process.id()))?;
     let line = status.lines().find(|line| line.starts_with(field));
     let kib = line.and_then(|line| line.split_whitespace().nth(1));
@@ -56,26 +56,26 @@ pub fn memory_mib(process: &Child, field: &str) -> Result<f64> {
 }
 
 /// A running member, which is killed on drop.
-pub struct Member {
+pub(crate) struct Member {
     pub process: Child,
     port: u16,
 }
 
 impl Member {
-    pub fn connect(&self, connections: usize) -> Result<Client> {
+    pub(crate) fn connect(&self, connections: usize) -> Result<Client> {
         Client::connect(self.port, connections)
     }
 
-    pub fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         url(self.port)
     }
 
-    pub fn cpu_seconds(&self) -> Result<f64> {
+    pub(crate) fn cpu_seconds(&self) -> Result<f64> {
         let clock = nix::time::clock_getcpuclockid(self.pid())?;
         Ok(Duration::from(clock.now()?).as_secs_f64())
     }
 
-    pub fn signal(&self, signal: Signal) -> Result<()> {
+    pub(crate) fn signal(&self, signal: Signal) -> Result<()> {
         Ok(kill(self.pid(), signal)?)
     }
 
@@ -112,7 +112,7 @@ fn url(port: u16) -> String {
     format!("http://127.0.0.1:{port}")
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// The leader comes first.
     pub members: Vec<Member>,
     /// From the first exec until every member has served a linearizable read.
@@ -122,11 +122,16 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn start(program: &Program, size: usize, flags: &[&str]) -> Result<Self> {
+    pub(crate) fn start(program: &Program, size: usize, flags: &[&str]) -> Result<Self> {
         Self::start_in(tempfile::tempdir()?, program, size, flags)
     }
 
-    pub fn start_in(dir: TempDir, program: &Program, size: usize, flags: &[&str]) -> Result<Self> {
+    pub(crate) fn start_in(
+        dir: TempDir,
+        program: &Program,
+        size: usize,
+        flags: &[&str],
+    ) -> Result<Self> {
         let (mut listeners, mut ports) = (Vec::new(), Vec::new());
         for _ in 0..2 * size {
             let listener = TcpListener::bind("127.0.0.1:0")?;
@@ -188,7 +193,7 @@ impl Cluster {
         Err("the cluster has no leader".into())
     }
 
-    pub fn leader(&self) -> &Member {
+    pub(crate) fn leader(&self) -> &Member {
         &self.members[0]
     }
 }

@@ -35,7 +35,7 @@ const COMMON_HEADERS: [(&str, &str); 5] = [
 ];
 
 /// The sending half of a connection.
-pub struct Sender {
+pub(crate) struct Sender {
     /// The connection's position in its [`Client`].
     pub number: usize,
     output: Vec<u8>,
@@ -50,14 +50,14 @@ pub struct Sender {
 
 impl Sender {
     /// Starts a unary call.
-    pub fn call(&mut self, path: &'static str, request: &[u8]) {
+    pub(crate) fn call(&mut self, path: &'static str, request: &[u8]) {
         self.open(path);
         self.streaming = false;
         self.message(request, END_STREAM);
     }
 
     /// Starts a streaming call.
-    pub fn open(&mut self, path: &'static str) {
+    pub(crate) fn open(&mut self, path: &'static str) {
         let first = self.stream == 0;
         self.stream += if first { 1 } else { 2 };
         self.streaming = true;
@@ -87,12 +87,12 @@ impl Sender {
     }
 
     /// Sends a small message on the open stream.
-    pub fn send(&mut self, request: &[u8]) {
+    pub(crate) fn send(&mut self, request: &[u8]) {
         self.message(request, 0);
     }
 
     /// Sends the last message on the open stream.
-    pub fn finish(&mut self, request: &[u8]) {
+    pub(crate) fn finish(&mut self, request: &[u8]) {
         self.message(request, END_STREAM);
     }
 
@@ -142,7 +142,7 @@ fn u32_at(data: &[u8], at: usize) -> u32 {
 
 /// Takes a response and may send another request. Returns whether it expects more responses on
 /// this connection.
-pub type OnResponse<'a> = &'a mut dyn FnMut(&mut Sender, &[u8]) -> bool;
+pub(crate) type OnResponse<'a> = &'a mut dyn FnMut(&mut Sender, &[u8]) -> bool;
 
 struct Connection {
     socket: TcpStream,
@@ -253,7 +253,7 @@ impl Connection {
 }
 
 /// Connections to one member.
-pub struct Client {
+pub(crate) struct Client {
     /// How long the server may be silent.
     pub timeout: Duration,
     poll: Poll,
@@ -262,7 +262,7 @@ pub struct Client {
 }
 
 impl Client {
-    pub fn connect(port: u16, count: usize) -> Result<Self> {
+    pub(crate) fn connect(port: u16, count: usize) -> Result<Self> {
         let (poll, mut connections) = (Poll::new()?, Vec::new());
         for number in 0..count {
             let socket = std::net::TcpStream::connect(("127.0.0.1", port))?;
@@ -304,7 +304,7 @@ impl Client {
 
     /// Calls `on_response` for each connection, first with an empty response, until it returns
     /// false. A call that fails is an error.
-    pub fn run(&mut self, on_response: OnResponse<'_>) -> Result<()> {
+    pub(crate) fn run(&mut self, on_response: OnResponse<'_>) -> Result<()> {
         let mut busy = 0;
         for connection in &mut self.connections {
             connection.busy = on_response(&mut connection.sender, &[]);
@@ -328,7 +328,7 @@ impl Client {
     }
 
     /// Makes one unary call.
-    pub fn call(&mut self, path: &'static str, request: &[u8]) -> Result<Vec<u8>> {
+    pub(crate) fn call(&mut self, path: &'static str, request: &[u8]) -> Result<Vec<u8>> {
         let mut result = Vec::new();
         self.run(&mut |sender, response| {
             result.extend_from_slice(response);
@@ -343,7 +343,7 @@ impl Client {
 
     /// Keeps one request in flight on each connection while `more` returns true. `more` and `send`
     /// get the number of requests so far, and `send` also the connection's last response.
-    pub fn load(
+    pub(crate) fn load(
         &mut self,
         more: &dyn Fn(u64, Duration) -> bool,
         send: &mut dyn FnMut(&mut Sender, u64, &[u8]),
@@ -372,18 +372,18 @@ impl Client {
 }
 
 /// The duration of a load and of each of its requests, in seconds.
-pub struct Timings {
+pub(crate) struct Timings {
     pub seconds: f64,
     pub latencies: Vec<f64>,
 }
 
 impl Timings {
     /// Requests per second.
-    pub fn rate(&self) -> f64 {
+    pub(crate) fn rate(&self) -> f64 {
         self.latencies.len() as f64 / self.seconds
     }
 
-    pub fn latency_ms(&mut self, quantile: f64) -> f64 {
+    pub(crate) fn latency_ms(&mut self, quantile: f64) -> f64 {
         crate::quantile(&mut self.latencies, quantile) * 1e3
     }
 }

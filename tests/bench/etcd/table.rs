@@ -6,7 +6,7 @@ use crate::work::{Figures, Run};
 use Target::{AtLeast, AtMost, Limit, Unset};
 
 #[derive(Clone, Copy)]
-pub enum Target {
+pub(crate) enum Target {
     /// For the ratio of our figure to the reference's.
     AtLeast(f64),
     AtMost(f64),
@@ -18,11 +18,11 @@ pub enum Target {
 type Rows = &'static [(&'static str, Target)];
 
 /// A name for `--only`, a description, the workload, and the rows that it measures.
-pub type Workload = (&'static str, &'static str, fn(&Run<'_>) -> Figures, Rows);
+pub(crate) type Workload = (&'static str, &'static str, fn(&Run<'_>) -> Figures, Rows);
 
 /// What runs by default.
 #[rustfmt::skip]
-pub const SHORT: &[Workload] = &[
+pub(crate) const SHORT: &[Workload] = &[
     ("put", "1 member, synced", |run| run.synced_puts(1), &synced(0.3)),
     ("nosync", "1 member, `--unsafe-no-fsync`", |run| run.unsynced_puts(1), UNSYNCED),
     ("read", "1 member, point reads", |run| run.reads(1), READS),
@@ -39,7 +39,7 @@ pub const SHORT: &[Workload] = &[
 
 /// What `--all` adds.
 #[rustfmt::skip]
-pub const LONG: &[Workload] = &[
+pub(crate) const LONG: &[Workload] = &[
     ("put-3", "3 members, synced", |run| run.synced_puts(3), &synced(0.7)),
     ("nosync-3", "3 members, `--unsafe-no-fsync`", |run| run.unsynced_puts(3), UNSYNCED),
     ("read-3", "3 members, point reads", |run| run.reads(3), READS),

@@ -16,11 +16,11 @@ const CONNECTIONS: usize = 64;
 const WATCH_STREAMS: usize = 10;
 const WATCHES_PER_STREAM: u64 = 100;
 
-pub type Figures = Result<Vec<f64>>;
+pub(crate) type Figures = Result<Vec<f64>>;
 type Send<'a> = &'a mut dyn FnMut(&mut Sender, u64, &[u8]);
 
 /// One program's turn.
-pub struct Run<'a> {
+pub(crate) struct Run<'a> {
     pub program: &'a Program,
     pub reference: &'a Program,
     /// Holds files that all turns share.
@@ -77,7 +77,7 @@ impl Run<'_> {
         Ok(cluster)
     }
 
-    pub fn synced_puts(&self, size: usize) -> Figures {
+    pub(crate) fn synced_puts(&self, size: usize) -> Figures {
         let cluster = Cluster::start(self.program, size, &[])?;
         let member = cluster.leader();
         let idle = memory_mib(&member.process, "VmHWM")?;
@@ -94,12 +94,12 @@ impl Run<'_> {
         ])
     }
 
-    pub fn unsynced_puts(&self, size: usize) -> Figures {
+    pub(crate) fn unsynced_puts(&self, size: usize) -> Figures {
         let cluster = Cluster::start(self.program, size, NO_FSYNC)?;
         self.rate_and_cpu(cluster.leader(), &mut puts(10_000))
     }
 
-    pub fn reads(&self, size: usize) -> Figures {
+    pub(crate) fn reads(&self, size: usize) -> Figures {
         let cluster = self.with_keys(size, 10_000)?;
         let member = cluster.leader();
         let get = |sender: &mut Sender, n: u64, serializable| {
@@ -123,7 +123,7 @@ impl Run<'_> {
         Ok(figures)
     }
 
-    pub fn lists(&self) -> Figures {
+    pub(crate) fn lists(&self) -> Figures {
         let cluster = self.with_keys(1, 1000)?;
         let member = cluster.leader();
         let whole = self.timed(member, 4, &mut |sender, _, response| {
@@ -140,7 +140,7 @@ impl Run<'_> {
         Ok(vec![whole.rate(), pages.rate() / 20.0])
     }
 
-    pub fn transactions(&self) -> Figures {
+    pub(crate) fn transactions(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let timings = self.timed(cluster.leader(), CONNECTIONS, &mut |sender, _, response| {
             assert!(
@@ -155,7 +155,7 @@ impl Run<'_> {
         Ok(vec![timings.rate()])
     }
 
-    pub fn leases(&self) -> Figures {
+    pub(crate) fn leases(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let member = cluster.leader();
         let grants =
@@ -174,7 +174,7 @@ impl Run<'_> {
         Ok(vec![renewals.rate(), grants.rate()])
     }
 
-    pub fn watches(&self) -> Figures {
+    pub(crate) fn watches(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let (member, pause) = (cluster.leader(), Duration::from_millis(20));
         let mut watchers = start_watchers(member)?;
@@ -184,7 +184,7 @@ impl Run<'_> {
         Ok(vec![events.rate(), put_rate, paced.latency_ms(0.99)])
     }
 
-    pub fn watches_with_writers(&self, writers: usize) -> Figures {
+    pub(crate) fn watches_with_writers(&self, writers: usize) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let (member, count) = (cluster.leader(), self.scaled(1000));
         let mut watchers = start_watchers(member)?;
@@ -195,7 +195,7 @@ impl Run<'_> {
 
     /// The longest gap between two puts through a follower, around a signal to the leader. The
     /// client retries a put that takes longer than `timeout_ms`.
-    pub fn failover(&self, signal: Signal, timeout_ms: u64) -> Figures {
+    pub(crate) fn failover(&self, signal: Signal, timeout_ms: u64) -> Figures {
         let cluster = Cluster::start(self.program, 3, &[])?;
         let follower = &cluster.members[1];
         let mut client = follower.connect(1)?;
@@ -223,7 +223,7 @@ impl Run<'_> {
         Ok(vec![quantile(&mut gaps, 1.0)])
     }
 
-    pub fn memory(&self, count: u64, keys: u64) -> Figures {
+    pub(crate) fn memory(&self, count: u64, keys: u64) -> Figures {
         let cluster = Cluster::start(self.program, 1, NO_FSYNC)?;
         let (member, count) = (cluster.leader(), self.scaled(count));
         member
@@ -235,7 +235,7 @@ impl Run<'_> {
         ])
     }
 
-    pub fn compaction(&self, revisions: u64) -> Figures {
+    pub(crate) fn compaction(&self, revisions: u64) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let member = cluster.leader();
         fill(member, 0..self.scaled(revisions), 1000, VALUE)?;
@@ -266,7 +266,7 @@ impl Run<'_> {
         Ok(path)
     }
 
-    pub fn restore(&self, megabytes: u64) -> Figures {
+    pub(crate) fn restore(&self, megabytes: u64) -> Figures {
         let (snapshot, dir) = (self.snapshot(megabytes)?, tempfile::tempdir()?);
         let mut restore = self.program.command("etcdutl");
         restore.args(["snapshot", "restore"]).arg(snapshot);
@@ -294,7 +294,7 @@ impl Run<'_> {
     }
 
     /// The server's CPU time per put to a random key, as the number of keys grows.
-    pub fn growth(&self) -> Figures {
+    pub(crate) fn growth(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, NO_FSYNC)?;
         let (mut figures, mut present) = (Vec::new(), 0);
         for keys in [10_000, 100_000, 1_000_000, 5_000_000] {

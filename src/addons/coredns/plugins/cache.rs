@@ -45,7 +45,7 @@ fn positive_ttl(text: &str) -> Result<u32> {
     }
 }
 
-pub fn set_up(
+pub(crate) fn set_up(
     uses: &[Directive],
     site: &mut BlockSettings,
     _: &mut GlobalSettings,

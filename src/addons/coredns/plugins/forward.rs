@@ -46,7 +46,11 @@ struct Route {
 
 struct Forward(Vec<Route>);
 
-pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
+pub(crate) fn set_up(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     Ok(Some(Arc::new(Forward(
         uses.iter().map(Route::parse).collect::<Result<_>>()?,
     ))))

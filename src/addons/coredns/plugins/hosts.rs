@@ -27,7 +27,7 @@ struct Hosts {
     loaded: Mutex<(Instant, Entries)>,
 }
 
-pub fn set_up(
+pub(crate) fn set_up(
     uses: &[Directive],
     site: &mut BlockSettings,
     _: &mut GlobalSettings,

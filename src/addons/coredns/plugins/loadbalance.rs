@@ -7,7 +7,11 @@ use crate::chain::{Next, Pending, Plugin, Request};
 use crate::corefile::{Directive, unsupported};
 use crate::record::{A, AAAA, CNAME, MX};
 
-pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
+pub(crate) fn set_up(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     for directive in uses {
         match directive.words()[1..] {
             [] | ["round_robin"] => {}

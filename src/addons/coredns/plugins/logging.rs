@@ -12,7 +12,11 @@ use crate::{name, record::type_name};
 const COMMON: &str = "{remote}:{port} - {>id} \"{type} {class} {name} {proto} {size} {>do} \
     {>bufsize}\" {rcode} {>rflags} {rsize} {duration}";
 
-pub fn errors(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
+pub(crate) fn errors(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     match uses[0].words()[1..] {
         [] | ["stdout"] => {}
         [file] => return Err(uses[0].error(&format!("invalid log file: {file}"))),
@@ -61,7 +65,11 @@ struct Rule {
 
 struct Log(Vec<Rule>);
 
-pub fn log(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
+pub(crate) fn log(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     Ok(Some(Arc::new(Log(uses
         .iter()
         .map(rule)

@@ -18,7 +18,7 @@ struct Loop {
     seen: AtomicU32,
 }
 
-pub fn set_up(
+pub(crate) fn set_up(
     uses: &[Directive],
     site: &mut BlockSettings,
     shared: &mut GlobalSettings,

@@ -7,7 +7,7 @@ mod kubernetes;
 mod loadbalance;
 mod logging;
 mod loops;
-pub mod monitoring;
+pub(crate) mod monitoring;
 mod rewrite;
 mod template;
 
@@ -22,7 +22,7 @@ use crate::listen::Task;
 
 /// The settings of one server block.
 #[derive(Default)]
-pub struct BlockSettings {
+pub(crate) struct BlockSettings {
     /// Never empty.
     pub zones: Vec<String>,
     /// The port of each zone.
@@ -34,7 +34,7 @@ pub struct BlockSettings {
 
 impl BlockSettings {
     /// The hosts to listen on, at least one. An empty host means all addresses.
-    pub fn hosts(&self) -> Vec<String> {
+    pub(crate) fn hosts(&self) -> Vec<String> {
         match &self.addresses[..] {
             [] => vec![String::new()],
             addresses => addresses.iter().map(Ipv4Addr::to_string).collect(),
@@ -44,7 +44,7 @@ impl BlockSettings {
 
 /// The settings that apply to the whole process.
 #[derive(Default)]
-pub struct GlobalSettings {
+pub(crate) struct GlobalSettings {
     pub reload_period: Option<Duration>,
     pub lameduck: Duration,
     /// The address and the path of each HTTP endpoint.
@@ -62,7 +62,7 @@ type OptionalPlugin = Result<Option<Arc<dyn Plugin>>>;
 /// Takes all uses of a plugin in a server block; there is at least one.
 type Setup = fn(&[Directive], &mut BlockSettings, &mut GlobalSettings) -> OptionalPlugin;
 
-pub fn find(name: &str) -> Option<Setup> {
+pub(crate) fn find(name: &str) -> Option<Setup> {
     Some(match name {
         "bind" => bind,
         "cache" => cache::set_up,
@@ -83,7 +83,7 @@ pub fn find(name: &str) -> Option<Setup> {
     })
 }
 
-pub fn set_up(
+pub(crate) fn set_up(
     name: &'static str,
     uses: &[Directive],
     site: &mut BlockSettings,

@@ -17,10 +17,10 @@ use crate::{message::rcode_name, record::type_name};
 /// How long `/ready` waits for the API. The kubelet would otherwise ask a new Pod dozens of times.
 const READY_WAIT: Duration = Duration::from_millis(800);
 
-pub static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+pub(crate) static IS_STOPPING: AtomicBool = AtomicBool::new(false);
 
 /// The image's tag, which its recipe puts in the environment, or else kubeadm's default.
-pub fn version() -> String {
+pub(crate) fn version() -> String {
     let default = |_| {
         component::version()
             .release
@@ -98,7 +98,7 @@ pub(super) fn prometheus(
     Ok(Some(Arc::new(Metrics)))
 }
 
-pub fn listen(shared: &GlobalSettings) -> Result<Vec<Task>> {
+pub(crate) fn listen(shared: &GlobalSettings) -> Result<Vec<Task>> {
     let tasks = shared.pages.iter().map(|(address, path)| {
         let clusters = shared.clusters.clone();
         let page: PageHandler = match *path {

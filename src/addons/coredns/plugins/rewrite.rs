@@ -101,7 +101,11 @@ enum Rule {
 /// The rules, each with whether the later ones still apply after it has.
 struct Rewrite(Vec<(Rule, bool)>);
 
-pub fn set_up(uses: &[Directive], _: &mut BlockSettings, _: &mut GlobalSettings) -> OptionalPlugin {
+pub(crate) fn set_up(
+    uses: &[Directive],
+    _: &mut BlockSettings,
+    _: &mut GlobalSettings,
+) -> OptionalPlugin {
     Ok(Some(Arc::new(Rewrite(
         uses.iter().map(parse).collect::<Result<_>>()?,
     ))))

@@ -26,7 +26,7 @@ struct Rule {
 
 struct Templates(Vec<Rule>);
 
-pub fn set_up(
+pub(crate) fn set_up(
     uses: &[Directive],
     site: &mut BlockSettings,
     _: &mut GlobalSettings,

@@ -42,7 +42,7 @@ struct Dig {
     has_banner: bool,
 }
 
-pub async fn run(args: &[String]) -> Result<u8, String> {
+pub(crate) async fn run(args: &[String]) -> Result<u8, String> {
     match args.first().map(String::as_str) {
         Some("-h") => println!("{USAGE}"),
         Some("-v") => eprintln!("DiG {VERSION}"),

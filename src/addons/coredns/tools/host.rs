@@ -9,7 +9,7 @@ use crate::record::{A, AAAA, CNAME, MX, NS, PTR, Record, TXT, type_name};
 
 const USAGE: &str = "Usage: host [-T] [-p PORT] [-t TYPE] [-W SECONDS] NAME [SERVER]";
 
-pub async fn run(args: &[String]) -> Result<u8, String> {
+pub(crate) async fn run(args: &[String]) -> Result<u8, String> {
     let (mut resolver, mut kind, mut operands) = (Resolver::new("host"), None, Vec::new());
     (resolver.tries, resolver.prints_comments) = (2, false);
     let mut args = args.iter();

@@ -1,8 +1,8 @@
 //! BIND's lookup tools, and the retries and search list that they share.
 
-pub mod dig;
-pub mod host;
-pub mod nslookup;
+pub(crate) mod dig;
+pub(crate) mod host;
+pub(crate) mod nslookup;
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};

@@ -7,7 +7,7 @@ use crate::message::{Message, rcode_name};
 use crate::name;
 use crate::record::{A, AAAA, CNAME, MX, NS, PTR, Record, SOA, SRV, TXT};
 
-pub async fn run(args: &[String]) -> Result<u8, String> {
+pub(crate) async fn run(args: &[String]) -> Result<u8, String> {
     let (mut resolver, mut kind) = (Resolver::new("nslookup"), None);
     let (options, operands): (Vec<_>, Vec<_>) = args.iter().partition(|arg| arg.starts_with('-'));
     for option in options {

@@ -8,14 +8,14 @@ use crate::plan::Plan;
 
 /// The reason and message of an unhealthy condition.
 #[derive(Clone)]
-pub struct Problem {
+pub(crate) struct Problem {
     pub reason: &'static str,
     pub message: String,
 }
 
-pub type Checked<T = ()> = Result<T, Problem>;
+pub(crate) type Checked<T = ()> = Result<T, Problem>;
 
-pub fn refuse<T>(reason: &'static str, message: &str) -> Checked<T> {
+pub(crate) fn refuse<T>(reason: &'static str, message: &str) -> Checked<T> {
     Err(Problem {
         reason,
         message: message.into(),
@@ -23,7 +23,7 @@ pub fn refuse<T>(reason: &'static str, message: &str) -> Checked<T> {
 }
 
 /// Builds one list of conditions, and logs the unhealthy ones.
-pub struct Conditions<'a> {
+pub(crate) struct Conditions<'a> {
     pub cluster: &'a Cluster,
     pub plan: &'a mut Plan,
     pub kind: &'static str,
@@ -34,14 +34,14 @@ pub struct Conditions<'a> {
 
 impl Conditions<'_> {
     /// A condition that is true, with the message `healthy`, unless there is a problem.
-    pub fn check(&mut self, name: &str, outcome: &Checked, healthy: &str) -> Value {
+    pub(crate) fn check(&mut self, name: &str, outcome: &Checked, healthy: &str) -> Value {
         match outcome {
             Ok(()) => self.condition(name, true, name, healthy),
             Err(problem) => self.problem(name, false, problem),
         }
     }
 
-    pub fn problem(&mut self, name: &str, status: bool, problem: &Problem) -> Value {
+    pub(crate) fn problem(&mut self, name: &str, status: bool, problem: &Problem) -> Value {
         // Every new Gateway is pending for a moment.
         if problem.reason != "Pending" {
             self.plan.warn(self.kind, self.object, &problem.message);
@@ -49,7 +49,7 @@ impl Conditions<'_> {
         self.condition(name, status, problem.reason, &problem.message)
     }
 
-    pub fn condition(&self, name: &str, status: bool, reason: &str, message: &str) -> Value {
+    pub(crate) fn condition(&self, name: &str, status: bool, reason: &str, message: &str) -> Value {
         let status = if status { "True" } else { "False" };
         let unchanged = list(self.previous, "conditions")
             .iter()

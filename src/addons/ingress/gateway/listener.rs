@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::table::{Api, Host, Pattern, Route, covers, specificity};
 
-pub struct Listener<'a> {
+pub(crate) struct Listener<'a> {
     gateway: &'a Value,
     pub spec: &'a Value,
     certificates: Checked<Vec<KeyPair>>,
@@ -44,7 +44,7 @@ fn certificate(cluster: &Cluster, gateway: &Value, reference: &Value) -> Checked
 }
 
 impl<'a> Listener<'a> {
-    pub fn new(cluster: &Cluster, gateway: &'a Value, spec: &'a Value) -> Self {
+    pub(crate) fn new(cluster: &Cluster, gateway: &'a Value, spec: &'a Value) -> Self {
         let references = list(spec, "tls.certificateRefs").iter();
         let certificates = references
             .map(|reference| certificate(cluster, gateway, reference))
@@ -65,7 +65,7 @@ impl<'a> Listener<'a> {
         )
     }
 
-    pub fn is_tls(&self) -> bool {
+    pub(crate) fn is_tls(&self) -> bool {
         self.spec["protocol"] == "HTTPS"
     }
 
@@ -113,7 +113,7 @@ impl<'a> Listener<'a> {
     }
 
     /// Whether it can serve traffic.
-    pub fn is_valid(&self) -> Checked {
+    pub(crate) fn is_valid(&self) -> Checked {
         self.check_accepted()
             .and(self.has_certificates())
             .or_else(|problem| refuse("Invalid", &problem.message))
@@ -139,7 +139,7 @@ impl<'a> Listener<'a> {
     }
 
     /// Whether `allowedRoutes` admits the HTTPRoutes of a namespace.
-    pub fn allows(&self, cluster: &Cluster, namespace: &str) -> bool {
+    pub(crate) fn allows(&self, cluster: &Cluster, namespace: &str) -> bool {
         let allowed = at(self.spec, "allowedRoutes.namespaces");
         let is_selected = |namespace| {
             LabelSelector::from_object(&allowed["selector"])
@@ -155,7 +155,7 @@ impl<'a> Listener<'a> {
 
     /// Attaches an HTTPRoute with its translated rules. Returns false if the two have no hostname
     /// in common.
-    pub fn attach(&mut self, route: &Value, rules: &[Route]) -> bool {
+    pub(crate) fn attach(&mut self, route: &Value, rules: &[Route]) -> bool {
         let own = text(self.spec, "hostname");
         let mut hostnames = Vec::from_iter(strings(route, "spec.hostnames"));
         if hostnames.is_empty() {
@@ -175,7 +175,7 @@ impl<'a> Listener<'a> {
     }
 
     /// `programmed` is the state of the Gateway.
-    pub fn status(&self, cluster: &Cluster, plan: &mut Plan, programmed: &Checked) -> Value {
+    pub(crate) fn status(&self, cluster: &Cluster, plan: &mut Plan, programmed: &Checked) -> Value {
         let previous = list(self.gateway, "status.listeners")
             .iter()
             .find(|old| old["name"] == self.spec["name"]);
@@ -219,7 +219,7 @@ impl<'a> Listener<'a> {
     }
 
     /// Orders the routes by the precedence of the specification. Ties keep the order of attachment.
-    pub fn into_host(mut self) -> Host {
+    pub(crate) fn into_host(mut self) -> Host {
         self.routes.sort_by_key(|route| {
             let path = match &route.path {
                 Pattern::Exact(_) => (2, 0),

@@ -16,8 +16,8 @@ use crate::plan::Plan;
 use crate::table::{Api, Port, Route};
 use conditions::{Checked, Conditions, refuse};
 use listener::Listener;
-pub use reference::GROUP;
-pub use service::NGINX_GROUP;
+pub(crate) use reference::GROUP;
+pub(crate) use service::NGINX_GROUP;
 use service::{Exposure, Services};
 
 /// Published in the GatewayClass, sorted. The conformance suite tests what is listed here.
@@ -51,7 +51,7 @@ const FEATURES: &[&str] = &[
 ];
 
 /// The controller's flags.
-pub struct Settings {
+pub(crate) struct Settings {
     /// The `controllerName` of our GatewayClasses.
     pub controller: String,
     /// The `namespace/name` of the Service that selects the controller's Pods.
@@ -66,7 +66,7 @@ struct Translator<'a> {
     listeners: BTreeMap<String, Vec<Listener<'a>>>,
 }
 
-pub fn translate(cluster: &Cluster, settings: &Settings) -> Plan {
+pub(crate) fn translate(cluster: &Cluster, settings: &Settings) -> Plan {
     let mut translator = Translator {
         cluster,
         controller: &settings.controller,

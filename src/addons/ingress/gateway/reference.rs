@@ -6,10 +6,10 @@ use serde_json::Value;
 use super::conditions::{Checked, refuse};
 use crate::cluster::Cluster;
 
-pub const GROUP: &str = "gateway.networking.k8s.io";
+pub(crate) const GROUP: &str = "gateway.networking.k8s.io";
 
 /// Whether a reference is to this group and kind, which are also its defaults.
-pub fn refers_to(reference: &Value, group: &str, kind: &str) -> bool {
+pub(crate) fn refers_to(reference: &Value, group: &str, kind: &str) -> bool {
     reference["group"].as_str().unwrap_or(group) == group
         && reference["kind"].as_str().unwrap_or(kind) == kind
 }
@@ -21,12 +21,12 @@ fn namespace<'a>(from: &'a Value, reference: &'a Value) -> &'a str {
 }
 
 /// The `namespace/name` that a reference in `from` points to.
-pub fn key(from: &Value, reference: &Value) -> String {
+pub(crate) fn key(from: &Value, reference: &Value) -> String {
     format!("{}/{}", namespace(from, reference), text(reference, "name"))
 }
 
 /// Like [`key`] for a kind in the core group, if the reference is permitted.
-pub fn permitted_key(
+pub(crate) fn permitted_key(
     cluster: &Cluster,
     from_kind: &str,
     from: &Value,

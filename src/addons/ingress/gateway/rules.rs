@@ -20,7 +20,7 @@ type Result<T> = std::result::Result<T, String>;
 
 /// One route for each match of each rule. An invalid rule fails them all, but an unresolved
 /// backend doesn't.
-pub fn translate(cluster: &Cluster, route: &Value) -> Checked<Vec<Route>> {
+pub(crate) fn translate(cluster: &Cluster, route: &Value) -> Checked<Vec<Route>> {
     let mut routes = Vec::new();
     for (index, spec) in list(route, "spec.rules").iter().enumerate() {
         match rule(cluster, route, spec) {
@@ -34,7 +34,11 @@ pub fn translate(cluster: &Cluster, route: &Value) -> Checked<Vec<Route>> {
 }
 
 /// The ready endpoints behind a backendRef.
-pub fn endpoints(cluster: &Cluster, route: &Value, backend: &Value) -> Checked<Vec<Endpoint>> {
+pub(crate) fn endpoints(
+    cluster: &Cluster,
+    route: &Value,
+    backend: &Value,
+) -> Checked<Vec<Endpoint>> {
     if !refers_to(backend, "", "Service") {
         return refuse(
             "InvalidKind",

@@ -16,13 +16,13 @@ use crate::cluster::{self, Cluster, SERVICE_NAME};
 use crate::plan::{Plan, Verb};
 
 /// The API group of NginxProxy.
-pub const NGINX_GROUP: &str = "gateway.nginx.org";
+pub(crate) const NGINX_GROUP: &str = "gateway.nginx.org";
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 const MANAGER: &str = "nginx-gateway";
 /// Above the health port, and below the ephemeral ports.
 const TARGET_PORTS: Range<u16> = 10_000..30_000;
 
-pub struct Services<'a> {
+pub(crate) struct Services<'a> {
     cluster: &'a Cluster,
     /// The controller's ready Pods, as endpoints.
     pods: Vec<Value>,
@@ -32,7 +32,7 @@ pub struct Services<'a> {
 
 /// How a Gateway is reached.
 #[derive(Default)]
-pub struct Exposure<'a> {
+pub(crate) struct Exposure<'a> {
     /// `None` until traffic can flow.
     pub address: Option<&'a str>,
     /// The target port for each listener port.
@@ -46,7 +46,7 @@ fn gateway_uid(service: &Value) -> Option<&str> {
 }
 
 /// What the NginxProxy of a GatewayClass says about Services; null if there is none.
-pub fn settings<'a>(cluster: &'a Cluster, class: &Value) -> Checked<&'a Value> {
+pub(crate) fn settings<'a>(cluster: &'a Cluster, class: &Value) -> Checked<&'a Value> {
     let parameters = at(class, "spec.parametersRef");
     if parameters.is_null() {
         return Ok(&Value::Null);
@@ -83,7 +83,7 @@ fn spec(settings: &Value, existing: Option<&Value>, mut ports: Vec<Value>) -> Va
 impl<'a> Services<'a> {
     /// Deletes the Services that belong to none of `gateways`. `own_service` is the
     /// `namespace/name` of the Service that selects the controller's Pods.
-    pub fn new(
+    pub(crate) fn new(
         cluster: &'a Cluster,
         plan: &mut Plan,
         own_service: &str,
@@ -138,7 +138,7 @@ impl<'a> Services<'a> {
 
     /// Keeps a Gateway's Service and EndpointSlice up to date. Invalid listeners get a port too, so
     /// that a mistake doesn't change the address or the node ports.
-    pub fn expose(&mut self, plan: &mut Plan, gateway: &'a Value) -> Checked<Exposure<'a>> {
+    pub(crate) fn expose(&mut self, plan: &mut Plan, gateway: &'a Value) -> Checked<Exposure<'a>> {
         let mut service = json!({"metadata": metadata(gateway)});
         let key = object::key(&service);
         let existing = self.cluster.get("Service", &key);

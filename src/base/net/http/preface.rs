@@ -22,7 +22,7 @@ struct State {
 
 /// A stream failure, with Go's message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// While reading; `EOF` when the server closed the connection.
     Read(String),
     /// While writing.
@@ -31,14 +31,14 @@ pub enum Failure {
 
 /// What is known of the server's first frame.
 #[derive(Clone, Default)]
-pub struct Preface {
+pub(crate) struct Preface {
     state: Arc<Mutex<State>>,
     arrived: Arc<Notify>,
 }
 
 impl Preface {
     /// Waits until a whole frame header has arrived.
-    pub async fn seen(&self) {
+    pub(crate) async fn seen(&self) {
         loop {
             let arrived = self.arrived.notified();
             if self.was_seen() {
@@ -49,12 +49,12 @@ impl Preface {
     }
 
     /// Whether a whole frame header has arrived.
-    pub fn was_seen(&self) -> bool {
+    pub(crate) fn was_seen(&self) -> bool {
         self.lock().first.len() >= FRAME_HEADER
     }
 
     /// Whether the bytes received aren't an HTTP/2 server preface.
-    pub fn looks_wrong(&self) -> bool {
+    pub(crate) fn looks_wrong(&self) -> bool {
         self.lock()
             .first
             .get(3)
@@ -62,7 +62,7 @@ impl Preface {
     }
 
     /// What broke the stream.
-    pub fn failure(&self) -> Failure {
+    pub(crate) fn failure(&self) -> Failure {
         let failure = self.lock().failure.clone();
         failure.unwrap_or_else(|| Failure::Read("EOF".into()))
     }
@@ -73,7 +73,7 @@ impl Preface {
 }
 
 /// A stream that reports to a [`Preface`].
-pub struct Watched<S> {
+pub(crate) struct Watched<S> {
     stream: S,
     /// `tcp 127.0.0.1:41212->127.0.0.1:2379`.
     ends: String,
@@ -84,7 +84,7 @@ pub struct Watched<S> {
 
 impl<S> Watched<S> {
     /// Wraps `stream`; `ends` are its two addresses.
-    pub fn new(stream: S, ends: String) -> (Self, Preface) {
+    pub(crate) fn new(stream: S, ends: String) -> (Self, Preface) {
         let preface = Preface::default();
         let watched = Self {
             stream,

@@ -11,7 +11,7 @@ use go::quote;
 const SERVICE: &str = "etcd-client";
 
 /// The discovered endpoints; empty without `--discovery-srv`.
-pub fn endpoints(flags: &FlagSet) -> Result<Vec<String>, Exit> {
+pub(crate) fn endpoints(flags: &FlagSet) -> Result<Vec<String>, Exit> {
     find_endpoints(
         flags.text("discovery-srv"),
         flags.text("discovery-srv-name"),

@@ -5,7 +5,7 @@ use net::Address;
 
 /// Whether an endpoint wants TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scheme {
+pub(crate) enum Scheme {
     /// `https://`: always.
     Tls,
     /// `http://`: never, certificates are ignored.
@@ -15,7 +15,7 @@ pub enum Scheme {
 }
 
 /// The part after the scheme, as shown in logs.
-pub fn authority(endpoint: &str) -> &str {
+pub(crate) fn authority(endpoint: &str) -> &str {
     if let (Some(_), rest) = split_scheme(endpoint) {
         return rest;
     }
@@ -27,7 +27,7 @@ pub fn authority(endpoint: &str) -> &str {
 
 /// Splits an endpoint into its scheme and the address to dial, as
 /// `client/v3/internal/endpoint` does.
-pub fn interpret(endpoint: &str) -> (Scheme, Address) {
+pub(crate) fn interpret(endpoint: &str) -> (Scheme, Address) {
     for (prefix, scheme) in [("unix:", Scheme::Either), ("unixs:", Scheme::Tls)] {
         if endpoint.starts_with(prefix) {
             return (scheme, Address::Unix(authority(endpoint).to_owned()));

@@ -9,7 +9,7 @@ use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder, Streaming};
 
 /// Passes encoded messages through unchanged.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct BytesCodec;
+pub(crate) struct BytesCodec;
 
 impl Codec for BytesCodec {
     type Encode = Bytes;
@@ -46,7 +46,7 @@ impl Decoder for BytesCodec {
 }
 
 /// Decodes a response. Errors have tonic's text and the status code that clientv3 would report.
-pub fn decode<R: prost::Message + Default>(message: Bytes) -> Result<R, Status> {
+pub(crate) fn decode<R: prost::Message + Default>(message: Bytes) -> Result<R, Status> {
     R::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 

@@ -12,7 +12,7 @@ use crate::print::Alarms;
 const PATH: &str = "/etcdserverpb.Maintenance/Alarm";
 
 /// `alarm list`.
-pub fn list(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn list(invocation: &mut Invocation) -> Outcome {
     if !invocation.args().is_empty() {
         return Err(Exit::bad_args("alarm list command accepts no arguments"));
     }
@@ -24,7 +24,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `alarm disarm`: one request for each alarm that is raised.
-pub fn disarm(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn disarm(invocation: &mut Invocation) -> Outcome {
     if !invocation.args().is_empty() {
         return Err(Exit::bad_args("alarm disarm command accepts no arguments"));
     }

@@ -10,7 +10,7 @@ use crate::print;
 use go::strconv;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let [revision] = invocation.args() else {
         return Err(Exit::bad_args("compaction command needs 1 argument"));
     };

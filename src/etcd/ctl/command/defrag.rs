@@ -12,7 +12,7 @@ use crate::print;
 use crate::snapshot;
 
 /// `etcdctl defrag`.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let data_dir = invocation.text("data-dir");
     if !data_dir.is_empty() {
         tell!(
@@ -55,7 +55,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `etcdutl defrag`.
-pub fn offline(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn offline(invocation: &mut Invocation) -> Outcome {
     let data_dir = invocation.text("data-dir");
     let file = crate::etcdutl::database_file(Path::new(data_dir));
     let done = super::utl::await_database(invocation, &file).and_then(|()| {

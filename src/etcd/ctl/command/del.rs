@@ -8,7 +8,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::{FlagSet, Invocation};
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let request = request(&invocation.parsed)?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -21,7 +21,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// Builds the request from the arguments and flags. Also used by `txn`.
-pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
+pub(crate) fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
     let args = &parsed.args;
     if args.is_empty() || args.len() > 2 {
         return Err(Exit::bad_args(

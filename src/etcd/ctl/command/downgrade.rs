@@ -12,17 +12,17 @@ use crate::json::Object;
 use crate::print::{Preformatted, json};
 
 /// `downgrade validate`.
-pub fn validate(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn validate(invocation: &mut Invocation) -> Outcome {
     ask(DowngradeAction::Validate, target(invocation)?, invocation)
 }
 
 /// `downgrade enable`.
-pub fn enable(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn enable(invocation: &mut Invocation) -> Outcome {
     ask(DowngradeAction::Enable, target(invocation)?, invocation)
 }
 
 /// `downgrade cancel`.
-pub fn cancel(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn cancel(invocation: &mut Invocation) -> Outcome {
     ask(DowngradeAction::Cancel, String::new(), invocation)
 }
 

@@ -11,7 +11,7 @@ use crate::print::Format;
 use go::quote;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let request = request(&invocation.parsed)?;
     let mut session = Session::open(invocation)?;
     block_on(async {
@@ -59,7 +59,7 @@ async fn streamed(
 }
 
 /// Builds the request from the arguments and flags. Also used by `txn`.
-pub fn request(parsed: &FlagSet) -> Result<pb::RangeRequest, Exit> {
+pub(crate) fn request(parsed: &FlagSet) -> Result<pb::RangeRequest, Exit> {
     let args = &parsed.args;
     let Some(key) = args.first() else {
         return Err(Exit::bad_args(
@@ -117,7 +117,7 @@ fn bounds(parsed: &FlagSet, kind: &str) -> Result<(i64, i64), Exit> {
 }
 
 /// Reads `--consistency`.
-pub fn is_serializable(parsed: &FlagSet) -> Result<bool, Exit> {
+pub(crate) fn is_serializable(parsed: &FlagSet) -> Result<bool, Exit> {
     match parsed.text("consistency") {
         "s" => Ok(true),
         "l" => Ok(false),

@@ -14,7 +14,7 @@ fn unreachable(error: RpcError) -> Exit {
 }
 
 /// `lease grant`.
-pub fn grant(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn grant(invocation: &mut Invocation) -> Outcome {
     let [ttl] = invocation.args() else {
         return Err(Exit::bad_args("lease grant command needs TTL argument"));
     };
@@ -32,7 +32,7 @@ pub fn grant(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `lease revoke`.
-pub fn revoke(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn revoke(invocation: &mut Invocation) -> Outcome {
     let [id] = invocation.args() else {
         return Err(Exit::bad_args("lease revoke command needs 1 argument"));
     };
@@ -57,7 +57,7 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `lease timetolive`.
-pub fn time_to_live(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn time_to_live(invocation: &mut Invocation) -> Outcome {
     let [id] = invocation.args() else {
         return Err(Exit::bad_args(
             "lease timetolive command needs lease ID as argument",
@@ -85,7 +85,7 @@ pub fn time_to_live(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `lease list`.
-pub fn list(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn list(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         let response: pb::LeaseLeasesResponse = session
@@ -101,7 +101,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `lease keep-alive`.
-pub fn keep_alive(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn keep_alive(invocation: &mut Invocation) -> Outcome {
     let [id] = invocation.args() else {
         return Err(Exit::bad_args(
             "lease keep-alive command needs lease ID as argument",

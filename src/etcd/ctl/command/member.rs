@@ -11,7 +11,7 @@ use crate::print::{self, Format, Preformatted, json};
 use go::{quote, strconv};
 
 /// `member list`.
-pub fn list(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn list(invocation: &mut Invocation) -> Outcome {
     let linearizable =
         !(etcd_version::since_3_6() && super::get::is_serializable(&invocation.parsed)?);
     let session = Session::open(invocation)?;
@@ -30,7 +30,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `member add`.
-pub fn add(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn add(invocation: &mut Invocation) -> Outcome {
     let name = match invocation.args() {
         [] => return Err(Exit::bad_args("member name not provided")),
         [name] => String::from_utf8_lossy(name).into_owned(),
@@ -106,7 +106,7 @@ fn new_member_environment(name: &str, urls: &str, id: u64, members: &[pb::Member
 }
 
 /// `member remove`.
-pub fn remove(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn remove(invocation: &mut Invocation) -> Outcome {
     let id = member_id(invocation)?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -131,7 +131,7 @@ pub fn remove(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `member update`.
-pub fn update(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn update(invocation: &mut Invocation) -> Outcome {
     let id = member_id(invocation)?;
     let (_, peer_ur_ls) = peer_urls(invocation)?;
     let session = Session::open(invocation)?;
@@ -155,7 +155,7 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `member promote`.
-pub fn promote(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn promote(invocation: &mut Invocation) -> Outcome {
     let id = member_id(invocation)?;
     let session = Session::open(invocation)?;
     block_on(async {

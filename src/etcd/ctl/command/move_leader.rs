@@ -11,7 +11,7 @@ use crate::print::{Preformatted, json};
 use go::strconv;
 
 /// The command: finds the leader among the endpoints and asks it.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let [target] = invocation.args() else {
         return Err(Exit::bad_args("move-leader command needs 1 argument"));
     };

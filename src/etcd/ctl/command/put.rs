@@ -11,7 +11,7 @@ use crate::flags::{FlagSet, Invocation};
 use go::strconv;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let request = request(&invocation.parsed)?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -24,7 +24,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// Builds the request from the arguments and flags. Also used by `txn`.
-pub fn request(parsed: &FlagSet) -> Result<pb::PutRequest, Exit> {
+pub(crate) fn request(parsed: &FlagSet) -> Result<pb::PutRequest, Exit> {
     const NEEDS: &str = "put command needs 1 argument and input from stdin or 2 arguments";
     let key = parsed.args.first().ok_or_else(|| Exit::bad_args(NEEDS))?;
     let ignore_value = parsed.boolean("ignore-value");

@@ -25,7 +25,7 @@ fn name_argument(invocation: &Invocation, command: &str) -> Result<String, Exit>
 }
 
 /// `role add`.
-pub fn add(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn add(invocation: &mut Invocation) -> Outcome {
     let name = name_argument(invocation, "add")?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -44,7 +44,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `role delete`.
-pub fn delete(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn delete(invocation: &mut Invocation) -> Outcome {
     let role = name_argument(invocation, "delete")?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -63,14 +63,14 @@ pub fn delete(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `role get`.
-pub fn get(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn get(invocation: &mut Invocation) -> Outcome {
     let role = name_argument(invocation, "get")?;
     let session = Session::open(invocation)?;
     block_on(show(&session, &role))
 }
 
 /// Asks for a role's permissions and prints them.
-pub async fn show(session: &Session, role: &str) -> Outcome {
+pub(crate) async fn show(session: &Session, role: &str) -> Outcome {
     let request = pb::AuthRoleGetRequest { role: role.into() };
     let response: pb::AuthRoleGetResponse = session
         .call_without_timeout("/etcdserverpb.Auth/RoleGet", request, Retry::Repeatable)
@@ -133,7 +133,7 @@ fn keys(permission: &Permission) -> String {
 }
 
 /// `role list`.
-pub fn list(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn list(invocation: &mut Invocation) -> Outcome {
     if !invocation.args().is_empty() {
         return Err(Exit::bad_args("role list command requires no arguments"));
     }
@@ -159,7 +159,7 @@ pub fn list(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `role grant-permission`.
-pub fn grant(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn grant(invocation: &mut Invocation) -> Outcome {
     let [role, kind, keys @ ..] = invocation.args() else {
         return Err(Exit::bad_args(GRANT_NEEDS));
     };
@@ -209,7 +209,7 @@ fn permission_type(typed: &str) -> Result<Type, Exit> {
 }
 
 /// `role revoke-permission`.
-pub fn revoke(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn revoke(invocation: &mut Invocation) -> Outcome {
     let args = invocation.args();
     if args.len() < 2 {
         return Err(Exit::bad_args(

@@ -11,7 +11,7 @@ use crate::print::Format;
 use crate::snapshot::{self, RestoreOptions};
 
 /// `etcdctl snapshot save`.
-pub fn save(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn save(invocation: &mut Invocation) -> Outcome {
     let [file] = invocation.args() else {
         let name = if etcd_version::since_3_6() {
             " <filename>"
@@ -46,20 +46,20 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `etcdutl snapshot save`, which only refers the user to `etcdctl`.
-pub fn save_refused(_: &mut Invocation) -> Outcome {
+pub(crate) fn save_refused(_: &mut Invocation) -> Outcome {
     Err(Exit::bad_args(
         "In order to download snapshot use: `etcdctl snapshot save ...`",
     ))
 }
 
 /// `etcdctl snapshot status`.
-pub fn status_deprecated(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn status_deprecated(invocation: &mut Invocation) -> Outcome {
     tell!("Deprecated: Use `etcdutl snapshot status` instead.\n");
     status(invocation)
 }
 
 /// `etcdutl snapshot status`.
-pub fn status(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn status(invocation: &mut Invocation) -> Outcome {
     let [file] = invocation.args() else {
         return Err(Exit::bad_args(
             "snapshot status requires exactly one argument",
@@ -76,13 +76,13 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `etcdctl snapshot restore`.
-pub fn restore_deprecated(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn restore_deprecated(invocation: &mut Invocation) -> Outcome {
     tell!("Deprecated: Use `etcdutl snapshot restore` instead.\n");
     restore(invocation)
 }
 
 /// `etcdutl snapshot restore`.
-pub fn restore(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn restore(invocation: &mut Invocation) -> Outcome {
     let [file] = invocation.args() else {
         return Err(Exit::bad_args(
             "snapshot restore requires exactly one argument",

@@ -15,7 +15,7 @@ use crate::print;
 use go::{quote, strconv};
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     if !invocation.args().is_empty() {
         return Err(Exit::bad_args("txn command does not accept argument"));
     }
@@ -193,7 +193,7 @@ fn parse_request(line: &[u8]) -> Result<pb::RequestOp, Exit> {
 
 /// Splits a line into words: double quotes with escapes, single quotes literally, anything else up
 /// to a space.
-pub fn split_words(line: &[u8]) -> Result<Vec<Vec<u8>>, Exit> {
+pub(crate) fn split_words(line: &[u8]) -> Result<Vec<Vec<u8>>, Exit> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii();
     while let Some(&first) = rest.first() {

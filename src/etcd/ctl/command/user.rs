@@ -13,7 +13,7 @@ use crate::password;
 use crate::print::{self, Preformatted, fields, json};
 
 /// `user add`.
-pub fn add(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn add(invocation: &mut Invocation) -> Outcome {
     let [typed] = invocation.args() else {
         return Err(Exit::bad_args(
             "user add command requires user name as its argument",
@@ -80,7 +80,7 @@ fn new_password(name: &str, flags: &FlagSet) -> Result<String, Exit> {
 }
 
 /// `user delete`.
-pub fn delete(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn delete(invocation: &mut Invocation) -> Outcome {
     let name = name_argument(invocation, "delete")?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -108,7 +108,7 @@ fn name_argument(invocation: &Invocation, command: &str) -> Result<String, Exit>
 }
 
 /// `user get`.
-pub fn get(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn get(invocation: &mut Invocation) -> Outcome {
     let name = name_argument(invocation, "get")?;
     let detail = invocation.flag("detail");
     let session = Session::open(invocation)?;
@@ -146,7 +146,7 @@ async fn show_roles(session: &Session, name: &str, roles: &[String]) -> Outcome 
 }
 
 /// `user list`.
-pub fn list_all(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn list_all(invocation: &mut Invocation) -> Outcome {
     if !invocation.args().is_empty() {
         return Err(Exit::bad_args("user list command requires no arguments"));
     }
@@ -172,7 +172,7 @@ pub fn list_all(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `user passwd`.
-pub fn passwd(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn passwd(invocation: &mut Invocation) -> Outcome {
     let name = name_argument(invocation, "passwd")?;
     let password = new_password(&name, &invocation.parsed)?;
     let session = Session::open(invocation)?;
@@ -207,7 +207,7 @@ fn user_and_role(invocation: &Invocation, needs: &str) -> Result<(String, String
 }
 
 /// `user grant-role`.
-pub fn grant_role(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn grant_role(invocation: &mut Invocation) -> Outcome {
     let needs = "user grant command requires user name and role name as its argument";
     let (user, role) = user_and_role(invocation, needs)?;
     let session = Session::open(invocation)?;
@@ -227,7 +227,7 @@ pub fn grant_role(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `user revoke-role`.
-pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn revoke_role(invocation: &mut Invocation) -> Outcome {
     let needs = "user revoke-role requires user name and role name as its argument";
     let (user, role) = user_and_role(invocation, needs)?;
     let session = Session::open(invocation)?;
@@ -247,7 +247,11 @@ pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
 }
 
 /// A response that only confirms success.
-pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Preformatted {
+pub(crate) fn done(
+    text: String,
+    header: Option<pb::ResponseHeader>,
+    bytes: Vec<u8>,
+) -> Preformatted {
     Preformatted {
         text,
         json: json::only_header(header.as_ref()),
@@ -257,7 +261,11 @@ pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) ->
 }
 
 /// A header and names, which are left out when there are none.
-pub fn with_list(header: Option<&pb::ResponseHeader>, name: &str, names: &[String]) -> String {
+pub(crate) fn with_list(
+    header: Option<&pb::ResponseHeader>,
+    name: &str,
+    names: &[String],
+) -> String {
     let object = Object::default().option("header", header, json::header);
     match names {
         [] => object.end(),

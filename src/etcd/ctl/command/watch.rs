@@ -20,7 +20,7 @@ const BAD_COUNT_ENVIRONMENT: &str = "bad number of arguments (found conflicting 
 const BAD_COUNT_SEPARATOR: &str = "bad number of arguments (found separator --, but no commands)";
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let environment = Environment::read()?;
     if invocation.flag("interactive") {
         let session = Session::open_with_variables(invocation, VARIABLES)?;

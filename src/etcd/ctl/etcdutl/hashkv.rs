@@ -19,7 +19,7 @@ const TOMBSTONE_BYTES: usize = 18;
 
 /// A hash and what it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HashKv {
+pub(crate) struct HashKv {
     /// CRC-32C.
     pub hash: u32,
     /// Up to this revision.
@@ -30,7 +30,7 @@ pub struct HashKv {
 
 impl HashKv {
     /// The text to print.
-    pub fn show(&self, format: Format) -> Result<String, Exit> {
+    pub(crate) fn show(&self, format: Format) -> Result<String, Exit> {
         let row = [
             self.hash.to_string(),
             self.revision.to_string(),
@@ -67,7 +67,7 @@ impl HashKv {
 type Revision = (i64, i64);
 
 /// Reads a key of the bucket `key`: the revision, and whether it is a deletion.
-pub fn parse(key: &[u8]) -> Option<(Revision, bool)> {
+pub(crate) fn parse(key: &[u8]) -> Option<(Revision, bool)> {
     let main = i64::from_be_bytes(*key.first_chunk()?);
     let sub = i64::from_be_bytes(*key.get(9..)?.first_chunk()?);
     match key.len() {
@@ -78,7 +78,7 @@ pub fn parse(key: &[u8]) -> Option<(Revision, bool)> {
 }
 
 /// Hashes the history of a database up to a revision; 0 means all of it.
-pub fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
+pub(crate) fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
     let db = open(file, true)?;
     let failed = OfflineError::database(file);
     let tx = db.begin_read().map_err(&failed)?;
@@ -139,7 +139,7 @@ fn mvcc_error(why: &str) -> OfflineError {
 }
 
 /// The revision up to which history was, or is being, compacted; -1 for none.
-pub fn compacted(tx: &bolt::ReadTx) -> bolt::Result<i64> {
+pub(crate) fn compacted(tx: &bolt::ReadTx) -> bolt::Result<i64> {
     let Some(meta) = tx.bucket(b"meta")? else {
         return Ok(-1);
     };

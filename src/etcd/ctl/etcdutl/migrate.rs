@@ -15,18 +15,18 @@ use go::quote;
 
 /// A storage version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Version {
+pub(crate) struct Version {
     major: u64,
     minor: u64,
 }
 
 impl Version {
     /// The oldest that can be migrated to.
-    pub const V3_5: Self = Self { major: 3, minor: 5 };
+    pub(crate) const V3_5: Self = Self { major: 3, minor: 5 };
     const V3_6: Self = Self { major: 3, minor: 6 };
 
     /// Reads `X.Y`.
-    pub fn parse(text: &str) -> Result<Self, OfflineError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, OfflineError> {
         let other = |text: String| Err(OfflineError::Other(text));
         let quoted = quote(text.as_bytes());
         if text.matches('.').count() != 1 {
@@ -71,7 +71,7 @@ const META: &[u8] = b"meta";
 const STORAGE_VERSION: &[u8] = b"storageVersion";
 
 /// Migrates a data directory. With `force`, failed checks are only logged.
-pub fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), OfflineError> {
+pub(crate) fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), OfflineError> {
     let path = database_file(data_dir);
     let db = open(&path, false)?;
     let failed = OfflineError::database(&path);
@@ -229,7 +229,7 @@ fn has_field(mut message: &[u8], wanted: u64) -> bool {
 }
 
 /// The newest raft snapshot that the log knows; the beginning when there is none.
-pub fn latest_snapshot(data_dir: &Path) -> Result<walpb::Snapshot, OfflineError> {
+pub(crate) fn latest_snapshot(data_dir: &Path) -> Result<walpb::Snapshot, OfflineError> {
     let known = wal::valid_snapshot_entries(&wal_dir(data_dir))?;
     let mut newest = walpb::Snapshot::default();
     for record in known {

@@ -1,9 +1,9 @@
 //! `etcdutl`'s offline operations on data directories: backup, hashing, migration and checking.
 
 pub mod backup;
-pub mod check;
-pub mod hashkv;
-pub mod migrate;
+pub(crate) mod check;
+pub(crate) mod hashkv;
+pub(crate) mod migrate;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -69,7 +69,7 @@ fn wal_dir(data_dir: &Path) -> PathBuf {
 }
 
 /// `DIR/member/snap/db`.
-pub fn database_file(data_dir: &Path) -> PathBuf {
+pub(crate) fn database_file(data_dir: &Path) -> PathBuf {
     snap_dir(data_dir).join("db")
 }
 
@@ -86,7 +86,7 @@ fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
 }
 
 /// Waits until no member uses a database; without a timeout, forever.
-pub fn await_lock(path: &Path, lock_timeout: Option<Duration>) -> Result<(), OfflineError> {
+pub(crate) fn await_lock(path: &Path, lock_timeout: Option<Duration>) -> Result<(), OfflineError> {
     let options = Options {
         read_only: true,
         lock_timeout,

@@ -18,7 +18,7 @@ fn quoted(out: &mut Vec<u8>, name: &str, value: impl AsRef<[u8]>) {
 }
 
 /// The header of every response.
-pub fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
+pub(crate) fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
     plain(out, "ClusterID", header.cluster_id);
     plain(out, "MemberID", header.member_id);
     if header.revision > 0 || !since_3_6() {
@@ -28,14 +28,14 @@ pub fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
 }
 
 /// A response that is nothing but a header.
-pub fn only_header(value: Option<&pb::ResponseHeader>) -> Vec<u8> {
+pub(crate) fn only_header(value: Option<&pb::ResponseHeader>) -> Vec<u8> {
     let mut out = Vec::new();
     head(value, &mut out);
     out
 }
 
 /// `role get`.
-pub fn role(response: &pb::AuthRoleGetResponse) -> Vec<u8> {
+pub(crate) fn role(response: &pb::AuthRoleGetResponse) -> Vec<u8> {
     let mut out = only_header(response.header.as_ref());
     for permission in &response.perm {
         // Two spaces, as the reference prints them.
@@ -48,7 +48,7 @@ pub fn role(response: &pb::AuthRoleGetResponse) -> Vec<u8> {
 }
 
 /// `role list`.
-pub fn roles(response: &pb::AuthRoleListResponse) -> Vec<u8> {
+pub(crate) fn roles(response: &pb::AuthRoleListResponse) -> Vec<u8> {
     let mut out = only_header(response.header.as_ref());
     out.extend_from_slice(b"\"Roles\" :");
     for role in &response.roles {
@@ -72,7 +72,7 @@ fn key_value(kv: &KeyValue, prefix: &str, out: &mut Vec<u8>) {
 }
 
 /// `get`.
-pub fn get(response: &pb::RangeResponse, out: &mut Vec<u8>) {
+pub(crate) fn get(response: &pb::RangeResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     for kv in &response.kvs {
         key_value(kv, "", out);
@@ -82,7 +82,7 @@ pub fn get(response: &pb::RangeResponse, out: &mut Vec<u8>) {
 }
 
 /// `put`.
-pub fn put(response: &pb::PutResponse, out: &mut Vec<u8>) {
+pub(crate) fn put(response: &pb::PutResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     if let Some(kv) = &response.prev_kv {
         key_value(kv, "Prev", out);
@@ -90,7 +90,7 @@ pub fn put(response: &pb::PutResponse, out: &mut Vec<u8>) {
 }
 
 /// `del`.
-pub fn del(response: &pb::DeleteRangeResponse, out: &mut Vec<u8>) {
+pub(crate) fn del(response: &pb::DeleteRangeResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     plain(out, "Deleted", response.deleted);
     for kv in &response.prev_kvs {
@@ -99,7 +99,7 @@ pub fn del(response: &pb::DeleteRangeResponse, out: &mut Vec<u8>) {
 }
 
 /// `txn`.
-pub fn txn(response: &pb::TxnResponse, out: &mut Vec<u8>) {
+pub(crate) fn txn(response: &pb::TxnResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     plain(out, "Succeeded", response.succeeded);
     for op in &response.responses {
@@ -114,7 +114,7 @@ pub fn txn(response: &pb::TxnResponse, out: &mut Vec<u8>) {
 }
 
 /// `watch`.
-pub fn watch(response: &pb::WatchResponse, out: &mut Vec<u8>) {
+pub(crate) fn watch(response: &pb::WatchResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     for event in &response.events {
         plain(out, "Type", event_type(event));
@@ -126,21 +126,21 @@ pub fn watch(response: &pb::WatchResponse, out: &mut Vec<u8>) {
 }
 
 /// `lease grant`.
-pub fn grant(response: &pb::LeaseGrantResponse, out: &mut Vec<u8>) {
+pub(crate) fn grant(response: &pb::LeaseGrantResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     plain(out, "ID", response.id);
     plain(out, "TTL", response.ttl);
 }
 
 /// `lease keep-alive`.
-pub fn keep_alive(response: &pb::LeaseKeepAliveResponse, out: &mut Vec<u8>) {
+pub(crate) fn keep_alive(response: &pb::LeaseKeepAliveResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     plain(out, "ID", response.id);
     plain(out, "TTL", response.ttl);
 }
 
 /// `lease timetolive`.
-pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse, out: &mut Vec<u8>) {
+pub(crate) fn time_to_live(response: &pb::LeaseTimeToLiveResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     plain(out, "ID", response.id);
     plain(out, "TTL", response.ttl);
@@ -151,7 +151,7 @@ pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse, out: &mut Vec<u8>) {
 }
 
 /// `lease list`.
-pub fn leases(response: &pb::LeaseLeasesResponse, out: &mut Vec<u8>) {
+pub(crate) fn leases(response: &pb::LeaseLeasesResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     for lease in &response.leases {
         plain(out, "ID", lease.id);
@@ -159,7 +159,7 @@ pub fn leases(response: &pb::LeaseLeasesResponse, out: &mut Vec<u8>) {
 }
 
 /// `member list`.
-pub fn members(response: &pb::MemberListResponse, out: &mut Vec<u8>) {
+pub(crate) fn members(response: &pb::MemberListResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     for member in &response.members {
         plain(out, "ID", member.id);
@@ -176,7 +176,7 @@ pub fn members(response: &pb::MemberListResponse, out: &mut Vec<u8>) {
 }
 
 /// `endpoint health`.
-pub fn health(lines: &[EndpointHealth], out: &mut Vec<u8>) {
+pub(crate) fn health(lines: &[EndpointHealth], out: &mut Vec<u8>) {
     for line in lines {
         quoted(out, "Endpoint", &line.endpoint);
         plain(out, "Health", line.health);
@@ -187,7 +187,7 @@ pub fn health(lines: &[EndpointHealth], out: &mut Vec<u8>) {
 }
 
 /// `endpoint status`.
-pub fn status(lines: &[EndpointStatus], out: &mut Vec<u8>) {
+pub(crate) fn status(lines: &[EndpointStatus], out: &mut Vec<u8>) {
     for line in lines {
         let response = &line.response;
         head(response.header.as_ref(), out);
@@ -219,7 +219,7 @@ pub fn status(lines: &[EndpointStatus], out: &mut Vec<u8>) {
 }
 
 /// `endpoint hashkv`.
-pub fn hashes(lines: &[EndpointHash], out: &mut Vec<u8>) {
+pub(crate) fn hashes(lines: &[EndpointHash], out: &mut Vec<u8>) {
     for line in lines {
         head(line.response.header.as_ref(), out);
         quoted(out, "Endpoint", &line.endpoint);
@@ -232,7 +232,7 @@ pub fn hashes(lines: &[EndpointHash], out: &mut Vec<u8>) {
 }
 
 /// `alarm list`.
-pub fn alarms(response: &pb::AlarmResponse, out: &mut Vec<u8>) {
+pub(crate) fn alarms(response: &pb::AlarmResponse, out: &mut Vec<u8>) {
     head(response.header.as_ref(), out);
     for alarm in &response.alarms {
         plain(out, "MemberID", alarm.member_id);
@@ -242,7 +242,7 @@ pub fn alarms(response: &pb::AlarmResponse, out: &mut Vec<u8>) {
 }
 
 /// Rewrites the IDs in finished output for `--hex`. Those of leases are padded to 16 digits.
-pub fn with_hex_ids(output: &[u8]) -> Vec<u8> {
+pub(crate) fn with_hex_ids(output: &[u8]) -> Vec<u8> {
     let text = String::from_utf8_lossy(output);
     let lists_members = text.contains("\n\"Name\" : ");
     let mut out = Vec::new();

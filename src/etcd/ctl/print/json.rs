@@ -16,7 +16,7 @@ fn with_header_fields(object: Object, header: &pb::ResponseHeader) -> Object {
 }
 
 /// The header of a response.
-pub fn header(header: &pb::ResponseHeader) -> String {
+pub(crate) fn header(header: &pb::ResponseHeader) -> String {
     with_header_fields(Object::default(), header).end()
 }
 
@@ -33,7 +33,7 @@ fn flat(value: Option<&pb::ResponseHeader>) -> Object {
 }
 
 /// A response that is nothing but a header.
-pub fn only_header(value: Option<&pb::ResponseHeader>) -> String {
+pub(crate) fn only_header(value: Option<&pb::ResponseHeader>) -> String {
     start(value).end()
 }
 
@@ -49,7 +49,7 @@ fn key_value(kv: &KeyValue) -> String {
 }
 
 /// `get`.
-pub fn range(response: &pb::RangeResponse) -> String {
+pub(crate) fn range(response: &pb::RangeResponse) -> String {
     start(response.header.as_ref())
         .list_omit("kvs", &response.kvs, key_value)
         .plain_omit("more", response.more)
@@ -58,14 +58,14 @@ pub fn range(response: &pb::RangeResponse) -> String {
 }
 
 /// `put`.
-pub fn put(response: &pb::PutResponse) -> String {
+pub(crate) fn put(response: &pb::PutResponse) -> String {
     start(response.header.as_ref())
         .option("prev_kv", response.prev_kv.as_ref(), key_value)
         .end()
 }
 
 /// `del`.
-pub fn delete(response: &pb::DeleteRangeResponse) -> String {
+pub(crate) fn delete(response: &pb::DeleteRangeResponse) -> String {
     start(response.header.as_ref())
         .plain_omit("deleted", response.deleted)
         .list_omit("prev_kvs", &response.prev_kvs, key_value)
@@ -73,7 +73,7 @@ pub fn delete(response: &pb::DeleteRangeResponse) -> String {
 }
 
 /// `txn`.
-pub fn txn(response: &pb::TxnResponse) -> String {
+pub(crate) fn txn(response: &pb::TxnResponse) -> String {
     start(response.header.as_ref())
         .plain_omit("succeeded", response.succeeded)
         .list_omit("responses", &response.responses, |op| {
@@ -102,7 +102,7 @@ fn event(event: &Event) -> String {
 }
 
 /// `watch`: the client's own type, whose fields have no tags.
-pub fn watch(response: &pb::WatchResponse) -> String {
+pub(crate) fn watch(response: &pb::WatchResponse) -> String {
     // Responses synthesised by the client have no list, nor do empty ones since 3.7.
     let events = match response.header {
         None => "null".into(),
@@ -124,7 +124,7 @@ pub fn watch(response: &pb::WatchResponse) -> String {
 }
 
 /// `lease grant`.
-pub fn grant(response: &pb::LeaseGrantResponse) -> String {
+pub(crate) fn grant(response: &pb::LeaseGrantResponse) -> String {
     flat(response.header.as_ref())
         .plain("ID", response.id)
         .plain("TTL", response.ttl)
@@ -133,7 +133,7 @@ pub fn grant(response: &pb::LeaseGrantResponse) -> String {
 }
 
 /// `lease keep-alive`.
-pub fn keep_alive(response: &pb::LeaseKeepAliveResponse) -> String {
+pub(crate) fn keep_alive(response: &pb::LeaseKeepAliveResponse) -> String {
     flat(response.header.as_ref())
         .plain("ID", response.id)
         .plain("TTL", response.ttl)
@@ -141,7 +141,7 @@ pub fn keep_alive(response: &pb::LeaseKeepAliveResponse) -> String {
 }
 
 /// `lease timetolive`.
-pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse) -> String {
+pub(crate) fn time_to_live(response: &pb::LeaseTimeToLiveResponse) -> String {
     let keys = match response.keys.as_slice() {
         [] => "null".into(),
         keys => list(keys, |key| bytes(key)),
@@ -155,7 +155,7 @@ pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse) -> String {
 }
 
 /// `lease list`.
-pub fn leases(response: &pb::LeaseLeasesResponse) -> String {
+pub(crate) fn leases(response: &pb::LeaseLeasesResponse) -> String {
     let leases = list(&response.leases, |lease| {
         Object::default().plain("id", lease.id).end()
     });
@@ -176,7 +176,7 @@ fn member(member: &pb::Member, hex: bool) -> String {
 }
 
 /// A response with the members of the cluster. `hex` has an effect since 3.7.
-pub fn members(
+pub(crate) fn members(
     hex: bool,
     header: Option<&pb::ResponseHeader>,
     added: Option<&pb::Member>,
@@ -203,7 +203,7 @@ fn hex_header(header: &pb::ResponseHeader) -> String {
 }
 
 /// `member list --hex` before 3.7.
-pub fn member_list_hex(response: &pb::MemberListResponse) -> String {
+pub(crate) fn member_list_hex(response: &pb::MemberListResponse) -> String {
     let head = header_of(response.header.as_ref());
     let urls = |urls: &[String]| {
         if urls.is_empty() {
@@ -231,7 +231,7 @@ pub fn member_list_hex(response: &pb::MemberListResponse) -> String {
 }
 
 /// `endpoint health`.
-pub fn health(lines: &[EndpointHealth]) -> String {
+pub(crate) fn health(lines: &[EndpointHealth]) -> String {
     list(lines, |line| {
         Object::default()
             .text("endpoint", &line.endpoint)
@@ -251,7 +251,7 @@ fn results<T>(lines: &[T], each: impl Fn(&T) -> String) -> String {
 }
 
 /// `endpoint status`.
-pub fn status(lines: &[EndpointStatus]) -> String {
+pub(crate) fn status(lines: &[EndpointStatus]) -> String {
     results(lines, |line| {
         let r = &line.response;
         let mut status = start(r.header.as_ref())
@@ -283,7 +283,7 @@ pub fn status(lines: &[EndpointStatus]) -> String {
 }
 
 /// `endpoint hashkv`.
-pub fn hashes(lines: &[EndpointHash]) -> String {
+pub(crate) fn hashes(lines: &[EndpointHash]) -> String {
     results(lines, |line| {
         let mut hash = start(line.response.header.as_ref())
             .plain_omit("hash", line.response.hash)
@@ -299,7 +299,7 @@ pub fn hashes(lines: &[EndpointHash]) -> String {
 }
 
 /// `alarm list`.
-pub fn alarms(response: &pb::AlarmResponse) -> String {
+pub(crate) fn alarms(response: &pb::AlarmResponse) -> String {
     start(response.header.as_ref())
         .list_omit("alarms", &response.alarms, |alarm| {
             Object::default()

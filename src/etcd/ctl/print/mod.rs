@@ -1,10 +1,10 @@
 //! Output formats, one per file. Keys and values are written as raw bytes.
 
-pub mod fields;
-pub mod json;
-pub mod simple;
+pub(crate) mod fields;
+pub(crate) mod json;
+pub(crate) mod simple;
 mod status;
-pub mod tables;
+pub(crate) mod tables;
 
 use std::io::Write as _;
 
@@ -13,11 +13,11 @@ use wire::etcdserverpb as pb;
 
 use crate::exit::{Exit, Outcome, code};
 
-pub use status::{Alarms, EndpointHash, EndpointHealth, EndpointStatus};
+pub(crate) use status::{Alarms, EndpointHash, EndpointHealth, EndpointStatus};
 
 /// `--write-out`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
+pub(crate) enum Format {
     /// Human-readable text.
     Simple,
     /// One field per line.
@@ -32,7 +32,7 @@ pub enum Format {
 
 impl Format {
     /// Reads the value of `--write-out`.
-    pub fn parse(name: &str) -> Result<Self, Exit> {
+    pub(crate) fn parse(name: &str) -> Result<Self, Exit> {
         Ok(match name {
             "simple" => Self::Simple,
             "fields" => Self::Fields,
@@ -44,7 +44,7 @@ impl Format {
     }
 
     /// As `--write-out` takes it.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Simple => "simple",
             Self::Fields => "fields",
@@ -56,7 +56,7 @@ impl Format {
 }
 
 /// Renders a response in the formats that it supports.
-pub trait Show {
+pub(crate) trait Show {
     /// Human-readable text.
     fn simple(&self, style: Style, out: &mut Vec<u8>);
     /// One field per line. Returns false if unsupported.
@@ -78,7 +78,7 @@ pub trait Show {
 
 /// Options for the simple format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Style {
+pub(crate) struct Style {
     /// Keys and values as `\x61`.
     pub hex: bool,
     /// Values without their keys.
@@ -87,7 +87,7 @@ pub struct Style {
 
 /// Prints responses in one format.
 #[derive(Debug, Clone, Copy)]
-pub struct Printer {
+pub(crate) struct Printer {
     /// The output format.
     pub format: Format,
     /// Options for the simple format.
@@ -96,7 +96,7 @@ pub struct Printer {
 
 impl Printer {
     /// Prints a response to standard output.
-    pub fn show(&self, response: &(impl Show + ?Sized)) -> Outcome {
+    pub(crate) fn show(&self, response: &(impl Show + ?Sized)) -> Outcome {
         let mut out = Vec::new();
         let done = match self.format {
             Format::Simple => {
@@ -130,7 +130,7 @@ fn push_line(out: &mut Vec<u8>, line: Option<String>) -> bool {
 }
 
 /// Writes to standard output. On a broken pipe, exits silently with the status of SIGPIPE.
-pub fn stdout(bytes: &[u8]) -> Outcome {
+pub(crate) fn stdout(bytes: &[u8]) -> Outcome {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Exit::silent(141)),
@@ -227,7 +227,7 @@ show_lease!(
 );
 
 /// `lease timetolive`, which shows keys only when asked.
-pub struct TimeToLive<'a> {
+pub(crate) struct TimeToLive<'a> {
     /// The response.
     pub response: &'a pb::LeaseTimeToLiveResponse,
     /// `--keys`.
@@ -251,7 +251,7 @@ impl Show for TimeToLive<'_> {
 }
 
 /// A response whose simple format is a fixed message.
-pub struct Preformatted {
+pub(crate) struct Preformatted {
     /// The message; empty for an empty list.
     pub text: String,
     /// The response as JSON.

@@ -12,7 +12,7 @@ fn line(out: &mut Vec<u8>, text: impl AsRef<[u8]>) {
 }
 
 /// Lines of comma-separated cells.
-pub fn rows(rows: &[Vec<String>], out: &mut Vec<u8>) {
+pub(crate) fn rows(rows: &[Vec<String>], out: &mut Vec<u8>) {
     for row in rows {
         line(out, row.join(", "));
     }
@@ -36,14 +36,14 @@ fn key_value(kv: &KeyValue, style: Style, out: &mut Vec<u8>) {
 }
 
 /// `get`.
-pub fn get(response: &pb::RangeResponse, style: Style, out: &mut Vec<u8>) {
+pub(crate) fn get(response: &pb::RangeResponse, style: Style, out: &mut Vec<u8>) {
     for kv in &response.kvs {
         key_value(kv, style, out);
     }
 }
 
 /// `put`.
-pub fn put(response: &pb::PutResponse, style: Style, out: &mut Vec<u8>) {
+pub(crate) fn put(response: &pb::PutResponse, style: Style, out: &mut Vec<u8>) {
     line(out, "OK");
     if let Some(kv) = &response.prev_kv {
         key_value(kv, style, out);
@@ -51,7 +51,7 @@ pub fn put(response: &pb::PutResponse, style: Style, out: &mut Vec<u8>) {
 }
 
 /// `del`.
-pub fn del(response: &pb::DeleteRangeResponse, style: Style, out: &mut Vec<u8>) {
+pub(crate) fn del(response: &pb::DeleteRangeResponse, style: Style, out: &mut Vec<u8>) {
     line(out, response.deleted.to_string());
     for kv in &response.prev_kvs {
         key_value(kv, style, out);
@@ -59,7 +59,7 @@ pub fn del(response: &pb::DeleteRangeResponse, style: Style, out: &mut Vec<u8>) 
 }
 
 /// `txn`.
-pub fn txn(response: &pb::TxnResponse, style: Style, out: &mut Vec<u8>) {
+pub(crate) fn txn(response: &pb::TxnResponse, style: Style, out: &mut Vec<u8>) {
     line(
         out,
         if response.succeeded {
@@ -81,7 +81,7 @@ pub fn txn(response: &pb::TxnResponse, style: Style, out: &mut Vec<u8>) {
 }
 
 /// `PUT` or `DELETE`.
-pub fn event_type(event: &Event) -> &'static str {
+pub(crate) fn event_type(event: &Event) -> &'static str {
     match event.r#type() {
         EventType::Put => "PUT",
         EventType::Delete => "DELETE",
@@ -89,7 +89,7 @@ pub fn event_type(event: &Event) -> &'static str {
 }
 
 /// `watch`.
-pub fn watch(response: &pb::WatchResponse, style: Style, out: &mut Vec<u8>) {
+pub(crate) fn watch(response: &pb::WatchResponse, style: Style, out: &mut Vec<u8>) {
     for event in &response.events {
         line(out, event_type(event));
         if let Some(previous) = &event.prev_kv {
@@ -100,7 +100,7 @@ pub fn watch(response: &pb::WatchResponse, style: Style, out: &mut Vec<u8>) {
 }
 
 /// `lease grant`.
-pub fn grant(response: &pb::LeaseGrantResponse, _: Style, out: &mut Vec<u8>) {
+pub(crate) fn grant(response: &pb::LeaseGrantResponse, _: Style, out: &mut Vec<u8>) {
     line(
         out,
         format!(
@@ -111,7 +111,7 @@ pub fn grant(response: &pb::LeaseGrantResponse, _: Style, out: &mut Vec<u8>) {
 }
 
 /// `lease keep-alive`.
-pub fn keep_alive(response: &pb::LeaseKeepAliveResponse, _: Style, out: &mut Vec<u8>) {
+pub(crate) fn keep_alive(response: &pb::LeaseKeepAliveResponse, _: Style, out: &mut Vec<u8>) {
     line(
         out,
         format!(
@@ -122,7 +122,7 @@ pub fn keep_alive(response: &pb::LeaseKeepAliveResponse, _: Style, out: &mut Vec
 }
 
 /// `lease timetolive`.
-pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse, keys: bool, out: &mut Vec<u8>) {
+pub(crate) fn time_to_live(response: &pb::LeaseTimeToLiveResponse, keys: bool, out: &mut Vec<u8>) {
     if response.granted_ttl == 0 && response.ttl == -1 {
         line(out, format!("lease {:016x} already expired", response.id));
         return;
@@ -141,7 +141,7 @@ pub fn time_to_live(response: &pb::LeaseTimeToLiveResponse, keys: bool, out: &mu
 }
 
 /// `lease list`.
-pub fn leases(response: &pb::LeaseLeasesResponse, _: Style, out: &mut Vec<u8>) {
+pub(crate) fn leases(response: &pb::LeaseLeasesResponse, _: Style, out: &mut Vec<u8>) {
     line(out, format!("found {} leases", response.leases.len()));
     for lease in &response.leases {
         line(out, format!("{:016x}", lease.id));
@@ -149,7 +149,7 @@ pub fn leases(response: &pb::LeaseLeasesResponse, _: Style, out: &mut Vec<u8>) {
 }
 
 /// An alarm, as Go prints the message.
-pub fn alarm(alarm: &pb::AlarmMember) -> String {
+pub(crate) fn alarm(alarm: &pb::AlarmMember) -> String {
     let mut text = String::new();
     if alarm.member_id != 0 {
         text.push_str(&format!("memberID:{} ", alarm.member_id));

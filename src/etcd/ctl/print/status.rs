@@ -8,7 +8,7 @@ use crate::table;
 
 /// A line of `endpoint health`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EndpointHealth {
+pub(crate) struct EndpointHealth {
     /// The endpoint as typed or as the member list has it.
     pub endpoint: String,
     /// Whether it answered and has no alarm.
@@ -21,7 +21,7 @@ pub struct EndpointHealth {
 
 /// A line of `endpoint status`.
 #[derive(Debug, Clone, PartialEq)]
-pub struct EndpointStatus {
+pub(crate) struct EndpointStatus {
     /// The endpoint as typed or as the member list has it.
     pub endpoint: String,
     /// The response.
@@ -30,7 +30,7 @@ pub struct EndpointStatus {
 
 /// A line of `endpoint hashkv`.
 #[derive(Debug, Clone, PartialEq)]
-pub struct EndpointHash {
+pub(crate) struct EndpointHash {
     /// The endpoint as typed or as the member list has it.
     pub endpoint: String,
     /// The response.
@@ -104,7 +104,7 @@ impl Show for [EndpointHash] {
 }
 
 /// `alarm list`, `alarm disarm`.
-pub struct Alarms(pub pb::AlarmResponse);
+pub(crate) struct Alarms(pub pb::AlarmResponse);
 
 impl Show for Alarms {
     fn simple(&self, _: Style, out: &mut Vec<u8>) {

@@ -7,10 +7,10 @@ use super::{EndpointHash, EndpointHealth, EndpointStatus, header};
 use go::humanize;
 
 /// Column names and rows.
-pub type Table = (Vec<&'static str>, Vec<Vec<String>>);
+pub(crate) type Table = (Vec<&'static str>, Vec<Vec<String>>);
 
 /// `member list`.
-pub fn members(response: &pb::MemberListResponse) -> Table {
+pub(crate) fn members(response: &pb::MemberListResponse) -> Table {
     let rows = response.members.iter().map(|member| {
         vec![
             format!("{:x}", member.id),
@@ -39,7 +39,7 @@ pub fn members(response: &pb::MemberListResponse) -> Table {
 }
 
 /// `endpoint health`.
-pub fn health(lines: &[EndpointHealth]) -> Table {
+pub(crate) fn health(lines: &[EndpointHealth]) -> Table {
     let rows = lines.iter().map(|line| {
         vec![
             line.endpoint.clone(),
@@ -52,7 +52,7 @@ pub fn health(lines: &[EndpointHealth]) -> Table {
 }
 
 /// `endpoint status`.
-pub fn status(lines: &[EndpointStatus]) -> Table {
+pub(crate) fn status(lines: &[EndpointStatus]) -> Table {
     let cells = |endpoint: &str, status: &pb::StatusResponse| {
         let member = header(status.header.as_ref()).member_id;
         let size = |bytes: i64| humanize::bytes(bytes as u64);
@@ -95,7 +95,7 @@ pub fn status(lines: &[EndpointStatus]) -> Table {
 }
 
 /// `endpoint hashkv`.
-pub fn hashes(lines: &[EndpointHash]) -> Table {
+pub(crate) fn hashes(lines: &[EndpointHash]) -> Table {
     let cells = |endpoint: &str, response: &pb::HashKvResponse| {
         vec![
             (V3_5, "endpoint", endpoint.to_owned()),

@@ -18,7 +18,7 @@ const RESOLVE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A cluster that has not run yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewCluster {
+pub(crate) struct NewCluster {
     /// Its ID.
     pub id: u64,
     /// Its members, by ID.
@@ -32,7 +32,7 @@ type UrlsByName = BTreeMap<String, Vec<String>>;
 
 impl NewCluster {
     /// Reads and checks the flags.
-    pub fn from_flags(
+    pub(crate) fn from_flags(
         name: &str,
         cluster: &str,
         token: &str,

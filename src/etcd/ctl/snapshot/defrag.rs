@@ -21,7 +21,7 @@ const FILL: f64 = 0.9;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Rewrites `data_dir/member/snap/db`.
-pub fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
+pub(crate) fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
     let path: PathBuf = data_dir.join("member").join("snap").join("db");
     // The reference crashes where there is nothing to open.
     fs::metadata(&path).map_err(|error| SnapshotError::file("open", &path, error))?;

@@ -10,7 +10,7 @@ use crate::staging::FileError;
 
 /// Why a snapshot operation failed.
 #[derive(Debug, thiserror::Error)]
-pub enum SnapshotError {
+pub(crate) enum SnapshotError {
     /// A file operation failed.
     #[error(transparent)]
     File(#[from] FileError),
@@ -89,7 +89,7 @@ pub enum SnapshotError {
 
 impl SnapshotError {
     /// Wraps a storage error, using bbolt's message if there is one.
-    pub fn database(error: bolt::Error) -> Self {
+    pub(crate) fn database(error: bolt::Error) -> Self {
         Self::Database(match error.reference_text() {
             Some(text) => text.to_owned(),
             None => error.to_string(),
@@ -97,7 +97,7 @@ impl SnapshotError {
     }
 
     /// A failed file operation.
-    pub fn file(operation: &'static str, path: &Path, source: io::Error) -> Self {
+    pub(crate) fn file(operation: &'static str, path: &Path, source: io::Error) -> Self {
         FileError::new(operation, path, source).into()
     }
 }

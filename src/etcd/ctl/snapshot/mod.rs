@@ -9,10 +9,10 @@ mod restore;
 mod save;
 mod status;
 
-pub use defrag::defragment;
-pub use restore::{RestoreOptions, restore};
-pub use save::save;
-pub use status::status;
+pub(crate) use defrag::defragment;
+pub(crate) use restore::{RestoreOptions, restore};
+pub(crate) use save::save;
+pub(crate) use status::status;
 
 /// Bytes of the SHA-256 at the end of a snapshot.
 const HASH_LENGTH: u64 = 32;

@@ -23,7 +23,7 @@ use crate::staging::{Staging, clean};
 
 /// Options for a restore.
 #[derive(Debug, Clone)]
-pub struct RestoreOptions {
+pub(crate) struct RestoreOptions {
     /// The snapshot file, or a copied database.
     pub snapshot: PathBuf,
     /// Name of the member.
@@ -53,7 +53,7 @@ const TERM: u64 = 1;
 const SUFFIX: &str = "restoring";
 
 /// Restores a snapshot into a new data directory.
-pub fn restore(options: &RestoreOptions) -> Result<(), SnapshotError> {
+pub(crate) fn restore(options: &RestoreOptions) -> Result<(), SnapshotError> {
     let cluster = NewCluster::from_flags(
         &options.name,
         &options.initial_cluster,

@@ -21,7 +21,7 @@ const PATH: &str = "/etcdserverpb.Maintenance/Snapshot";
 
 /// Fetches a snapshot from the one endpoint of `config`. The file appears only when it is complete
 /// and synced. Returns its storage version, which is empty before 3.6.
-pub async fn save(
+pub(crate) async fn save(
     config: Config,
     file: &Path,
     deadline: Option<Instant>,

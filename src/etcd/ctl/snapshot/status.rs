@@ -17,7 +17,7 @@ use go::humanize;
 
 /// A summary of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Status {
+pub(crate) struct Status {
     /// CRC-32C over all names, keys and values.
     pub hash: u32,
     /// The latest revision; 0 in an empty keyspace.
@@ -33,7 +33,7 @@ pub struct Status {
 
 impl Status {
     /// The text to print.
-    pub fn show(&self, format: Format) -> Result<String, Exit> {
+    pub(crate) fn show(&self, format: Format) -> Result<String, Exit> {
         let columns = if etcd_version::since_3_6() { 5 } else { 4 };
         let row = &[
             format!("{:x}", self.hash),
@@ -77,7 +77,7 @@ impl Status {
 }
 
 /// Opens the file, checks every page of it, and reads it to the end.
-pub fn status(file: &Path) -> Result<Status, SnapshotError> {
+pub(crate) fn status(file: &Path) -> Result<Status, SnapshotError> {
     let length = fs::metadata(file)
         .map_err(|error| SnapshotError::file("stat", file, error))?
         .len();
@@ -144,6 +144,6 @@ fn track(live: &mut HashSet<bytes::Bytes>, revision: &[u8], record: &[u8]) {
 }
 
 /// The main revision that a key of the bucket `key` begins with.
-pub fn main_revision(key: &[u8]) -> Option<i64> {
+pub(crate) fn main_revision(key: &[u8]) -> Option<i64> {
     Some(i64::from_be_bytes(*key.first_chunk()?))
 }

@@ -17,7 +17,7 @@ impl Values {
     ///
     /// # Errors
     /// `host` doesn't form a valid URL.
-    pub fn advertise(&mut self, host: &str) -> Result<bool, String> {
+    pub(crate) fn advertise(&mut self, host: &str) -> Result<bool, String> {
         let mut used = false;
         for (advertised, listened) in PAIRS {
             let Some(flag) = minors::find(advertised) else {

@@ -64,7 +64,7 @@ fn is_late(key: &str) -> bool {
 ///
 /// # Errors
 /// Invalid YAML or a value of the wrong type, with etcd's message.
-pub fn parse(text: &str) -> Result<(Values, Vec<String>), String> {
+pub(crate) fn parse(text: &str) -> Result<(Values, Vec<String>), String> {
     let document = go::yaml::parse_one(text)
         .map_err(|error| format!("error converting YAML to JSON: {error}"))?;
     let mut file = File::default();

@@ -8,7 +8,7 @@ use super::parse::Values;
 
 /// Logging settings, which are needed before anything can be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Logging {
+pub(crate) struct Logging {
     /// The lowest level written.
     pub level: Level,
     /// The log destinations.
@@ -19,7 +19,7 @@ pub struct Logging {
 ///
 /// # Errors
 /// An invalid value, with etcd's message.
-pub fn logging(values: &Values) -> Result<Logging, String> {
+pub(crate) fn logging(values: &Values) -> Result<Logging, String> {
     match values.text("logger") {
         "zap" => {}
         "capnslog" => return Err("--logger=capnslog is removed in v3.5".into()),

@@ -14,9 +14,9 @@ pub mod url;
 #[cfg(test)]
 mod tests;
 
-pub use file::parse as parse_file;
+pub(crate) use file::parse as parse_file;
 pub use help::{USAGE, help};
-pub use logging::logging;
+pub(crate) use logging::logging;
 pub use minors::translate;
 pub use options::{Discovery, Options};
 

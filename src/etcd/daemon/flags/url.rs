@@ -3,14 +3,14 @@
 
 use std::net::IpAddr;
 
-pub use etcd_server::server::parse_cluster;
+pub(crate) use etcd_server::server::parse_cluster;
 use go::url::{Url, parse_member_url, split_host_port};
 
 /// Parses a comma-separated list, deduplicated and sorted as in etcd.
 ///
 /// # Errors
 /// As [`parse_member_url`].
-pub fn parse_list(text: &str) -> Result<Vec<Url>, String> {
+pub(crate) fn parse_list(text: &str) -> Result<Vec<Url>, String> {
     let mut urls = text
         .split(',')
         .map(parse_member_url)
@@ -22,7 +22,7 @@ pub fn parse_list(text: &str) -> Result<Vec<Url>, String> {
 
 /// The texts of a list of URLs.
 #[must_use]
-pub fn strings(urls: &[Url]) -> Vec<String> {
+pub(crate) fn strings(urls: &[Url]) -> Vec<String> {
     urls.iter().map(ToString::to_string).collect()
 }
 
@@ -30,7 +30,7 @@ pub fn strings(urls: &[Url]) -> Vec<String> {
 ///
 /// # Errors
 /// The reference's text, which names the URL.
-pub fn check_bind(urls: &[Url]) -> Result<(), String> {
+pub(crate) fn check_bind(urls: &[Url]) -> Result<(), String> {
     for url in urls.iter().filter(|url| !url.is_unix()) {
         let host = url.hostname();
         if host != "localhost" && host.parse::<IpAddr>().is_err() {
@@ -44,7 +44,7 @@ pub fn check_bind(urls: &[Url]) -> Result<(), String> {
 ///
 /// # Errors
 /// The reference's text, which names the URL.
-pub fn check_host(urls: &[Url]) -> Result<(), String> {
+pub(crate) fn check_host(urls: &[Url]) -> Result<(), String> {
     for url in urls {
         match split_host_port(&url.host) {
             None => return Err(format!("address {}: missing port in address", url.host)),

@@ -19,7 +19,7 @@ use http::{HeaderValue, Method, StatusCode, header};
 use super::{gateway::Gateway, gauges, health};
 
 /// What a client port serves.
-pub struct ClientHandler {
+pub(crate) struct ClientHandler {
     /// The member.
     pub server: Server,
     /// Whether HTTP is served here; not if `--listen-client-http-urls` has a port of its own.
@@ -38,7 +38,7 @@ pub struct ClientHandler {
 
 impl ClientHandler {
     /// Handles one request.
-    pub async fn handle(self: Arc<Self>, request: Request) -> Response {
+    pub(crate) async fn handle(self: Arc<Self>, request: Request) -> Response {
         if !self.http || is_grpc(&request) {
             return answer::not_found();
         }
@@ -165,7 +165,7 @@ async fn variables(server: &Server, method: &Method) -> Response {
 }
 
 /// `/metrics` and the health checks, all that a metrics port serves.
-pub async fn monitoring(server: &Server, request: Request) -> Response {
+pub(crate) async fn monitoring(server: &Server, request: Request) -> Response {
     let method = request.method().clone();
     let (path, query) = (
         request.uri().path().to_owned(),

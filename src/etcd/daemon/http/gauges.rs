@@ -6,7 +6,7 @@ use etcd_server::{member_metrics::member_metrics, server::Server};
 use metrics::{Process, counter, gauge, set_seconds};
 
 /// Counts and logs leader changes until the member stops.
-pub async fn follow_leader(server: Server) {
+pub(crate) async fn follow_leader(server: Server) {
     let changes = counter(
         "etcd_server_leader_changes_seen_total",
         "The number of leader changes seen.",
@@ -67,7 +67,7 @@ fn operations(done: &mvcc::Operations) {
 }
 
 /// Updates all gauges.
-pub fn refresh(server: &Server) {
+pub(crate) fn refresh(server: &Server) {
     // Register the series, so that unused ones show as zero.
     member_metrics();
     let yes = |name: &'static str, help: &'static str, on: bool| {

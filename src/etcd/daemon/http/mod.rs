@@ -1,6 +1,6 @@
 //! The HTTP endpoints of the client and metrics ports.
 
-pub mod client;
-pub mod gateway;
-pub mod gauges;
+pub(crate) mod client;
+pub(crate) mod gateway;
+pub(crate) mod gauges;
 mod health;

@@ -30,7 +30,7 @@ const REDIRECTS: usize = 10;
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// A v2 API error.
     Keys {
         code: i64,
@@ -76,7 +76,7 @@ impl fmt::Display for Failure {
 }
 
 /// Each endpoint's failure on a line.
-pub fn detail(all: &[Failure]) -> String {
+pub(crate) fn detail(all: &[Failure]) -> String {
     all.iter()
         .enumerate()
         .map(|(nth, one)| format!("error #{nth}: {one}\n"))
@@ -85,7 +85,7 @@ pub fn detail(all: &[Failure]) -> String {
 
 impl Failure {
     /// A response that is not the API's JSON.
-    pub fn invalid_json() -> Self {
+    pub(crate) fn invalid_json() -> Self {
         Self::Other(
             "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
                 .to_owned(),
@@ -104,7 +104,7 @@ impl Failure {
 /// A member as `/v2/members` shows it.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
-pub struct Member {
+pub(crate) struct Member {
     pub id: String,
     pub name: String,
     #[serde(rename = "peerURLs")]
@@ -114,7 +114,7 @@ pub struct Member {
 }
 
 /// A blocking client.
-pub struct Client {
+pub(crate) struct Client {
     runtime: Runtime,
     transport: Transport,
     endpoints: Vec<Url>,
@@ -128,7 +128,7 @@ pub struct Client {
 impl Client {
     /// Creates a client from the flags, and syncs its endpoints from the cluster unless `--no-sync`
     /// is given (`mustNewClient`).
-    pub fn new(context: &Context) -> Result<Self, ExitError> {
+    pub(crate) fn new(context: &Context) -> Result<Self, ExitError> {
         let mut client = Self::build(context)?;
         let debug = client.debug;
         if !context.global_is_set("no-sync") {
@@ -164,7 +164,7 @@ impl Client {
     }
 
     /// Creates a client without syncing its endpoints (`mustNewClientNoSync`).
-    pub fn without_sync(context: &Context) -> Result<Self, ExitError> {
+    pub(crate) fn without_sync(context: &Context) -> Result<Self, ExitError> {
         let client = Self::build(context)?;
         if client.debug {
             tell!("Cluster-Endpoints: {}", client.shown(", "));
@@ -173,7 +173,7 @@ impl Client {
     }
 
     /// Prints the endpoints once more if `--debug` is given, as some commands do.
-    pub fn print_endpoints(&self) {
+    pub(crate) fn print_endpoints(&self) {
         if self.debug {
             tell!("Cluster-Endpoints: {}", self.shown(", "));
         }
@@ -234,19 +234,19 @@ impl Client {
 
     /// Sends a request with the command's timeout. With `once` there is no failover, since the
     /// first endpoint may have executed it.
-    pub fn ask(&mut self, request: &Request, once: bool) -> Result<HttpResponse, Failure> {
+    pub(crate) fn ask(&mut self, request: &Request, once: bool) -> Result<HttpResponse, Failure> {
         let (runtime, mut exchange, total) = self.parts();
         runtime.block_on(within(total, exchange.ask(request, once)))
     }
 
     /// Sends a request without an overall timeout.
-    pub fn request_forever(&mut self, request: &Request) -> Result<HttpResponse, Failure> {
+    pub(crate) fn request_forever(&mut self, request: &Request) -> Result<HttpResponse, Failure> {
         let (runtime, mut exchange, _) = self.parts();
         runtime.block_on(exchange.ask(request, false))
     }
 
     /// A request to a URL that is none of the endpoints'; only the path is added.
-    pub fn get(&mut self, url: &str) -> Result<HttpResponse, Failure> {
+    pub(crate) fn get(&mut self, url: &str) -> Result<HttpResponse, Failure> {
         let parsed = Url::parse(url).map_err(Failure::Other)?;
         let request = Request {
             method: "GET",
@@ -261,7 +261,7 @@ impl Client {
     }
 
     /// Lists the members, with the command's timeout if `limited`.
-    pub fn members(&mut self, limited: bool) -> Result<Vec<Member>, Failure> {
+    pub(crate) fn members(&mut self, limited: bool) -> Result<Vec<Member>, Failure> {
         let request = members_request();
         let answer = match limited {
             true => self.ask(&request, false)?,
@@ -304,7 +304,7 @@ fn read_members(answer: &HttpResponse) -> Result<Vec<Member>, Failure> {
 }
 
 /// `assertStatusCode`.
-pub fn assert_status(answer: &HttpResponse, wanted: &[u16]) -> Result<(), Failure> {
+pub(crate) fn assert_status(answer: &HttpResponse, wanted: &[u16]) -> Result<(), Failure> {
     match wanted.contains(&answer.status) {
         true => Ok(()),
         false => Err(Failure::Other(format!(
@@ -508,7 +508,7 @@ fn shuffled(mut urls: Vec<Url>) -> Vec<Url> {
 }
 
 /// `pathutil.CanonicalURLPath`: a clean path that keeps its slash at the end.
-pub fn canonical_path(path: &str) -> String {
+pub(crate) fn canonical_path(path: &str) -> String {
     let clean = mvcc::v2::path::clean(path);
     match path.ends_with('/') && clean != "/" {
         true => clean + "/",

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use super::client::Failure;
 
 /// Parses JSON, with Go's error messages.
-pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+pub(crate) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(body)
         .map_err(|error| Failure::Other(syntax_error(body).unwrap_or_else(|| error.to_string())))
 }

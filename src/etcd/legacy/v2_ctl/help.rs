@@ -51,7 +51,7 @@ fn commands(commands: &[Command]) -> Vec<(String, String)> {
 }
 
 /// Prints the program's help.
-pub fn app() {
+pub(crate) fn app() {
     let mut names = commands(COMMANDS);
     names.push((
         "help, h".to_owned(),
@@ -72,7 +72,7 @@ pub fn app() {
 }
 
 /// Prints the help for a command group.
-pub fn group(group: &Command) {
+pub(crate) fn group(group: &Command) {
     let name = format!("etcdctl {}", group.name);
     let (names, flags) = (columns(&commands(group.children)), columns(&[flag(&HELP)]));
     say!(
@@ -82,7 +82,7 @@ pub fn group(group: &Command) {
 }
 
 /// Prints a command's help; `above` is what comes before its name.
-pub fn command(command: &Command, above: &str) {
+pub(crate) fn command(command: &Command, above: &str) {
     let name = format!("{above} {}", command.name);
     let args = match command.args {
         "" => "[arguments...]",
@@ -114,7 +114,7 @@ pub fn command(command: &Command, above: &str) {
 }
 
 /// Prints the help for `help` itself.
-pub fn help(above: &str) {
+pub(crate) fn help(above: &str) {
     say!(
         "NAME:\n   {above} help - Lists the commands, or shows help for one\n\nUSAGE:\n   {above} help [command]"
     );

@@ -12,7 +12,7 @@ use go::url::Url;
 
 /// An HTTP request.
 #[derive(Clone, Debug, Default)]
-pub struct Request {
+pub(crate) struct Request {
     pub method: &'static str,
     /// Decoded, below the endpoint's own path.
     pub path: String,
@@ -26,7 +26,7 @@ pub struct Request {
 
 /// An HTTP response.
 #[derive(Debug)]
-pub struct HttpResponse {
+pub(crate) struct HttpResponse {
     pub status: u16,
     /// `X-Etcd-Index`; empty if absent.
     pub index: String,
@@ -37,7 +37,7 @@ pub struct HttpResponse {
 
 /// How connections are made.
 #[derive(Clone)]
-pub struct Transport {
+pub(crate) struct Transport {
     pub tls: ClientConfig,
     pub dial_timeout: Duration,
     /// The timeout for receiving the response headers.
@@ -50,7 +50,7 @@ pub struct Transport {
 
 impl Transport {
     /// Sends the request to `url`, which already includes its path and query.
-    pub async fn ask(&self, url: &Url, request: &Request) -> Result<HttpResponse, Failure> {
+    pub(crate) async fn ask(&self, url: &Url, request: &Request) -> Result<HttpResponse, Failure> {
         let head = self.send(url, request);
         let limit = self.header_timeout.filter(|_| !request.waits);
         let response = match limit {

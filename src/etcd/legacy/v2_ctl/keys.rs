@@ -18,7 +18,7 @@ fn path(key: &str) -> String {
 
 /// A write's `prevExist` precondition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum PrevExist {
+pub(crate) enum PrevExist {
     #[default]
     Anything,
     /// The key must exist.
@@ -29,7 +29,7 @@ pub enum PrevExist {
 
 /// A write of a key or directory.
 #[derive(Debug, Clone, Default)]
-pub struct Set {
+pub(crate) struct Set {
     /// The value; ignored for a directory.
     pub value: String,
     pub dir: bool,
@@ -49,7 +49,7 @@ fn ttl_field(seconds: i64) -> Option<(&'static str, String)> {
     (nanos > 0).then(|| ("ttl", (nanos / 1_000_000_000).to_string()))
 }
 
-pub fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failure> {
+pub(crate) fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failure> {
     let (mut query, mut body) = (Vec::new(), Vec::new());
     if set.dir {
         query.push(("dir", "true".to_owned()));
@@ -80,7 +80,7 @@ pub fn set(client: &mut Client, key: &str, set: &Set) -> Result<Response, Failur
     response::read(&client.ask(&request, once)?)
 }
 
-pub fn create_in_order(
+pub(crate) fn create_in_order(
     client: &mut Client,
     dir: &str,
     value: &str,
@@ -98,7 +98,7 @@ pub fn create_in_order(
     response::read(&client.ask(&request, false)?)
 }
 
-pub fn get(
+pub(crate) fn get(
     client: &mut Client,
     key: &str,
     recursive: bool,
@@ -121,7 +121,7 @@ pub fn get(
 
 /// Options and preconditions for a delete.
 #[derive(Debug, Clone, Default)]
-pub struct Delete {
+pub(crate) struct Delete {
     pub dir: bool,
     pub recursive: bool,
     /// Empty for any.
@@ -130,7 +130,7 @@ pub struct Delete {
     pub prev_index: u64,
 }
 
-pub fn delete(client: &mut Client, key: &str, delete: &Delete) -> Result<Response, Failure> {
+pub(crate) fn delete(client: &mut Client, key: &str, delete: &Delete) -> Result<Response, Failure> {
     let mut query = Vec::new();
     if !delete.prev_value.is_empty() {
         query.push(("prevValue", delete.prev_value.clone()));
@@ -155,7 +155,7 @@ pub fn delete(client: &mut Client, key: &str, delete: &Delete) -> Result<Respons
 }
 
 /// A watch that long-polls for each event.
-pub struct Watch {
+pub(crate) struct Watch {
     path: String,
     recursive: bool,
     /// 0 for whatever comes next.
@@ -164,7 +164,7 @@ pub struct Watch {
 
 impl Watch {
     /// `after` 0 begins with whatever comes next.
-    pub fn new(key: &str, after: u64, recursive: bool) -> Self {
+    pub(crate) fn new(key: &str, after: u64, recursive: bool) -> Self {
         Self {
             path: path(key),
             recursive,
@@ -176,7 +176,7 @@ impl Watch {
     }
 
     /// Waits for the next event.
-    pub fn next(&mut self, client: &mut Client) -> Result<Response, Failure> {
+    pub(crate) fn next(&mut self, client: &mut Client) -> Result<Response, Failure> {
         loop {
             let query = [
                 ("wait", "true".to_owned()),

@@ -38,7 +38,7 @@ pub(crate) struct ExitError {
 
 impl ExitError {
     /// Prints one line.
-    pub fn line(code: u8, text: impl std::fmt::Display) -> Self {
+    pub(crate) fn line(code: u8, text: impl std::fmt::Display) -> Self {
         Self {
             code,
             text: format!("{text}\n"),
@@ -46,7 +46,7 @@ impl ExitError {
     }
 
     /// Prints `Error:  …` (`handleError`), and each member's failure if the cluster failed.
-    pub fn error(code: u8, failure: &client::Failure) -> Self {
+    pub(crate) fn error(code: u8, failure: &client::Failure) -> Self {
         let detail = match failure {
             client::Failure::Cluster(all) => client::detail(all) + "\n",
             _ => String::new(),
@@ -58,7 +58,7 @@ impl ExitError {
     }
 
     /// Prints nothing.
-    pub fn silent(code: u8) -> Self {
+    pub(crate) fn silent(code: u8) -> Self {
         Self {
             code,
             text: String::new(),
@@ -68,12 +68,12 @@ impl ExitError {
 
 /// Exit statuses (`pkg/cobrautl/error.go`).
 mod code {
-    pub const ERROR: u8 = 1;
-    pub const BAD_CONNECTION: u8 = 2;
-    pub const NO_SUCH_HELP: u8 = 3;
-    pub const SERVER_ERROR: u8 = 4;
-    pub const NOT_HEALTHY: u8 = 5;
-    pub const BAD_ARGS: u8 = 128;
+    pub(crate) const ERROR: u8 = 1;
+    pub(crate) const BAD_CONNECTION: u8 = 2;
+    pub(crate) const NO_SUCH_HELP: u8 = 3;
+    pub(crate) const SERVER_ERROR: u8 = 4;
+    pub(crate) const NOT_HEALTHY: u8 = 5;
+    pub(crate) const BAD_ARGS: u8 = 128;
 }
 
 /// Runs the command line; `args[0]` is the name it was called by.

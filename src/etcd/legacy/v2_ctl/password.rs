@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use etcd_ctl::password;
 
 /// Splits `name:password`; asks for the password if there is no colon.
-pub fn split_or_prompt(user: &str, prompt: &str) -> io::Result<(String, String)> {
+pub(crate) fn split_or_prompt(user: &str, prompt: &str) -> io::Result<(String, String)> {
     match user.split_once(':') {
         Some((name, password)) => Ok((name.to_owned(), password.to_owned())),
         None => Ok((user.to_owned(), ask(prompt)?)),
@@ -13,7 +13,7 @@ pub fn split_or_prompt(user: &str, prompt: &str) -> io::Result<(String, String)>
 }
 
 /// Prompts for a line with echo disabled.
-pub fn ask(prompt: &str) -> io::Result<String> {
+pub(crate) fn ask(prompt: &str) -> io::Result<String> {
     let line = password::prompt_with(prompt, read_line)?;
     Ok(line.trim_end_matches('\r').to_owned())
 }

@@ -8,7 +8,7 @@ use super::{client::Failure, http::HttpResponse, say};
 /// A key or directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Node {
+pub(crate) struct Node {
     pub key: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dir: bool,
@@ -30,7 +30,7 @@ fn is_zero(number: &i64) -> bool {
 /// What a request did.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Response {
+pub(crate) struct Response {
     pub action: String,
     pub node: Node,
     pub prev_node: Option<Node>,
@@ -40,7 +40,7 @@ pub struct Response {
 }
 
 /// Reads a response (`unmarshalHTTPResponse`).
-pub fn read(answer: &HttpResponse) -> Result<Response, Failure> {
+pub(crate) fn read(answer: &HttpResponse) -> Result<Response, Failure> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
     struct ErrorBody {
@@ -74,7 +74,7 @@ pub fn read(answer: &HttpResponse) -> Result<Response, Failure> {
 
 impl Response {
     /// Prints the key in the given output format (`printResponseKey`).
-    pub fn show(&self, form: &str) {
+    pub(crate) fn show(&self, form: &str) {
         let before = self.prev_node.clone().unwrap_or_default();
         match form {
             "simple" if self.action == "delete" => say!("PrevNode.Value: {}", before.value),

@@ -32,7 +32,7 @@ const fn int(names: &'static str, help: &'static str) -> Flag {
 }
 
 /// Flags before the command.
-pub const GLOBAL: &[Flag] = &[
+pub(crate) const GLOBAL: &[Flag] = &[
     switch("debug", "show each request as a cURL command"),
     switch(
         "no-sync",
@@ -97,7 +97,7 @@ const PERMISSIONS: &[Flag] = &[
 ];
 
 /// All commands.
-pub const COMMANDS: &[Command] = &[
+pub(crate) const COMMANDS: &[Command] = &[
     Command {
         usage: "[deprecated] back up the data directory of a stopped member.",
         description: "Copies the data directory of a stopped member.\n\nSame as `etcdutl backup`. To back up a running member, use\n`etcdctl snapshot save`.\n\n",

@@ -20,13 +20,13 @@ use wire::etcdserverpb as pb;
 use crate::{Applied, Config, Millis, Response, Result, Store};
 
 /// A store on a file of its own, and the log that it applies.
-pub struct Fixture {
+pub(crate) struct Fixture {
     pub dir: tempfile::TempDir,
     pub store: Arc<Store>,
     index: AtomicU64,
 }
 
-pub fn open_db(path: &std::path::Path) -> bolt::Db {
+pub(crate) fn open_db(path: &std::path::Path) -> bolt::Db {
     let options = bolt::Options {
         sync: false,
         initial_map_bytes: 1 << 20,
@@ -36,11 +36,11 @@ pub fn open_db(path: &std::path::Path) -> bolt::Db {
 }
 
 impl Fixture {
-    pub fn new() -> Fixture {
+    pub(crate) fn new() -> Fixture {
         Fixture::with(Config::default())
     }
 
-    pub fn with(config: Config) -> Fixture {
+    pub(crate) fn with(config: Config) -> Fixture {
         let dir = tempfile::tempdir().unwrap();
         let db = open_db(&dir.path().join("db"));
         let store = Arc::new(Store::open(db, config).unwrap());
@@ -51,16 +51,16 @@ impl Fixture {
         }
     }
 
-    pub fn apply_at(&self, request: pb::InternalRaftRequest, now: Millis) -> Applied {
+    pub(crate) fn apply_at(&self, request: pb::InternalRaftRequest, now: Millis) -> Applied {
         let index = self.index.fetch_add(1, Ordering::Relaxed);
         self.store.apply(index, 1, &request, now)
     }
 
-    pub fn apply(&self, request: pb::InternalRaftRequest) -> Result<Response> {
+    pub(crate) fn apply(&self, request: pb::InternalRaftRequest) -> Result<Response> {
         self.apply_at(request, 0).response
     }
 
-    pub fn put(&self, key: &str, value: &str) -> i64 {
+    pub(crate) fn put(&self, key: &str, value: &str) -> i64 {
         let put = put(key, value);
         match self.apply(request_put(put)) {
             Ok(Response::Put(response)) => response.header.unwrap().revision,
@@ -68,14 +68,14 @@ impl Fixture {
         }
     }
 
-    pub fn delete(&self, key: &str, end: &str) -> i64 {
+    pub(crate) fn delete(&self, key: &str, end: &str) -> i64 {
         match self.apply(request_delete(delete(key, end))) {
             Ok(Response::DeleteRange(response)) => response.deleted,
             other => panic!("delete answered {other:?}"),
         }
     }
 
-    pub fn txn(&self, txn: pb::TxnRequest) -> Result<pb::TxnResponse> {
+    pub(crate) fn txn(&self, txn: pb::TxnRequest) -> Result<pb::TxnResponse> {
         match self.apply(pb::InternalRaftRequest {
             txn: Some(txn),
             ..Default::default()
@@ -86,7 +86,7 @@ impl Fixture {
         }
     }
 
-    pub fn compact(&self, revision: i64) -> Result<Response> {
+    pub(crate) fn compact(&self, revision: i64) -> Result<Response> {
         self.apply(pb::InternalRaftRequest {
             compaction: Some(pb::CompactionRequest {
                 revision,
@@ -96,17 +96,22 @@ impl Fixture {
         })
     }
 
-    pub fn compact_all(&self, revision: i64) {
+    pub(crate) fn compact_all(&self, revision: i64) {
         self.compact(revision).unwrap();
         while self.store.compact_step().unwrap() {}
         assert_eq!(self.store.compaction_pending(), None);
     }
 
-    pub fn get(&self, key: &str, revision: i64) -> Result<Vec<(String, String)>> {
+    pub(crate) fn get(&self, key: &str, revision: i64) -> Result<Vec<(String, String)>> {
         self.range(key, "", revision)
     }
 
-    pub fn range(&self, key: &str, end: &str, revision: i64) -> Result<Vec<(String, String)>> {
+    pub(crate) fn range(
+        &self,
+        key: &str,
+        end: &str,
+        revision: i64,
+    ) -> Result<Vec<(String, String)>> {
         let response = self.store.range(
             &crate::AuthInfo::default(),
             &pb::RangeRequest {
@@ -122,7 +127,7 @@ impl Fixture {
             .collect())
     }
 
-    pub fn grant(&self, id: i64, ttl: i64, now: Millis) -> Result<Response> {
+    pub(crate) fn grant(&self, id: i64, ttl: i64, now: Millis) -> Result<Response> {
         let grant = pb::LeaseGrantRequest { id, ttl };
         let request = pb::InternalRaftRequest {
             lease_grant: Some(grant),
@@ -131,7 +136,7 @@ impl Fixture {
         self.apply_at(request, now).response
     }
 
-    pub fn revoke(&self, id: i64) -> Result<Response> {
+    pub(crate) fn revoke(&self, id: i64) -> Result<Response> {
         self.apply(pb::InternalRaftRequest {
             lease_revoke: Some(pb::LeaseRevokeRequest { id }),
             ..Default::default()
@@ -139,7 +144,7 @@ impl Fixture {
     }
 
     /// Closes the store and opens its file again.
-    pub fn reopen(self) -> Fixture {
+    pub(crate) fn reopen(self) -> Fixture {
         self.store.commit().unwrap();
         let db = self.store.db.read().clone();
         db.close().unwrap();
@@ -152,12 +157,12 @@ impl Fixture {
         }
     }
 
-    pub fn hash_kv(&self) -> u32 {
+    pub(crate) fn hash_kv(&self) -> u32 {
         self.store.hash_kv(0).unwrap().0.hash
     }
 }
 
-pub fn range(key: &str, end: &str) -> pb::RangeRequest {
+pub(crate) fn range(key: &str, end: &str) -> pb::RangeRequest {
     pb::RangeRequest {
         key: key.to_owned().into(),
         range_end: end.to_owned().into(),
@@ -165,7 +170,7 @@ pub fn range(key: &str, end: &str) -> pb::RangeRequest {
     }
 }
 
-pub fn put(key: &str, value: &str) -> pb::PutRequest {
+pub(crate) fn put(key: &str, value: &str) -> pb::PutRequest {
     pb::PutRequest {
         key: key.to_owned().into(),
         value: value.to_owned().into(),
@@ -173,7 +178,7 @@ pub fn put(key: &str, value: &str) -> pb::PutRequest {
     }
 }
 
-pub fn delete(key: &str, end: &str) -> pb::DeleteRangeRequest {
+pub(crate) fn delete(key: &str, end: &str) -> pb::DeleteRangeRequest {
     pb::DeleteRangeRequest {
         key: key.to_owned().into(),
         range_end: end.to_owned().into(),
@@ -181,21 +186,21 @@ pub fn delete(key: &str, end: &str) -> pb::DeleteRangeRequest {
     }
 }
 
-pub fn request_put(put: pb::PutRequest) -> pb::InternalRaftRequest {
+pub(crate) fn request_put(put: pb::PutRequest) -> pb::InternalRaftRequest {
     pb::InternalRaftRequest {
         put: Some(put),
         ..Default::default()
     }
 }
 
-pub fn request_delete(delete: pb::DeleteRangeRequest) -> pb::InternalRaftRequest {
+pub(crate) fn request_delete(delete: pb::DeleteRangeRequest) -> pb::InternalRaftRequest {
     pb::InternalRaftRequest {
         delete_range: Some(delete),
         ..Default::default()
     }
 }
 
-pub fn op(request: Op) -> pb::RequestOp {
+pub(crate) fn op(request: Op) -> pb::RequestOp {
     pb::RequestOp {
         request: Some(request),
     }

@@ -13,7 +13,7 @@ const BAD_METHOD: &str = "auth: invalid auth signature method";
 const KNOWN: [&str; 4] = ["sign-method", "pub-key", "priv-key", "ttl"];
 
 /// Signs and verifies tokens.
-pub struct Jwt {
+pub(crate) struct Jwt {
     method: String,
     key: Key,
     ttl: Duration,
@@ -24,7 +24,7 @@ impl Jwt {
     ///
     /// # Errors
     /// Invalid options or keys, with etcd's message.
-    pub fn new(options: &BTreeMap<&str, &str>) -> Result<Self, String> {
+    pub(crate) fn new(options: &BTreeMap<&str, &str>) -> Result<Self, String> {
         let (name, method, ttl, files) = read(options).map_err(|error| {
             crate::error!("auth/jwt.go:134", "problem loading JWT options", "error" => error);
             BAD_OPTIONS.to_owned()
@@ -47,7 +47,7 @@ impl Jwt {
     /// The token's user; `None` if the token is invalid or expired.
     ///
     /// `now` is in seconds since 1970.
-    pub fn user(&self, token: &str, now: u64) -> Option<AuthInfo> {
+    pub(crate) fn user(&self, token: &str, now: u64) -> Option<AuthInfo> {
         self.read(token, now)
             .inspect_err(|error| {
                 crate::warn!("auth/jwt.go:60", "failed to parse a JWT token", "error" => error);
@@ -76,7 +76,7 @@ impl Jwt {
     ///
     /// # Errors
     /// There is only a public key, or signing failed.
-    pub fn sign(&self, user: &str, revision: u64, now_ms: u64) -> Result<String, String> {
+    pub(crate) fn sign(&self, user: &str, revision: u64, now_ms: u64) -> Result<String, String> {
         let expires = (now_ms + self.ttl.as_millis() as u64) / 1000;
         let header = json!({ "alg": self.method, "typ": "JWT" });
         let claims = json!({ "exp": expires, "revision": revision, "username": user });

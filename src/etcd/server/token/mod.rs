@@ -5,14 +5,14 @@ mod simple;
 
 use std::{collections::BTreeMap, time::Duration};
 
-pub use self::jwt::Jwt;
-pub use simple::Simple;
+pub(crate) use self::jwt::Jwt;
+pub(crate) use simple::Simple;
 
 /// etcd's message for invalid options.
 const BAD_OPTIONS: &str = "auth: invalid auth options";
 
 /// Issues tokens and resolves them to users.
-pub enum Tokens {
+pub(crate) enum Tokens {
     /// Random strings that each member keeps in memory.
     Simple(Simple),
     /// Stateless signed claims.
@@ -26,7 +26,7 @@ impl Tokens {
     ///
     /// # Errors
     /// The options are invalid. The message is etcd's.
-    pub fn new(options: &str, simple_ttl: Duration) -> Result<Self, String> {
+    pub(crate) fn new(options: &str, simple_ttl: Duration) -> Result<Self, String> {
         let (kind, options) = split_options(options)?;
         match kind {
             "simple" => {

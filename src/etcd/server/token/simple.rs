@@ -18,14 +18,14 @@ struct Known {
 }
 
 /// The tokens that this member knows.
-pub struct Simple {
+pub(crate) struct Simple {
     ttl: Millis,
     known: Mutex<HashMap<String, Known>>,
 }
 
 impl Simple {
     /// Tokens expire `ttl` after their last use. Zero means etcd's default of 5 minutes.
-    pub fn new(ttl: Duration) -> Self {
+    pub(crate) fn new(ttl: Duration) -> Self {
         let ttl = if ttl.is_zero() { DEFAULT_TTL } else { ttl };
         Self {
             ttl: ttl.as_millis() as Millis,
@@ -37,7 +37,7 @@ impl Simple {
     ///
     /// # Errors
     /// The system's random number generator failed.
-    pub fn random() -> Result<String, String> {
+    pub(crate) fn random() -> Result<String, String> {
         let mut letters = String::with_capacity(LENGTH);
         while letters.len() < LENGTH {
             let mut bytes = [0; LENGTH];
@@ -54,14 +54,14 @@ impl Simple {
     }
 
     /// The log index that must be applied before the token can be looked up.
-    pub fn index_of(token: &str) -> Option<u64> {
+    pub(crate) fn index_of(token: &str) -> Option<u64> {
         let (_, index) = token.split_once('.')?;
         let digits = !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit());
         digits.then(|| index.parse().ok()).flatten()
     }
 
     /// Returns the token's user and restarts its TTL.
-    pub fn user(&self, token: &str, now: Millis) -> Option<String> {
+    pub(crate) fn user(&self, token: &str, now: Millis) -> Option<String> {
         let mut known = self.known.lock();
         let found = known.get_mut(token).filter(|found| now <= found.until)?;
         found.until = now + self.ttl;
@@ -69,7 +69,7 @@ impl Simple {
     }
 
     /// Updates the tokens after an entry is applied.
-    pub fn change(&self, change: TokenChange, now: Millis) {
+    pub(crate) fn change(&self, change: TokenChange, now: Millis) {
         let mut known = self.known.lock();
         match change {
             TokenChange::Assign { user, token } => {

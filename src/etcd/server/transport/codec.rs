@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use wire::raftpb::{Entry, Message, MessageType};
 
 /// Maximum size of a stream message in bytes.
-pub const MESSAGE_LIMIT: u64 = 512 * 1024 * 1024;
+pub(crate) const MESSAGE_LIMIT: u64 = 512 * 1024 * 1024;
 /// Maximum number of entries in a message. An empty one takes 2 bytes on the wire and 56 in memory.
 const ENTRY_LIMIT: u64 = 1 << 20;
 
@@ -25,13 +25,13 @@ const APP: u8 = 2;
 
 /// Whether a message is a link heartbeat.
 #[must_use]
-pub fn is_link_heartbeat(message: &Message) -> bool {
+pub(crate) fn is_link_heartbeat(message: &Message) -> bool {
     message.r#type() == MessageType::MsgHeartbeat && message.from == 0 && message.to == 0
 }
 
 /// The heartbeat that keeps a stream alive.
 #[must_use]
-pub fn link_heartbeat() -> Message {
+pub(crate) fn link_heartbeat() -> Message {
     let mut message = Message::default();
     message.set_type(MessageType::MsgHeartbeat);
     message
@@ -39,7 +39,7 @@ pub fn link_heartbeat() -> Message {
 
 /// Which codec a stream speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// Everything but appends.
     Message,
     /// Appends.
@@ -49,7 +49,7 @@ pub enum Kind {
 impl Kind {
     /// The reference's name for logs.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Message => "stream Message",
             Self::MsgAppV2 => "stream MsgApp v2",
@@ -58,7 +58,7 @@ impl Kind {
 
     /// The part of the path after `/raft/stream/`.
     #[must_use]
-    pub fn path(self) -> &'static str {
+    pub(crate) fn path(self) -> &'static str {
         match self {
             Self::Message => "message",
             Self::MsgAppV2 => "msgapp",
@@ -79,7 +79,7 @@ fn put_message(out: &mut BytesMut, message: &Message) {
 
 /// Writes messages in either codec.
 #[derive(Debug)]
-pub struct Encoder {
+pub(crate) struct Encoder {
     kind: Kind,
     term: u64,
     index: u64,
@@ -88,7 +88,7 @@ pub struct Encoder {
 impl Encoder {
     /// Creates an encoder for a new stream.
     #[must_use]
-    pub fn new(kind: Kind) -> Self {
+    pub(crate) fn new(kind: Kind) -> Self {
         Self {
             kind,
             term: 0,
@@ -97,7 +97,7 @@ impl Encoder {
     }
 
     /// Appends one message.
-    pub fn encode(&mut self, message: &Message, out: &mut BytesMut) {
+    pub(crate) fn encode(&mut self, message: &Message, out: &mut BytesMut) {
         match self.kind {
             Kind::Message => put_message(out, message),
             Kind::MsgAppV2 if is_link_heartbeat(message) => out.put_u8(LINK_HEARTBEAT),
@@ -131,7 +131,7 @@ impl Encoder {
 
 /// Reads messages in either codec.
 #[derive(Debug)]
-pub struct Decoder {
+pub(crate) struct Decoder {
     kind: Kind,
     local: u64,
     remote: u64,
@@ -161,7 +161,7 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin), length: u64) -> io::R
 ///
 /// # Errors
 /// The read failed, or the message is too long or malformed.
-pub async fn read_message(
+pub(crate) async fn read_message(
     reader: &mut (impl AsyncRead + Unpin),
     limit: u64,
 ) -> io::Result<Message> {
@@ -190,7 +190,7 @@ pub(super) fn decode_message(bytes: Bytes) -> io::Result<Message> {
 impl Decoder {
     /// Creates a decoder for a new stream from `remote` to `local`.
     #[must_use]
-    pub fn new(kind: Kind, local: u64, remote: u64) -> Self {
+    pub(crate) fn new(kind: Kind, local: u64, remote: u64) -> Self {
         Self {
             kind,
             local,
@@ -204,7 +204,10 @@ impl Decoder {
     ///
     /// # Errors
     /// `UnexpectedEof` at the end of the stream, or a read or decode error.
-    pub async fn decode(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Message> {
+    pub(crate) async fn decode(
+        &mut self,
+        reader: &mut (impl AsyncRead + Unpin),
+    ) -> io::Result<Message> {
         if self.kind == Kind::Message {
             return read_message(reader, MESSAGE_LIMIT).await;
         }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 /// Connections to all peers; clones share them.
 #[derive(Clone)]
-pub struct HttpClient {
+pub(crate) struct HttpClient {
     tls: Option<ClientConfig>,
     dial_timeout: Duration,
     /// By scheme, host and port.
@@ -19,7 +19,7 @@ pub struct HttpClient {
 
 impl HttpClient {
     /// `dial_timeout` limits connecting, and then the TLS handshake.
-    pub fn new(tls: Option<ClientConfig>, dial_timeout: Duration) -> Self {
+    pub(crate) fn new(tls: Option<ClientConfig>, dial_timeout: Duration) -> Self {
         Self {
             tls,
             dial_timeout,
@@ -28,7 +28,10 @@ impl HttpClient {
     }
 
     /// Sends a request to the peer that its URI names.
-    pub async fn request(&self, request: Request<Body>) -> Result<Response<Incoming>, String> {
+    pub(crate) async fn request(
+        &self,
+        request: Request<Body>,
+    ) -> Result<Response<Incoming>, String> {
         let pool = self.pool(request.uri())?;
         pool.send(request).await.map_err(|error| error.to_string())
     }

@@ -33,7 +33,7 @@ pub(super) struct Diff {
 }
 
 impl<'a> Layout<'a> {
-    pub fn root(resource: &'a Resource, shape: Option<&'a Struct>) -> Layout<'a> {
+    pub(crate) fn root(resource: &'a Resource, shape: Option<&'a Struct>) -> Layout<'a> {
         match resource.structural() {
             Some(schema) => Layout::Custom(schema, true),
             None => shape.map_or(Layout::Atomic, Layout::Struct),
@@ -126,7 +126,7 @@ impl<'a> Layout<'a> {
     }
 
     /// The fields that applying `value` claims.
-    pub fn fields(self, value: &Value) -> FieldSet {
+    pub(crate) fn fields(self, value: &Value) -> FieldSet {
         let mut set = FieldSet {
             member: !self.is_granular(value),
             ..FieldSet::default()
@@ -143,7 +143,7 @@ impl<'a> Layout<'a> {
 
     /// Collects the paths of the lists, maps and structs in `value` that aren't divided. The
     /// entries of maps are not searched.
-    pub fn find_atomic(self, value: &Value, path: &str, found: &mut Vec<String>) {
+    pub(crate) fn find_atomic(self, value: &Value, path: &str, found: &mut Vec<String>) {
         if (value.is_object() || value.is_array()) && !self.is_granular(value) {
             found.push(path.to_owned());
         }
@@ -157,7 +157,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    pub fn compare(self, old: Option<&Value>, new: Option<&Value>) -> Diff {
+    pub(crate) fn compare(self, old: Option<&Value>, new: Option<&Value>) -> Diff {
         let mut found = Diff::default();
         if old == new {
             return found;
@@ -178,7 +178,7 @@ impl<'a> Layout<'a> {
         found
     }
 
-    pub fn merge(self, live: &Value, applied: &Value) -> Value {
+    pub(crate) fn merge(self, live: &Value, applied: &Value) -> Value {
         let parts = self.parts(live);
         if parts.is_empty() || !applied.is_null() && !self.is_granular(applied) {
             return applied.clone();
@@ -216,7 +216,7 @@ impl<'a> Layout<'a> {
 
     /// Removes the parts of `value` that are in `released` and not in `owned`. The field of a
     /// struct counts as being in a set if any part of it is.
-    pub fn prune(self, value: &mut Value, released: &FieldSet, owned: Option<&FieldSet>) {
+    pub(crate) fn prune(self, value: &mut Value, released: &FieldSet, owned: Option<&FieldSet>) {
         let keep = |step: String, part: &mut Value| {
             let Some(released) = released.children.get(&step) else {
                 return true;

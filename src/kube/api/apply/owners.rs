@@ -23,7 +23,7 @@ pub(super) struct Owner {
 
 impl Owner {
     /// An applier stays the same owner when it switches versions.
-    pub fn is_same_as(&self, other: &Owner) -> bool {
+    pub(crate) fn is_same_as(&self, other: &Owner) -> bool {
         self.manager == other.manager
             && self.applies == other.applies
             && self.subresource == other.subresource
@@ -31,7 +31,7 @@ impl Owner {
     }
 
     /// How conflicts name it, e.g. `"kubectl-edit" using apps/v1`.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let mut name = go::quote(&self.manager);
         if !self.subresource.is_empty() {
             name += &format!(" with subresource {}", go::quote(&self.subresource));

@@ -14,7 +14,7 @@ pub(super) struct FieldSet {
 }
 
 impl FieldSet {
-    pub fn from_value(value: &Value) -> FieldSet {
+    pub(crate) fn from_value(value: &Value) -> FieldSet {
         let mut set = FieldSet::default();
         for (step, below) in value.as_object().into_iter().flatten() {
             if step != "." {
@@ -26,7 +26,7 @@ impl FieldSet {
         set
     }
 
-    pub fn into_value(self) -> Value {
+    pub(crate) fn into_value(self) -> Value {
         let mut map = Map::new();
         if self.member && !self.children.is_empty() {
             map.insert(".".to_owned(), Map::new().into());
@@ -37,17 +37,17 @@ impl FieldSet {
         map.into()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !self.member && self.children.is_empty()
     }
 
-    pub fn insert(&mut self, step: &str, child: FieldSet) {
+    pub(crate) fn insert(&mut self, step: &str, child: FieldSet) {
         if !child.is_empty() {
             self.children.insert(step.to_owned(), child);
         }
     }
 
-    pub fn add(&mut self, other: &FieldSet) {
+    pub(crate) fn add(&mut self, other: &FieldSet) {
         self.member |= other.member;
         for (step, child) in &other.children {
             self.children.entry(step.clone()).or_default().add(child);
@@ -55,7 +55,7 @@ impl FieldSet {
     }
 
     /// Removes the paths that `other` has, and returns them.
-    pub fn take(&mut self, other: &FieldSet) -> FieldSet {
+    pub(crate) fn take(&mut self, other: &FieldSet) -> FieldSet {
         let mut taken = FieldSet {
             member: self.member && other.member,
             children: BTreeMap::new(),
@@ -71,7 +71,7 @@ impl FieldSet {
     }
 
     /// Removes a dotted path of fields, and everything below it.
-    pub fn remove(&mut self, path: &str) {
+    pub(crate) fn remove(&mut self, path: &str) {
         let (field, rest) = path.split_once('.').unwrap_or((path, ""));
         let step = format!("f:{field}");
         if let Some(mut child) = self.children.remove(&step)
@@ -83,7 +83,7 @@ impl FieldSet {
     }
 
     /// The paths as errors show them. At each level, members come before longer paths.
-    pub fn paths(&self, prefix: &str, out: &mut Vec<String>) {
+    pub(crate) fn paths(&self, prefix: &str, out: &mut Vec<String>) {
         let members = self.children.iter().filter(|(_, child)| child.member);
         out.extend(members.map(|(step, _)| prefix.to_owned() + &describe(step)));
         for (step, child) in &self.children {

@@ -14,7 +14,7 @@ fn has_new_image(request: &Request<'_>, pod: &Value) -> bool {
         .any(|new| before.iter().all(|old| old["image"] != new["image"]))
 }
 
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if !has_new_image(request, pod) {
         return Ok(());
     }
@@ -33,7 +33,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
 }
 
 /// Catches webhooks that undo the change.
-pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
     for field in CONTAINER_FIELDS
         .iter()
         .filter(|_| has_new_image(request, pod))

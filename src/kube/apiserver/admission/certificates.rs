@@ -8,7 +8,7 @@ use super::{Request, Verdict};
 use crate::authz::Attributes;
 
 /// Requires permission to use `verb` on the request's signer, or on all signers of its domain.
-pub async fn require(request: &Request<'_>, verb: &str) -> Verdict {
+pub(crate) async fn require(request: &Request<'_>, verb: &str) -> Verdict {
     let signer = text(request.old, "spec.signerName");
     for name in [
         signer,
@@ -31,7 +31,7 @@ pub async fn require(request: &Request<'_>, verb: &str) -> Verdict {
     )))
 }
 
-pub async fn signing(request: &Request<'_>, csr: &Value) -> Verdict {
+pub(crate) async fn signing(request: &Request<'_>, csr: &Value) -> Verdict {
     if ["status.certificate", "status.conditions"]
         .iter()
         .all(|path| at(request.old, path) == at(csr, path))
@@ -41,7 +41,7 @@ pub async fn signing(request: &Request<'_>, csr: &Value) -> Verdict {
     require(request, "sign").await
 }
 
-pub async fn subject(request: &Request<'_>, csr: &Value) -> Verdict {
+pub(crate) async fn subject(request: &Request<'_>, csr: &Value) -> Verdict {
     let masters = parse(csr).is_some_and(|csr| {
         csr.organizations
             .iter()
@@ -54,6 +54,6 @@ pub async fn subject(request: &Request<'_>, csr: &Value) -> Verdict {
 }
 
 /// The PKCS #10 request; `None` if it is malformed, which validation reports.
-pub fn parse(csr: &Value) -> Option<signing::Request> {
+pub(crate) fn parse(csr: &Value) -> Option<signing::Request> {
     signing::Request::parse(&go::base64::decode(text(csr, "spec.request")).ok()?).ok()
 }

@@ -14,7 +14,7 @@ use super::{
 type Mutate = for<'a> fn(&'a Request<'a>, &'a mut Value) -> BoxFuture<'a, Verdict>;
 type Validate = for<'a> fn(&'a Request<'a>, &'a Value) -> BoxFuture<'a, Verdict>;
 
-pub struct Plugin {
+pub(crate) struct Plugin {
     pub name: &'static str,
     pub by_default: bool,
     operations: &'static [Operation],
@@ -27,7 +27,7 @@ pub struct Plugin {
 }
 
 /// Logs which plugins run, in their order.
-pub fn log_loaded(enabled: &[&str]) {
+pub(crate) fn log_loaded(enabled: &[&str]) {
     let names = |has_phase: fn(&Plugin) -> bool| {
         let plugins = PLUGINS.iter().filter(|plugin| has_phase(plugin));
         let names = plugins.map(|plugin| plugin.name);
@@ -104,14 +104,14 @@ const WRITE: &[Operation] = &[Create, Update];
 const ANY: &[Operation] = &[Create, Update, Delete, Connect];
 
 /// Plugins of Kubernetes that can't be enabled here. All are off by default.
-pub const UNSUPPORTED: [&str; 4] = [
+pub(crate) const UNSUPPORTED: [&str; 4] = [
     "EventRateLimit",
     "LimitPodHardAntiAffinityTopology",
     "OwnerReferencesPermissionEnforcement",
     "PodTolerationRestriction",
 ];
 
-pub static PLUGINS: &[Plugin] = &[
+pub(crate) static PLUGINS: &[Plugin] = &[
     disabled("AlwaysAdmit", &[], ""),
     disabled("NamespaceAutoProvision", &[Create], "*")
         .mutates(|r, _| Box::pin(namespace::provision(r))),
@@ -211,7 +211,7 @@ pub static PLUGINS: &[Plugin] = &[
     enabled("PodGroupProtection", &[], ""),
 ];
 
-pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let mut earlier: Vec<Mutate> = Vec::new();
     for plugin in PLUGINS {
         let Some(mutate) = plugin.mutate.filter(|_| plugin.handles(request)) else {
@@ -230,7 +230,7 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     Ok(())
 }
 
-pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
     for plugin in PLUGINS {
         if let Some(validate) = plugin.validate.filter(|_| plugin.handles(request)) {
             validate(request, object).await?;

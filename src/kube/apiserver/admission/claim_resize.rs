@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Request, Verdict};
 
-pub async fn validate(request: &Request<'_>, claim: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, claim: &Value) -> Verdict {
     let size = |claim| Quantity::parse(text(claim, "spec.resources.requests.storage"));
     if size(claim) <= size(request.old) {
         return Ok(());

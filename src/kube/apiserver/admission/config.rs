@@ -13,7 +13,7 @@ use crate::app::Admission;
 use crate::config_file::{self, aggregate};
 
 /// Fails on unknown plugins and invalid configurations.
-pub fn configure(flags: &Flags) -> Result<Admission, String> {
+pub(crate) fn configure(flags: &Flags) -> Result<Admission, String> {
     let enabled = enabled(flags)?;
     let configs = match flags.get("admission-control-config-file") {
         Some(path) => {

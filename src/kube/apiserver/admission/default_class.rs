@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Request, Verdict};
 
-pub async fn storage(request: &Request<'_>, claim: &mut Value) -> Verdict {
+pub(crate) async fn storage(request: &Request<'_>, claim: &mut Value) -> Verdict {
     assign(
         request,
         claim,
@@ -19,7 +19,7 @@ pub async fn storage(request: &Request<'_>, claim: &mut Value) -> Verdict {
     .await
 }
 
-pub async fn ingress(request: &Request<'_>, ingress: &mut Value) -> Verdict {
+pub(crate) async fn ingress(request: &Request<'_>, ingress: &mut Value) -> Verdict {
     assign(
         request,
         ingress,

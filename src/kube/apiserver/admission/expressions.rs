@@ -13,14 +13,14 @@ use crate::user::{User, service_account_groups};
 /// What the match conditions of one webhook or policy may cost together.
 const CONDITIONS_BUDGET: usize = 2_500_000;
 
-pub struct Expressions<'a> {
+pub(crate) struct Expressions<'a> {
     request: &'a Request<'a>,
     pub evaluator: Evaluator,
 }
 
 impl<'a> Expressions<'a> {
     /// `described` is the `request` of an AdmissionReview.
-    pub fn new(request: &'a Request<'a>, described: &Value) -> Expressions<'a> {
+    pub(crate) fn new(request: &'a Request<'a>, described: &Value) -> Expressions<'a> {
         let mut evaluator = Evaluator::default();
         for name in ["object", "oldObject"] {
             evaluator.bind(name, (&described[name]).into());
@@ -43,7 +43,7 @@ impl<'a> Expressions<'a> {
     }
 
     /// The value of an expression, or the message for its error.
-    pub async fn evaluate(&mut self, source: &str) -> Result<kube_cel::Value, String> {
+    pub(crate) async fn evaluate(&mut self, source: &str) -> Result<kube_cel::Value, String> {
         // Each question is charged to the budget, so there are few.
         loop {
             match blocking(|| self.evaluator.evaluate(source)) {
@@ -58,7 +58,7 @@ impl<'a> Expressions<'a> {
     }
 
     /// Whether all `matchConditions` of `owner` hold. One that is false outweighs any errors.
-    pub async fn conditions_hold(&mut self, owner: &Value) -> Result<bool, String> {
+    pub(crate) async fn conditions_hold(&mut self, owner: &Value) -> Result<bool, String> {
         self.evaluator.set_budget(CONDITIONS_BUDGET);
         let mut errors = Vec::new();
         for condition in list(owner, "matchConditions") {

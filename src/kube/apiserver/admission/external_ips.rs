@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{Request, Verdict};
 
-pub async fn validate(request: &Request<'_>, service: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, service: &Value) -> Verdict {
     let before = list(request.old, "spec.externalIPs");
     if list(service, "spec.externalIPs")
         .iter()

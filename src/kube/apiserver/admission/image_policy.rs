@@ -10,7 +10,7 @@ use crate::webhook::Webhook;
 
 const PREFIX: &str = "imagepolicywebhook.image-policy.k8s.io";
 
-pub fn connect(config: &Value) -> Result<Webhook, String> {
+pub(crate) fn connect(config: &Value) -> Result<Webhook, String> {
     if config.is_null() {
         return Err("no config specified".into());
     }
@@ -32,7 +32,7 @@ pub fn connect(config: &Value) -> Result<Webhook, String> {
     )
 }
 
-pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
     let settings = &request.app.admission;
     let Some(webhook) = &settings.image_policy else {
         return Ok(());

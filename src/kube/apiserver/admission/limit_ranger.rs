@@ -19,7 +19,7 @@ fn applies(request: &Request<'_>) -> bool {
 }
 
 /// Fills in a Pod's defaults.
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if applies(request) && request.resource.is(&PODS) {
         for range in request.list(&LIMIT_RANGES).await? {
             apply_defaults(pod, list(&range, "spec.limits"));
@@ -29,7 +29,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
 }
 
 /// Refuses a Pod or claim beyond the limits.
-pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
     if !applies(request) {
         return Ok(());
     }

@@ -14,7 +14,7 @@ use crate::status::Failure;
 
 /// A request in the version of its kind that a rule names.
 #[derive(Clone)]
-pub struct View<'a> {
+pub(crate) struct View<'a> {
     pub request: &'a Request<'a>,
     /// `None` for the request's own version.
     other: Option<Arc<Resource>>,
@@ -22,7 +22,11 @@ pub struct View<'a> {
 
 impl<'a> View<'a> {
     /// Applies the list of `rules` and the `matchPolicy` of a webhook or policy.
-    pub fn matching(request: &'a Request<'a>, matcher: &Value, rules: &str) -> Option<View<'a>> {
+    pub(crate) fn matching(
+        request: &'a Request<'a>,
+        matcher: &Value,
+        rules: &str,
+    ) -> Option<View<'a>> {
         let (rules, own) = (list(matcher, rules), request.resource);
         let is_named = |kind: &Resource| rules.iter().any(|rule| matches(rule, request, kind));
         let mut other = None;
@@ -37,13 +41,13 @@ impl<'a> View<'a> {
         Some(View { request, other })
     }
 
-    pub fn kind(&self) -> &Resource {
+    pub(crate) fn kind(&self) -> &Resource {
         self.other.as_deref().unwrap_or(self.request.resource)
     }
 
     /// An object of the request in this version. The bodies of subresources such as `eviction`
     /// need no conversion.
-    pub async fn show(&self, object: &Value) -> Result<Value, Failure> {
+    pub(crate) async fn show(&self, object: &Value) -> Result<Value, Failure> {
         let kind = self.kind();
         if object["kind"] != kind.kind {
             return Ok(object.clone());
@@ -52,7 +56,7 @@ impl<'a> View<'a> {
     }
 
     /// Turns a changed result of [`View::show`] back into an object of the request.
-    pub async fn restore(&self, mut object: Value) -> Result<Value, Failure> {
+    pub(crate) async fn restore(&self, mut object: Value) -> Result<Value, Failure> {
         let (kind, own) = (self.kind(), self.request.resource);
         if object["kind"] != kind.kind {
             return Ok(object);
@@ -67,7 +71,7 @@ impl<'a> View<'a> {
     }
 
     /// The `request` of an AdmissionReview, without its `uid`.
-    pub async fn describe(&self, new: &Value) -> Result<Value, Failure> {
+    pub(crate) async fn describe(&self, new: &Value) -> Result<Value, Failure> {
         let request = self.request;
         let (new, old) = (self.show(new).await?, self.show(request.old).await?);
         let subject = if new.is_null() { &old } else { &new };
@@ -131,7 +135,7 @@ fn matches(rule: &Value, request: &Request<'_>, kind: &Resource) -> bool {
 }
 
 /// Applies the `namespaceSelector` and `objectSelector` of a webhook or policy.
-pub async fn is_selected(
+pub(crate) async fn is_selected(
     request: &Request<'_>,
     matcher: &Value,
     new: &Value,

@@ -42,12 +42,12 @@ mod tolerations;
 mod topology_labels;
 mod webhooks;
 
-pub use config::configure;
+pub(crate) use config::configure;
 
 type Verdict = Result<(), Failure>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Operation {
+pub(crate) enum Operation {
     Create,
     Update,
     Delete,
@@ -62,7 +62,7 @@ impl Operation {
 }
 
 /// A write to admit. The new object is passed separately, and is null for a deletion.
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub app: &'a App,
     pub user: &'a User,
     pub notes: &'a Notes,
@@ -81,17 +81,17 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     /// Runs the mutating phase.
-    pub fn mutate(&'a self, object: &'a mut Value) -> BoxFuture<'a, Verdict> {
+    pub(crate) fn mutate(&'a self, object: &'a mut Value) -> BoxFuture<'a, Verdict> {
         Box::pin(chain::mutate(self, object))
     }
 
     /// Runs the validating phase, which also charges quotas.
-    pub fn validate(&'a self, object: &'a Value) -> BoxFuture<'a, Verdict> {
+    pub(crate) fn validate(&'a self, object: &'a Value) -> BoxFuture<'a, Verdict> {
         Box::pin(chain::validate(self, object))
     }
 
     /// Runs both phases, for requests that need nothing in between.
-    pub async fn admit(&self, object: &mut Value) -> Verdict {
+    pub(crate) async fn admit(&self, object: &mut Value) -> Verdict {
         self.mutate(object).await?;
         self.validate(object).await
     }
@@ -129,7 +129,7 @@ impl<'a> Request<'a> {
 }
 
 /// The name for [`Request::name`].
-pub fn name_of(object: &Value) -> &str {
+pub(crate) fn name_of(object: &Value) -> &str {
     match object::name(object) {
         "" => text(object, "metadata.generateName"),
         name => name,

@@ -8,7 +8,7 @@ use super::{Request, Verdict};
 use crate::status::Failure;
 
 /// Protects the system namespaces, and keeps new objects out of missing and terminating ones.
-pub async fn lifecycle(request: &Request<'_>) -> Verdict {
+pub(crate) async fn lifecycle(request: &Request<'_>) -> Verdict {
     let name = request.namespace;
     if !request.is_create()
         && request.resource.is(&NAMESPACES)
@@ -37,14 +37,14 @@ pub async fn lifecycle(request: &Request<'_>) -> Verdict {
     Err(failure)
 }
 
-pub async fn exists(request: &Request<'_>) -> Verdict {
+pub(crate) async fn exists(request: &Request<'_>) -> Verdict {
     if is_missing(request).await? {
         return Err(Failure::not_found(&NAMESPACES, request.namespace));
     }
     Ok(())
 }
 
-pub async fn provision(request: &Request<'_>) -> Verdict {
+pub(crate) async fn provision(request: &Request<'_>) -> Verdict {
     if request.dry_run || !is_missing(request).await? {
         return Ok(());
     }

@@ -26,7 +26,7 @@ const KUBELET_LABELS: [&str; 10] = [
     "topology.kubernetes.io/zone",
 ];
 
-pub async fn check(request: &Request<'_>, new: &Value) -> Verdict {
+pub(crate) async fn check(request: &Request<'_>, new: &Value) -> Verdict {
     let Some(node) = request
         .user
         .node()

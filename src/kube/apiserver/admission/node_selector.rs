@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Request, Verdict};
 use crate::status::Failure;
 
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     let config = at(
         &request.app.admission.configs,
         "PodNodeSelector.podNodeSelectorPluginConfig",

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Verdict, append_unique};
 
-pub async fn mutate(node: &mut Value) -> Verdict {
+pub(crate) async fn mutate(node: &mut Value) -> Verdict {
     let (key, effect) = ("node.kubernetes.io/not-ready", "NoSchedule");
     if !list(node, "spec.taints")
         .iter()

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Request, Verdict};
 
-pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
     let name = text(pod, "spec.nodeName");
     if name.is_empty() || pod["spec"] == request.old["spec"] {
         return Ok(());

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::{Request, Verdict};
 use crate::status::Failure;
 
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if !request.resource.is(&PODS) {
         return Ok(());
     }
@@ -59,7 +59,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     Ok(())
 }
 
-pub async fn validate(request: &Request<'_>, class: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, class: &Value) -> Verdict {
     if flag(class, "globalDefault")
         && let Some(other) = default_class(request).await?
         && (request.is_create() || object::name(&other) != request.name)

@@ -14,7 +14,7 @@ use super::{Request, Verdict};
 use crate::etcd::WriteResult;
 use crate::status::Failure;
 
-pub async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
+pub(crate) async fn charge(request: &Request<'_>, new: &Value) -> Verdict {
     let kind = request.resource;
     let has_deadline = |pod| object::int(pod, "spec.activeDeadlineSeconds").is_some();
     let counted = match request.subresource {

@@ -24,7 +24,7 @@ async fn class_of(request: &Request<'_>, pod: &Value) -> Result<Arc<Value>, Fail
     })
 }
 
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     let class = class_of(request, pod).await?;
     if let Some(overhead) = map(&class, "overhead.podFixed") {
         if map(pod, "spec.overhead").is_some_and(|own| !own.is_empty() && own != overhead) {
@@ -47,7 +47,7 @@ pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     Ok(())
 }
 
-pub async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, pod: &Value) -> Verdict {
     let class = class_of(request, pod).await?;
     match at(&class, "overhead.podFixed") {
         overhead if overhead == at(pod, "spec.overhead") => Ok(()),

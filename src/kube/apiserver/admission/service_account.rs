@@ -13,7 +13,7 @@ use crate::status::Failure;
 
 const TOKEN_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
     if references::is_mirror(pod) {
         return check_mirror(request, pod);
     }

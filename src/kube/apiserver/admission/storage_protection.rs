@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Request, Verdict, append_unique};
 
-pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let kind = if request.resource.namespaced {
         "pvc"
     } else {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Request, Verdict, append_unique};
 
 /// Lets a Pod stay for a while on a node that is not ready or unreachable.
-pub async fn defaults(request: &Request<'_>, pod: &mut Value) -> Verdict {
+pub(crate) async fn defaults(request: &Request<'_>, pod: &mut Value) -> Verdict {
     let settings = &request.app.admission;
     for (key, seconds) in [
         ("node.kubernetes.io/not-ready", settings.not_ready_seconds),
@@ -28,7 +28,7 @@ pub async fn defaults(request: &Request<'_>, pod: &mut Value) -> Verdict {
 }
 
 /// Tolerates the taints that are named after the extended resources that a Pod requests.
-pub async fn extended_resources(pod: &mut Value) -> Verdict {
+pub(crate) async fn extended_resources(pod: &mut Value) -> Verdict {
     for name in kube_api::pod_resources::requests(pod)
         .keys()
         .filter(|name| kube_api::quota::is_extended(name))

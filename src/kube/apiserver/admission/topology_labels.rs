@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{Request, Verdict};
 
 /// `object` is a Pod or a Binding, whose labels are copied to the Pod.
-pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let name = text(
         object,
         if request.subresource.is_empty() {

@@ -13,7 +13,7 @@ use super::{Request, Verdict};
 use crate::status::Failure;
 use crate::webhook::{Unusable, Webhook};
 
-pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let hooks = matching_webhooks(request, &resources::MUTATING_WEBHOOK_CONFIGURATIONS).await?;
     let mut reinvocable = Vec::new();
     for (hook, view) in &hooks {
@@ -34,7 +34,7 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     Ok(())
 }
 
-pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
     let hooks = matching_webhooks(request, &resources::VALIDATING_WEBHOOK_CONFIGURATIONS).await?;
     for (hook, view) in &hooks {
         call(view, hook, object).await?;

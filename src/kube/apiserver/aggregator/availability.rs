@@ -38,7 +38,7 @@ struct Check {
 }
 
 /// Runs forever.
-pub async fn run(app: Arc<App>) {
+pub(crate) async fn run(app: Arc<App>) {
     let mut api_services = app.cache(&API_SERVICES).subscribe();
     let mut services = app.cache(&SERVICES).subscribe();
     let mut slices = app.cache(&ENDPOINT_SLICES).subscribe();

@@ -24,7 +24,7 @@ mod availability;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Starts the controllers.
-pub fn start(app: &Arc<App>) {
+pub(crate) fn start(app: &Arc<App>) {
     tokio::spawn(availability::run(Arc::clone(app)));
     let app = Arc::clone(app);
     tokio::spawn(async move {
@@ -78,7 +78,7 @@ async fn register_definitions(app: &App) -> Result<(), Failure> {
 }
 
 /// The APIServices that extension servers answer for.
-pub fn remote_services(app: &App) -> Vec<Arc<Value>> {
+pub(crate) fn remote_services(app: &App) -> Vec<Arc<Value>> {
     let mut all = app.cache(&API_SERVICES).list("").items;
     all.retain(|service| api_services::is_remote(service));
     all
@@ -86,7 +86,7 @@ pub fn remote_services(app: &App) -> Vec<Arc<Value>> {
 
 /// The Service that an APIService names, with its EndpointSlices.
 #[derive(PartialEq)]
-pub struct Backend {
+pub(crate) struct Backend {
     /// The APIService's spec.
     spec: Value,
     service: Option<Arc<Value>>,
@@ -95,7 +95,7 @@ pub struct Backend {
 
 impl Backend {
     /// Reads it from the caches.
-    pub async fn find(app: &App, api_service: &Value) -> Backend {
+    pub(crate) async fn find(app: &App, api_service: &Value) -> Backend {
         let spec = api_service["spec"].clone();
         let (namespace, name) = (
             text(&spec, "service.namespace"),
@@ -142,7 +142,7 @@ impl Backend {
     }
 
     /// How to reach the extension server, with the front proxy's certificate.
-    pub fn dialer(&self, app: &App) -> Result<Dialer, String> {
+    pub(crate) fn dialer(&self, app: &App) -> Result<Dialer, String> {
         let name = text(&self.spec, "service.name");
         let missing = || format!("service {name:?} not found");
         let service = self.service.as_deref().ok_or_else(missing)?;
@@ -173,7 +173,7 @@ impl Backend {
 }
 
 /// Adds the headers that tell an extension server who is asking.
-pub fn on_behalf_of(user: &User, mut request: Builder) -> Builder {
+pub(crate) fn on_behalf_of(user: &User, mut request: Builder) -> Builder {
     request = request.header("x-remote-user", &user.name);
     if !user.uid.is_empty() {
         request = request.header("x-remote-uid", &user.uid);

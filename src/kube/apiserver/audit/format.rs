@@ -9,7 +9,7 @@ const EVENT: &str = "kind apiVersion level auditID stage requestURI verb user im
     requestReceivedTimestamp stageTimestamp annotations";
 
 /// One line of JSON. People grep the log, so the fields are in Kubernetes' order.
-pub fn json(event: &Value) -> String {
+pub(crate) fn json(event: &Value) -> String {
     ordered(event, EVENT)
 }
 
@@ -39,7 +39,7 @@ fn ordered(object: &Value, order: &str) -> String {
 }
 
 /// One line of `key="value"` pairs.
-pub fn legacy(event: &Value) -> String {
+pub(crate) fn legacy(event: &Value) -> String {
     let groups = |path: &str| {
         strings(event, path)
             .map(quote)

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::format;
 use crate::config_file::aggregate;
 
-pub struct Log {
+pub(crate) struct Log {
     format: fn(&Value) -> String,
     /// `None` for standard output.
     file: Option<Mutex<RotatingFile>>,
@@ -21,7 +21,7 @@ pub struct Log {
 
 impl Log {
     /// Creates the file and its directory. The path `-` is standard output.
-    pub fn open(path: &str, flags: &Flags) -> Result<Self, String> {
+    pub(crate) fn open(path: &str, flags: &Flags) -> Result<Self, String> {
         let mut errors = Vec::new();
         for (name, allowed) in [
             ("mode", "batch,blocking,blocking-strict"),
@@ -72,7 +72,7 @@ impl Log {
     }
 
     /// Appends an event. A failure is logged, and doesn't fail the request.
-    pub fn write(&self, event: &Value) {
+    pub(crate) fn write(&self, event: &Value) {
         let line = (self.format)(event) + "\n";
         let written = match &self.file {
             Some(file) => file.lock().write(line.as_bytes()),

@@ -24,13 +24,13 @@ mod log;
 mod policy;
 
 /// The policy and the log.
-pub struct Auditor {
+pub(crate) struct Auditor {
     policy: policy::Policy,
     log: log::Log,
 }
 
 /// How a request arrived.
-pub struct Origin<'a> {
+pub(crate) struct Origin<'a> {
     pub id: &'a str,
     pub uri: &'a Uri,
     pub headers: &'a HeaderMap,
@@ -39,7 +39,7 @@ pub struct Origin<'a> {
 
 impl Auditor {
     /// `None` unless the flags name both a policy and a log.
-    pub fn new(flags: &Flags) -> Result<Option<Arc<Self>>, String> {
+    pub(crate) fn new(flags: &Flags) -> Result<Option<Arc<Self>>, String> {
         let policy = flags
             .get("audit-policy-file")
             .map(policy::Policy::load)
@@ -56,7 +56,7 @@ impl Auditor {
 
     /// Starts auditing a request; `None` if the policy ignores it. `user` is `None` if
     /// authentication failed.
-    pub fn begin(
+    pub(crate) fn begin(
         self: &Arc<Self>,
         origin: &Origin<'_>,
         user: Option<&User>,
@@ -138,7 +138,7 @@ impl Auditor {
 
 /// The events of one request. Dropping it writes the last one, so that a client can't avoid the
 /// log by disconnecting.
-pub struct RequestAudit {
+pub(crate) struct RequestAudit {
     auditor: Arc<Auditor>,
     notes: Arc<Notes>,
     rule: policy::Rule,
@@ -149,7 +149,11 @@ pub struct RequestAudit {
 }
 
 impl RequestAudit {
-    pub fn record_decision(&mut self, impersonated: Option<&Impersonated>, decision: &Decision) {
+    pub(crate) fn record_decision(
+        &mut self,
+        impersonated: Option<&Impersonated>,
+        decision: &Decision,
+    ) {
         if let Some(Impersonated { user, constraint }) = impersonated {
             if let Some(mode) = constraint {
                 self.event["authenticationMetadata"]["impersonationConstraint"] =
@@ -165,7 +169,7 @@ impl RequestAudit {
     }
 
     /// Records the response. A stream is complete when the returned body is dropped.
-    pub async fn finish(mut self, response: Response<Body>) -> Response<Body> {
+    pub(crate) async fn finish(mut self, response: Response<Body>) -> Response<Body> {
         let (head, mut body) = response.into_parts();
         let code = head.status.as_u16();
         self.event["responseStatus"] = json!({"metadata": {}, "code": code});

@@ -17,17 +17,17 @@ const STAGES: [&str; 4] = [
     "Panic",
 ];
 
-pub struct Policy(Value);
+pub(crate) struct Policy(Value);
 
 /// What to log about a request.
-pub struct Rule {
+pub(crate) struct Rule {
     pub level: String,
     pub omit_stages: Vec<String>,
     pub omit_managed_fields: bool,
 }
 
 impl Policy {
-    pub fn load(path: &str) -> Result<Self, String> {
+    pub(crate) fn load(path: &str) -> Result<Self, String> {
         let source = config_file::read(path)
             .map_err(|e| format!("failed to read file path {}: {e}", quote(path)))?;
         Self::parse(&source).map_err(|e| format!("{e}: from file {path}"))
@@ -56,7 +56,7 @@ impl Policy {
     }
 
     /// `None` if the request isn't to be logged.
-    pub fn rule_for(&self, user: Option<&User>, wanted: &Attributes) -> Option<Rule> {
+    pub(crate) fn rule_for(&self, user: Option<&User>, wanted: &Attributes) -> Option<Rule> {
         let rule = list(&self.0, "rules")
             .iter()
             .find(|rule| matches(rule, user, wanted))?;

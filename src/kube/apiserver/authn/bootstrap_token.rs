@@ -8,7 +8,7 @@ use crate::caches::Caches;
 use crate::user::User;
 
 /// The token's user; `None` if it is unknown, expired or not meant for authentication.
-pub async fn authenticate(caches: &Caches, token: &str) -> Option<User> {
+pub(crate) async fn authenticate(caches: &Caches, token: &str) -> Option<User> {
     let (id, password) = token.split_once('.')?;
     let plain = |part: &str| {
         part.bytes()

@@ -21,14 +21,14 @@ const REMEMBER_SECONDS: u64 = 60;
 type Accepted = (Option<User>, RangeInclusive<u64>);
 
 /// Checks client certificates against a file of CAs.
-pub struct Verifier {
+pub(crate) struct Verifier {
     roots: Roots,
     /// A number for the current period of [`REMEMBER_SECONDS`], and the chains accepted during it.
     accepted: Mutex<(u64, HashMap<Vec<Certificate>, Accepted>)>,
 }
 
 impl Verifier {
-    pub fn load(path: &Path) -> Result<Arc<Self>, String> {
+    pub(crate) fn load(path: &Path) -> Result<Arc<Self>, String> {
         Ok(Arc::new(Self {
             roots: Roots::load(path)?,
             accepted: Mutex::default(),
@@ -36,7 +36,7 @@ impl Verifier {
     }
 
     /// The user of a client certificate; `None` if it is valid but has no common name.
-    pub fn verify(
+    pub(crate) fn verify(
         &self,
         leaf: &Certificate,
         chain: &[Certificate],

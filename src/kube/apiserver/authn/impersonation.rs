@@ -20,16 +20,16 @@ const MAX_CACHED_MODES: usize = 10_000;
 /// A mode of constrained impersonation; `None` stands for the plain verb.
 type Constraint = Option<&'static str>;
 /// The mode that last worked for each user. It is tried first, and so words the refusal.
-pub type LastModes = Mutex<HashMap<String, Constraint>>;
+pub(crate) type LastModes = Mutex<HashMap<String, Constraint>>;
 
 /// An identity that a request has taken on.
-pub struct Impersonated {
+pub(crate) struct Impersonated {
     pub user: User,
     pub constraint: Constraint,
 }
 
 /// The user that `user` acts as in `request`; `None` without impersonation headers.
-pub async fn impersonate(
+pub(crate) async fn impersonate(
     last_modes: &LastModes,
     authorizer: &Authorizer,
     user: &User,

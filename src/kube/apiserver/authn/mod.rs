@@ -23,14 +23,14 @@ use certificate::Verifier;
 
 mod bootstrap_token;
 mod certificate;
-pub mod impersonation;
+pub(crate) mod impersonation;
 mod service_account;
 mod token_file;
 
 const CREDENTIAL_ID: &str = "authentication.kubernetes.io/credential-id";
 
 /// The configured authentication methods.
-pub struct Authenticator {
+pub(crate) struct Authenticator {
     clients: Option<Reloading<Arc<Verifier>>>,
     front_proxy: Option<Reloading<Arc<Verifier>>>,
     /// For the `--requestheader-*` lists.
@@ -48,7 +48,7 @@ pub struct Authenticator {
 
 impl Authenticator {
     /// Fails if a file that the flags name is missing or invalid.
-    pub fn new(flags: &Flags, tokens: Tokens, caches: Arc<Caches>) -> Result<Self, String> {
+    pub(crate) fn new(flags: &Flags, tokens: Tokens, caches: Arc<Caches>) -> Result<Self, String> {
         let roots = |name: &str| {
             let path = flags.get(name).map(PathBuf::from);
             path.map(|path| Reloading::new(vec![path.clone()], move || Verifier::load(&path)))
@@ -83,7 +83,7 @@ impl Authenticator {
     }
 
     /// The request's user; `None` if the credentials are invalid, which is logged.
-    pub async fn authenticate(
+    pub(crate) async fn authenticate(
         &self,
         certificates: &[Certificate],
         headers: &HeaderMap,
@@ -121,7 +121,7 @@ impl Authenticator {
     }
 
     /// A bearer token's user, and those of the `wanted` audiences that the token is valid for.
-    pub async fn token(
+    pub(crate) async fn token(
         &self,
         token: &str,
         wanted: &[String],

@@ -10,7 +10,7 @@ use crate::caches::Caches;
 use crate::user::{User, service_account_groups};
 
 /// The token's user and its share of the `wanted` audiences; `None` if we didn't issue it.
-pub async fn authenticate(
+pub(crate) async fn authenticate(
     tokens: &Tokens,
     caches: &Caches,
     token: &str,

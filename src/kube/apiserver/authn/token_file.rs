@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::user::User;
 
 /// The users by token. `path` is for error messages.
-pub fn parse(path: &str, source: &str) -> Result<HashMap<String, User>, String> {
+pub(crate) fn parse(path: &str, source: &str) -> Result<HashMap<String, User>, String> {
     let mut users = HashMap::new();
     for (index, line) in source
         .lines()

@@ -10,10 +10,10 @@ use crate::user::User;
 const VERSION: &str = "abac.authorization.kubernetes.io/v1beta1";
 
 /// The specs of a policy file.
-pub struct Policies(Vec<Value>);
+pub(crate) struct Policies(Vec<Value>);
 
 impl Policies {
-    pub fn load(path: &str) -> Result<Self, String> {
+    pub(crate) fn load(path: &str) -> Result<Self, String> {
         let mut specs = Vec::new();
         for (index, line) in config_file::read(path)?.lines().enumerate() {
             let fail = |why: String| {
@@ -50,7 +50,7 @@ impl Policies {
             })
     }
 
-    pub fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
+    pub(crate) fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
         let mut specs = self
             .for_user(user)
             .filter(|spec| wanted.is_read() || !flag(spec, "readonly"));
@@ -70,7 +70,7 @@ impl Policies {
     }
 
     /// The user's policies in a namespace, as RBAC rules.
-    pub fn rules(&self, user: &User, namespace: &str) -> Vec<Value> {
+    pub(crate) fn rules(&self, user: &User, namespace: &str) -> Vec<Value> {
         let mut rules = Vec::new();
         for spec in self
             .for_user(user)

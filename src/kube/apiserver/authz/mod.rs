@@ -18,13 +18,13 @@ use crate::user::User;
 mod abac;
 mod config;
 mod node;
-pub mod policy;
-pub mod rbac;
+pub(crate) mod policy;
+pub(crate) mod rbac;
 mod webhook;
 
 /// The request to authorize.
 #[derive(Clone, Default)]
-pub struct Attributes {
+pub(crate) struct Attributes {
     pub verb: String,
     /// Empty for the core group.
     pub group: String,
@@ -44,7 +44,7 @@ pub struct Attributes {
 
 impl Attributes {
     /// An action on an object.
-    pub fn for_object(
+    pub(crate) fn for_object(
         verb: &str,
         group: &str,
         resource: &str,
@@ -61,7 +61,7 @@ impl Attributes {
         }
     }
 
-    pub fn from_request(info: &RequestInfo, query: &Query) -> Self {
+    pub(crate) fn from_request(info: &RequestInfo, query: &Query) -> Self {
         Self {
             version: info.version.clone(),
             subresource: info.subresource.clone(),
@@ -82,7 +82,7 @@ impl Attributes {
     }
 
     /// `pods` or `pods/log`.
-    pub fn full_resource(&self) -> String {
+    pub(crate) fn full_resource(&self) -> String {
         match self.subresource.as_str() {
             "" => self.resource.clone(),
             subresource => format!("{}/{subresource}", self.resource),
@@ -94,7 +94,7 @@ impl Attributes {
     }
 
     /// The 403 for this request. `reason` may be empty.
-    pub fn forbidden(&self, user: &User, reason: &str) -> Failure {
+    pub(crate) fn forbidden(&self, user: &User, reason: &str) -> Failure {
         let Self {
             verb,
             group,
@@ -131,7 +131,7 @@ impl Attributes {
 }
 
 /// An object with those of the fields that aren't empty.
-pub fn non_empty(fields: &[(&str, &str)]) -> Value {
+pub(crate) fn non_empty(fields: &[(&str, &str)]) -> Value {
     fields
         .iter()
         .copied()
@@ -141,7 +141,7 @@ pub fn non_empty(fields: &[(&str, &str)]) -> Value {
 
 /// An authorization decision. If it neither allows nor denies, the next authorizer is asked.
 #[derive(Default)]
-pub struct Decision {
+pub(crate) struct Decision {
     pub allowed: bool,
     pub denied: bool,
     /// May be empty.
@@ -179,7 +179,7 @@ enum Mode {
 type Chain = Arc<Vec<(String, Mode)>>;
 
 /// The authorizers of `--authorization-mode` or `--authorization-config`.
-pub struct Authorizer {
+pub(crate) struct Authorizer {
     chain: Reloading<Chain>,
     caches: Arc<Caches>,
     /// Escalation checks use RBAC whatever the modes are.
@@ -188,7 +188,7 @@ pub struct Authorizer {
 
 impl Authorizer {
     /// Fails on inconsistent flags and invalid files.
-    pub fn new(flags: &Flags, caches: Arc<Caches>) -> Result<Self, String> {
+    pub(crate) fn new(flags: &Flags, caches: Arc<Caches>) -> Result<Self, String> {
         Ok(Self {
             chain: config::load(flags)?,
             rbac: rbac::Rbac(Arc::clone(&caches)),
@@ -197,7 +197,7 @@ impl Authorizer {
     }
 
     /// Decides whether the user may make the request.
-    pub fn authorize<'a>(
+    pub(crate) fn authorize<'a>(
         &'a self,
         user: &'a User,
         wanted: &'a Attributes,
@@ -234,7 +234,7 @@ impl Authorizer {
     }
 
     /// What the user may do in a namespace, as the status of a SelfSubjectRulesReview.
-    pub async fn rules(&self, user: &User, namespace: &str) -> Value {
+    pub(crate) async fn rules(&self, user: &User, namespace: &str) -> Value {
         let (mut rules, mut errors, mut incomplete) = (Vec::new(), Vec::new(), false);
         for (_, mode) in self.chain.current().iter() {
             match mode {

@@ -19,7 +19,7 @@ use crate::user::User;
 /// What every node may do. Edits to the stored role have no effect here.
 static ROLE: LazyLock<Value> = LazyLock::new(|| policy::cluster_role("system:node"));
 
-pub async fn authorize(caches: &Caches, user: &User, wanted: &Attributes) -> Decision {
+pub(crate) async fn authorize(caches: &Caches, user: &User, wanted: &Attributes) -> Decision {
     let node = match user.node() {
         None => return Decision::default(),
         Some("") => return Decision::no_opinion(format!("unknown node for user {:?}", user.name)),

@@ -6,12 +6,12 @@ const POLICY: &str = include_str!("policy.txt");
 const GROUP: &str = "rbac.authorization.k8s.io";
 
 /// All default objects, with `kind` but without server-assigned metadata.
-pub fn all() -> impl Iterator<Item = Value> {
+pub(crate) fn all() -> impl Iterator<Item = Value> {
     POLICY.split("\n\n").skip(1).flat_map(parse)
 }
 
 /// A default ClusterRole; null if there is none of that name.
-pub fn cluster_role(name: &str) -> Value {
+pub(crate) fn cluster_role(name: &str) -> Value {
     let heading = format!("{name}\n");
     let paragraph = POLICY
         .split("\n\n")

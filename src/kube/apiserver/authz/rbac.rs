@@ -16,12 +16,12 @@ use crate::config_file::aggregate;
 use crate::user::User;
 
 /// Resolves roles and bindings.
-pub struct Rbac(pub(super) Arc<Caches>);
+pub(crate) struct Rbac(pub(super) Arc<Caches>);
 
 /// A role that a binding refers to but that doesn't exist.
 #[derive(Debug, thiserror::Error)]
 #[error("{kind} {name:?} not found")]
-pub struct MissingRole {
+pub(crate) struct MissingRole {
     kind: String,
     pub name: String,
 }
@@ -70,7 +70,11 @@ impl Rbac {
     }
 
     /// The rules that apply to a user in a namespace, or cluster-wide if it is empty.
-    pub async fn rules(&self, user: &User, namespace: &str) -> (Vec<Value>, Vec<MissingRole>) {
+    pub(crate) async fn rules(
+        &self,
+        user: &User,
+        namespace: &str,
+    ) -> (Vec<Value>, Vec<MissingRole>) {
         let (grants, missing) = self.grants(user, namespace).await;
         (
             grants
@@ -99,7 +103,7 @@ impl Rbac {
 }
 
 /// The rules of `cluster-admin`.
-pub fn cluster_admin_rules() -> [Value; 2] {
+pub(crate) fn cluster_admin_rules() -> [Value; 2] {
     [
         json!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
         json!({"nonResourceURLs": ["*"], "verbs": ["*"]}),

@@ -7,7 +7,7 @@ use super::{Attributes, Decision, non_empty};
 use crate::user::User;
 use crate::webhook::Webhook;
 
-pub struct Remote {
+pub(crate) struct Remote {
     pub webhook: Webhook,
     /// `v1` or `v1beta1`.
     pub version: String,
@@ -16,7 +16,7 @@ pub struct Remote {
 }
 
 impl Remote {
-    pub async fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
+    pub(crate) async fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
         let mut spec = non_empty(&[("user", &user.name), ("uid", &user.uid)]);
         spec[if self.version == "v1" {
             "groups"

@@ -20,7 +20,7 @@ use crate::cache::Event;
 use crate::status::Failure;
 
 /// The networks that new Services get their addresses from.
-pub async fn networks(app: &App) -> Vec<Ipv4Net> {
+pub(crate) async fn networks(app: &App) -> Vec<Ipv4Net> {
     let mut ranges = app
         .caches
         .list(&SERVICE_CIDRS, "")
@@ -36,7 +36,7 @@ pub async fn networks(app: &App) -> Vec<Ipv4Net> {
 }
 
 /// The addresses that others have claimed with an IPAddress.
-pub async fn reserved(app: &App) -> Vec<String> {
+pub(crate) async fn reserved(app: &App) -> Vec<String> {
     let all = app.caches.list(&IP_ADDRESSES, "").await.unwrap_or_default();
     let foreign = all.iter().filter(|one| !is_allocated(one));
     foreign.map(|one| object::name(one).to_owned()).collect()
@@ -44,7 +44,7 @@ pub async fn reserved(app: &App) -> Vec<String> {
 
 /// Keeps the IPAddress objects in step with the Services, forever. It follows each change, and now
 /// and then compares them all.
-pub async fn maintain(app: Arc<App>) {
+pub(crate) async fn maintain(app: Arc<App>) {
     let services = app.caches.synced(&SERVICES).await;
     let mut progress = services.subscribe();
     loop {

@@ -14,7 +14,7 @@ const PREFIX: &str = "/registry/masterleases/";
 const TTL_SECONDS: i64 = 15;
 
 /// Renews this server's key, and updates the Endpoints and the EndpointSlice. Errors are logged.
-pub async fn reconcile(app: &App) {
+pub(crate) async fn reconcile(app: &App) {
     if let Err(error) = Box::pin(try_reconcile(app)).await {
         component::log::error(
             "controller.go",

@@ -12,7 +12,7 @@ use crate::app::App;
 use crate::config_file;
 
 /// Keeps the objects up to date forever.
-pub async fn publish(app: &App, flags: &Flags) {
+pub(crate) async fn publish(app: &App, flags: &Flags) {
     let host = component::hostname();
     let name = lease_name(&host);
     let holder = format!("{name}_{}", component::uuid());

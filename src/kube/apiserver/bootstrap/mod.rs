@@ -18,15 +18,15 @@ use serde_json::{Value, json};
 use crate::app::App;
 use crate::etcd::{EtcdError, WriteResult};
 
-pub mod addresses;
+pub(crate) mod addresses;
 mod endpoints;
-pub mod identity;
+pub(crate) mod identity;
 
 /// How often a running server renews its leases and restores its objects.
 const RENEW_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Adds what the server assigns to a new object.
-pub fn with_server_fields(resource: &Resource, mut object: Value) -> Value {
+pub(crate) fn with_server_fields(resource: &Resource, mut object: Value) -> Value {
     set(&mut object, "apiVersion", json!(resource.api_version()));
     set(&mut object, "kind", json!(resource.kind));
     set(&mut object, "metadata.uid", json!(uuid()));
@@ -105,7 +105,7 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
 }
 
 /// Creates what is missing, and repairs default roles and bindings.
-pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
+pub(crate) async fn bootstrap(app: &App) -> Result<(), EtcdError> {
     let objects = all(app);
     let writes = objects.iter().map(|(resource, object)| {
         let repair: Repair = match resource.group.as_str() {
@@ -122,7 +122,7 @@ pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
 }
 
 /// Keeps the system namespaces, the Service `kubernetes` and its endpoints in place forever.
-pub async fn maintain(app: Arc<App>) {
+pub(crate) async fn maintain(app: Arc<App>) {
     loop {
         tokio::time::sleep(RENEW_INTERVAL).await;
         for (resource, object) in essential_objects(&app) {
@@ -177,7 +177,7 @@ async fn ensure_cached(
 }
 
 /// Creates an object, or repairs the existing one.
-pub async fn ensure(
+pub(crate) async fn ensure(
     app: &App,
     resource: &Resource,
     object: &Value,

@@ -20,7 +20,7 @@ struct Round {
 
 impl Etcd {
     /// Compacts for as long as the server runs; never if `interval` is zero.
-    pub async fn compact_every(self, interval: Duration) {
+    pub(crate) async fn compact_every(self, interval: Duration) {
         let mut last = Round::default();
         while !interval.is_zero() {
             tokio::time::sleep(interval).await;

@@ -25,7 +25,7 @@ mod compact;
 
 /// Why an etcd request failed.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum EtcdError {
+pub(crate) enum EtcdError {
     /// No endpoint answered, or the cluster has no leader.
     #[error("{0}")]
     Unavailable(String),
@@ -45,7 +45,7 @@ pub enum EtcdError {
 
 /// The result of a conditional write.
 #[derive(Debug)]
-pub enum WriteResult {
+pub(crate) enum WriteResult {
     /// Done, at this revision.
     Done(i64),
     /// The condition did not hold.
@@ -54,7 +54,7 @@ pub enum WriteResult {
 
 /// One page of keys.
 #[derive(Debug, Default)]
-pub struct Page {
+pub(crate) struct Page {
     /// Keys and values in key order.
     pub items: Vec<KeyValue>,
     /// Whether keys are left after the last one.
@@ -78,7 +78,7 @@ fn resource_segment(key: &str) -> &str {
 
 /// A handle on the cluster; clones share connections.
 #[derive(Clone)]
-pub struct Etcd {
+pub(crate) struct Etcd {
     targets: Arc<Vec<Target>>,
     current: Arc<AtomicUsize>,
     lease: Arc<Mutex<Option<(i64, Instant)>>>,
@@ -90,7 +90,7 @@ pub struct Etcd {
 }
 
 /// The end of the range of keys that begin with `prefix`.
-pub fn prefix_end(prefix: &str) -> Bytes {
+pub(crate) fn prefix_end(prefix: &str) -> Bytes {
     wire::request::prefix_end(prefix.as_bytes()).into()
 }
 
@@ -127,7 +127,7 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
 impl Etcd {
     /// Prepares connections to `servers` (URLs); nothing is sent yet. `https` endpoints use the TLS
     /// configuration that is current when they connect.
-    pub fn new(servers: &[String], tls: Reloading<ClientConfig>) -> Result<Etcd, String> {
+    pub(crate) fn new(servers: &[String], tls: Reloading<ClientConfig>) -> Result<Etcd, String> {
         let tls = Arc::new(tls);
         let mut targets = Vec::new();
         for server in servers {
@@ -164,7 +164,7 @@ impl Etcd {
     }
 
     /// Enables encryption at rest.
-    pub fn with_encryption(mut self, encryption: Encryption) -> Etcd {
+    pub(crate) fn with_encryption(mut self, encryption: Encryption) -> Etcd {
         self.encryption = Arc::new(encryption);
         self
     }
@@ -173,7 +173,7 @@ impl Etcd {
     ///
     /// # Errors
     /// No configured provider can decrypt it.
-    pub fn decrypt(&self, mut pair: KeyValue) -> Result<KeyValue, EtcdError> {
+    pub(crate) fn decrypt(&self, mut pair: KeyValue) -> Result<KeyValue, EtcdError> {
         if !pair.value.is_empty() {
             let key = String::from_utf8_lossy(&pair.key).into_owned();
             pair.value = self
@@ -186,7 +186,7 @@ impl Etcd {
 
     /// Whether a key's value needs re-encrypting with the current provider and key, or has another
     /// media type than `wanted`, which would replace it.
-    pub async fn is_stale(&self, key: &str, wanted: &[u8]) -> Result<bool, EtcdError> {
+    pub(crate) async fn is_stale(&self, key: &str, wanted: &[u8]) -> Result<bool, EtcdError> {
         let request = pb::RangeRequest {
             key: bytes(key),
             ..Default::default()
@@ -200,7 +200,7 @@ impl Etcd {
     }
 
     /// The address and last connection error of each failing endpoint.
-    pub fn endpoint_errors(&self) -> Vec<(&str, String)> {
+    pub(crate) fn endpoint_errors(&self) -> Vec<(&str, String)> {
         let all = self.targets.iter();
         all.filter_map(|target| Some((target.address.as_str(), target.channel.grpc_error()?)))
             .collect()
@@ -211,7 +211,7 @@ impl Etcd {
     }
 
     /// Fails over to the next endpoint.
-    pub fn fail_over(&self) {
+    pub(crate) fn fail_over(&self) {
         self.current.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -277,7 +277,7 @@ impl Etcd {
     }
 
     /// One key, read linearizably.
-    pub async fn get(&self, key: &str) -> Result<(Option<KeyValue>, i64), EtcdError> {
+    pub(crate) async fn get(&self, key: &str) -> Result<(Option<KeyValue>, i64), EtcdError> {
         let page = self
             .range(pb::RangeRequest {
                 key: bytes(key),
@@ -289,7 +289,7 @@ impl Etcd {
 
     /// Up to `limit` keys (0: all) from `start` on within `prefix`, at `revision`
     /// (0: now).
-    pub async fn list(
+    pub(crate) async fn list(
         &self,
         prefix: &str,
         start: &str,
@@ -307,7 +307,7 @@ impl Etcd {
     }
 
     /// How many keys begin with `prefix`.
-    pub async fn count(&self, prefix: &str) -> Result<i64, EtcdError> {
+    pub(crate) async fn count(&self, prefix: &str) -> Result<i64, EtcdError> {
         let request = pb::RangeRequest {
             key: bytes(prefix),
             range_end: prefix_end(prefix),
@@ -318,7 +318,7 @@ impl Etcd {
     }
 
     /// The store's current revision, read linearizably.
-    pub async fn revision(&self, prefix: &str) -> Result<i64, EtcdError> {
+    pub(crate) async fn revision(&self, prefix: &str) -> Result<i64, EtcdError> {
         let request = pb::RangeRequest {
             key: bytes(prefix),
             limit: 1,
@@ -329,7 +329,7 @@ impl Etcd {
     }
 
     /// A read with a short timeout, for health checks.
-    pub async fn probe(&self, within: Duration) -> Result<(), EtcdError> {
+    pub(crate) async fn probe(&self, within: Duration) -> Result<(), EtcdError> {
         let request = pb::RangeRequest {
             key: Bytes::from_static(b"/registry/health"),
             ..Default::default()
@@ -380,14 +380,14 @@ impl Etcd {
     }
 
     /// The revision of our last write to this key's resource; 0 unless it was in the last second.
-    pub fn last_write(&self, key: &str) -> i64 {
+    pub(crate) fn last_write(&self, key: &str) -> i64 {
         let last = self.written.lock().get(resource_segment(key)).copied();
         last.filter(|(_, time)| time.elapsed().as_secs() == 0)
             .map_or(0, |(revision, _)| revision)
     }
 
     /// Writes `value` if the key's modification revision is `expected` (0: absent).
-    pub async fn put(
+    pub(crate) async fn put(
         &self,
         key: &str,
         value: Vec<u8>,
@@ -409,7 +409,7 @@ impl Etcd {
     }
 
     /// Deletes the key if its modification revision is `expected`.
-    pub async fn delete(&self, key: &str, expected: i64) -> Result<WriteResult, EtcdError> {
+    pub(crate) async fn delete(&self, key: &str, expected: i64) -> Result<WriteResult, EtcdError> {
         let delete = pb::DeleteRangeRequest {
             key: bytes(key),
             ..Default::default()
@@ -424,7 +424,7 @@ impl Etcd {
 
     /// A lease of at least `ttl` seconds. Objects written within a minute share one,
     /// so that etcd is not asked for a lease with every event.
-    pub async fn lease(&self, ttl: i64) -> Result<i64, EtcdError> {
+    pub(crate) async fn lease(&self, ttl: i64) -> Result<i64, EtcdError> {
         let mut shared = self.lease.lock().await;
         if let Some((id, since)) = *shared
             && since.elapsed() < Duration::from_secs(60)
@@ -437,7 +437,7 @@ impl Etcd {
     }
 
     /// A new lease of `ttl` seconds.
-    pub async fn grant(&self, ttl: i64) -> Result<i64, EtcdError> {
+    pub(crate) async fn grant(&self, ttl: i64) -> Result<i64, EtcdError> {
         let response = self
             .call(self.timeout, |channel| async move {
                 let request = pb::LeaseGrantRequest { ttl, id: 0 };
@@ -451,7 +451,7 @@ impl Etcd {
 
     /// Opens a watch on a prefix from `revision` on, previous values included. What
     /// is sent into the returned sender (progress requests) goes to etcd.
-    pub async fn watch(
+    pub(crate) async fn watch(
         &self,
         prefix: &str,
         revision: i64,
@@ -490,7 +490,7 @@ impl Etcd {
 }
 
 /// A watch progress request.
-pub fn progress_request() -> pb::WatchRequest {
+pub(crate) fn progress_request() -> pb::WatchRequest {
     pb::WatchRequest {
         request_union: Some(pb::watch_request::RequestUnion::ProgressRequest(
             pb::WatchProgressRequest {},

@@ -22,7 +22,7 @@ impl Context {
     }
 
     /// Permission to update or patch doesn't imply permission to create.
-    pub async fn authorize_create(&self) -> Result<(), Failure> {
+    pub(crate) async fn authorize_create(&self) -> Result<(), Failure> {
         let (wanted, decision) = self.authorize_as_create().await;
         if decision.allowed {
             Ok(())
@@ -32,7 +32,7 @@ impl Context {
     }
 
     /// This request as admission sees it. `new` is null for a deletion, `old` for a creation.
-    pub fn admission<'a>(
+    pub(crate) fn admission<'a>(
         &'a self,
         operation: Operation,
         resource: &'a Resource,
@@ -67,7 +67,7 @@ impl Context {
 }
 
 /// Decodes and admits a body of `kind` that is posted to a subresource of `resource`.
-pub async fn admit_posted(
+pub(crate) async fn admit_posted(
     context: &Context,
     resource: &Resource,
     kind: &Resource,
@@ -81,7 +81,7 @@ pub async fn admit_posted(
 }
 
 /// Admits the deletion of `old`.
-pub async fn delete(
+pub(crate) async fn delete(
     context: &Context,
     resource: &Resource,
     old: &Value,
@@ -99,7 +99,7 @@ pub async fn delete(
 }
 
 /// Admits a connection to a container or through a proxy. Reading logs needs no admission.
-pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failure> {
+pub(crate) async fn connect(context: &Context, resource: &Resource) -> Result<(), Failure> {
     let kind = match context.info.subresource.as_str() {
         "attach" => "PodAttachOptions",
         "exec" => "PodExecOptions",
@@ -144,7 +144,7 @@ pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failu
 }
 
 /// Completes a new object. The guard, if any, is held until the object is written.
-pub async fn on_create<'a>(
+pub(crate) async fn on_create<'a>(
     context: &'a Context,
     resource: &Resource,
     object: &mut Value,
@@ -164,7 +164,7 @@ pub async fn on_create<'a>(
 
 /// Allocates a Service's addresses and ports. The guard is held until it is written. `old` is
 /// null for a new object.
-pub async fn allocate<'a>(
+pub(crate) async fn allocate<'a>(
     context: &'a Context,
     resource: &Resource,
     object: &mut Value,

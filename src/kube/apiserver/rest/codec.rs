@@ -14,10 +14,10 @@ use crate::request::MEDIA_TYPES;
 use crate::status::Failure;
 
 /// How many unknown and duplicate fields are reported.
-pub const MAX_FIELD_ERRORS: usize = 100;
+pub(crate) const MAX_FIELD_ERRORS: usize = 100;
 
 /// A parsed body.
-pub struct Document {
+pub(crate) struct Document {
     pub value: Value,
     /// What strict decoding objects to.
     pub field_errors: Vec<String>,
@@ -25,7 +25,7 @@ pub struct Document {
 
 impl Document {
     /// Parses JSON. It complains of duplicate fields and of the paths in `unknown`, in order.
-    pub fn json(bytes: &[u8], unknown: &[String]) -> Result<Document, String> {
+    pub(crate) fn json(bytes: &[u8], unknown: &[String]) -> Result<Document, String> {
         let mut field_errors = Vec::new();
         let value = go::json::parse(bytes, MAX_VALUES, &mut |path, duplicate| {
             if field_errors.len() < MAX_FIELD_ERRORS
@@ -43,7 +43,7 @@ impl Document {
         })
     }
 
-    pub fn yaml(bytes: &[u8]) -> Result<Document, String> {
+    pub(crate) fn yaml(bytes: &[u8]) -> Result<Document, String> {
         let parsed = go::yaml::parse_strict(&String::from_utf8_lossy(bytes), MAX_VALUES);
         let (value, mut duplicates) = parsed.map_err(|error| error.to_string())?;
         duplicates.truncate(MAX_FIELD_ERRORS);
@@ -59,7 +59,7 @@ impl Document {
 const YAML_ERRORS: &str = "yaml: unmarshal errors:\n  ";
 
 /// E.g. `unknown field "spec.foo"`.
-pub fn field_error(what: &str, path: &str) -> String {
+pub(crate) fn field_error(what: &str, path: &str) -> String {
     format!("{what} field {}", go::quote(&format!("{path:.1024}")))
 }
 
@@ -117,7 +117,7 @@ fn read(
     }
 }
 
-pub fn cannot_unmarshal(value: &Value, place: &str, go_type: &str) -> String {
+pub(crate) fn cannot_unmarshal(value: &Value, place: &str, go_type: &str) -> String {
     format!(
         "json: cannot unmarshal {} into Go {place} of type {go_type}",
         type_name(value)
@@ -125,12 +125,16 @@ pub fn cannot_unmarshal(value: &Value, place: &str, go_type: &str) -> String {
 }
 
 /// Parses a body into a JSON object, without a schema.
-pub fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
+pub(crate) fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
     Ok(read(context, bytes, &Failure::bad_request)?.value)
 }
 
 /// Parses and decodes a body of the resource's kind and version.
-pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
+pub(crate) fn object(
+    context: &Context,
+    resource: &Resource,
+    bytes: &[u8],
+) -> Result<Value, Failure> {
     let wanted = &resource.kind;
     let unrecognized = |why| {
         let start = body_excerpt(bytes);
@@ -186,7 +190,7 @@ fn check_version(resource: &Resource, given: &str) -> Result<(), Failure> {
 }
 
 /// A custom object must state its version and kind.
-pub fn check_custom_type(resource: &Resource, value: &Value) -> Result<(), Failure> {
+pub(crate) fn check_custom_type(resource: &Resource, value: &Value) -> Result<(), Failure> {
     check_version(resource, text(value, "apiVersion"))?;
     let kind = text(value, "kind");
     if kind == resource.kind {
@@ -202,7 +206,7 @@ pub fn check_custom_type(resource: &Resource, value: &Value) -> Result<(), Failu
 }
 
 /// Decodes a JSON object in place, and returns the paths of its first unknown fields.
-pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, DecodeError> {
+pub(crate) fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, DecodeError> {
     // Both forms clear the record, but decoding drops empty lists.
     if *object::at(value, "metadata.managedFields") == json!([]) {
         object::set(value, "metadata.managedFields", json!([{}]));
@@ -215,7 +219,10 @@ pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, Dec
 }
 
 /// Turns complaints into warnings or an error, depending on `fieldValidation`.
-pub fn report_field_errors(context: &Context, field_errors: &[String]) -> Result<(), String> {
+pub(crate) fn report_field_errors(
+    context: &Context,
+    field_errors: &[String],
+) -> Result<(), String> {
     match context.query.get("fieldValidation").unwrap_or("Warn") {
         "Strict" if !field_errors.is_empty() => {
             return Err(format!(
@@ -249,7 +256,7 @@ fn type_of(resource: &Resource, value: &Value) -> (String, String) {
 }
 
 /// Fails unless an object is of the resource's kind, in some version.
-pub fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
+pub(crate) fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
     let (version, kind) = type_of(resource, value);
     let own_version = version == resource.api_version();
     match Registry::builtin().by_kind(&version, &kind) {
@@ -269,7 +276,7 @@ pub fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
 }
 
 /// The name of a kind's Go type inside Kubernetes, such as `core.Pod`.
-pub fn internal_type(resource: &Resource) -> String {
+pub(crate) fn internal_type(resource: &Resource) -> String {
     let package = resource
         .group
         .split('.')
@@ -278,7 +285,7 @@ pub fn internal_type(resource: &Resource) -> String {
     format!("{}.{}", package.unwrap_or("core"), resource.kind)
 }
 
-pub fn not_registered(version: &str, kind: &str) -> String {
+pub(crate) fn not_registered(version: &str, kind: &str) -> String {
     format!(
         "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
     )

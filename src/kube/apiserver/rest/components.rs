@@ -33,7 +33,7 @@ async fn probe(port: u16) -> Result<(), String> {
     }
 }
 
-pub async fn statuses(context: &Context, resource: &Resource) -> HandlerResult {
+pub(crate) async fn statuses(context: &Context, resource: &Resource) -> HandlerResult {
     let options = ListOptions::parse(context, resource)?;
     let (scheduler, controllers, etcd) =
         tokio::join!(probe(10259), probe(10257), context.app.etcd.probe(TIMEOUT));

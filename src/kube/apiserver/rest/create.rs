@@ -11,7 +11,7 @@ use crate::conversion;
 use crate::status::Failure;
 
 /// Puts a new object in the namespace of the request.
-pub fn set_namespace(
+pub(crate) fn set_namespace(
     context: &Context,
     resource: &Resource,
     object: &mut Value,
@@ -64,7 +64,7 @@ fn new_metadata(context: &Context, resource: &Resource, object: &mut Value) -> R
 }
 
 /// POST to a collection.
-pub async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let body = codec::object(context, resource, bytes)?;
     let object = view::from_client(context, resource, &Value::Null, body)?;
     // A generated name may be taken.
@@ -82,7 +82,7 @@ pub async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
 }
 
 /// Creates a decoded object and returns it as stored.
-pub async fn create_value(
+pub(crate) async fn create_value(
     context: &Context,
     resource: &Resource,
     mut object: Value,
@@ -135,7 +135,7 @@ pub async fn create_value(
 }
 
 /// Applies the kind's strategy and validates the result. `old` is `None` on creation.
-pub fn check(
+pub(crate) fn check(
     context: &Context,
     resource: &Resource,
     new: &mut Value,

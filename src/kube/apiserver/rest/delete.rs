@@ -15,7 +15,7 @@ const ORPHAN: &str = "orphan";
 const FOREGROUND: &str = "foregroundDeletion";
 
 /// DELETE of one object.
-pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let options = read_options(context, resource, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let (object, gone) = delete_one(context, resource, namespace, name, &options).await?;
@@ -29,7 +29,7 @@ pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
 }
 
 /// DELETE of a collection. It responds with the objects as they were before.
-pub async fn delete_collection(
+pub(crate) async fn delete_collection(
     context: &Context,
     resource: &Resource,
     bytes: &[u8],
@@ -78,7 +78,7 @@ fn returns_deleted_object(resource: &Resource) -> bool {
 }
 
 /// Deletes one object. The flag is true if it is gone, and false if it is terminating.
-pub async fn delete_one(
+pub(crate) async fn delete_one(
     context: &Context,
     resource: &Resource,
     namespace: &str,
@@ -148,13 +148,13 @@ fn grace_seconds(resource: &Resource, object: &Value, options: &Value) -> Option
 }
 
 /// Whether finalizers keep an object from being removed.
-pub fn has_finalizers(resource: &Resource, object: &Value) -> bool {
+pub(crate) fn has_finalizers(resource: &Resource, object: &Value) -> bool {
     let has = |path| !object::list(object, path).is_empty();
     has("metadata.finalizers") || resource.is(&resources::NAMESPACES) && has("spec.finalizers")
 }
 
 /// Checks the UID and resource version that the options expect.
-pub fn check_preconditions(
+pub(crate) fn check_preconditions(
     resource: &Resource,
     old: &Value,
     options: &Value,

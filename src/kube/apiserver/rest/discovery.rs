@@ -103,7 +103,11 @@ fn root(groups: &[(&str, Vec<&str>)]) -> Value {
 }
 
 /// Handles a discovery path; `None` for any other path.
-pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<HandlerResult> {
+pub(crate) fn discover(
+    context: &Context,
+    headers: &HeaderMap,
+    path: &str,
+) -> Option<HandlerResult> {
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let registry = context.app.kinds.current();
     let (app, remote) = (&context.app, aggregator::remote_services(&context.app));

@@ -19,7 +19,7 @@ const MAX_EXPANDED_BYTES: usize = 16 << 20;
 
 /// Refuses a Role or binding that would give more than its writer has. `old` is the object before
 /// the change; `None` if it is new.
-pub async fn check(
+pub(crate) async fn check(
     context: &Context,
     resource: &Resource,
     old: Option<&Value>,

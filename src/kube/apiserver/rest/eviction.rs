@@ -20,7 +20,7 @@ const MAX_ATTEMPTS: usize = 20;
 ///
 /// # Errors
 /// The budget is exhausted, or the Pod matches several budgets.
-pub async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), Failure> {
+pub(crate) async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), Failure> {
     let over = matches!(
         text(pod, "status.phase"),
         "Succeeded" | "Failed" | "Pending"

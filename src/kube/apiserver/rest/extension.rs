@@ -31,7 +31,7 @@ const NOT_FORWARDED: [&str; 8] = [
 ];
 
 /// The APIService of a path, if an extension server answers for it.
-pub fn find(app: &App, path: &str) -> Option<Arc<Value>> {
+pub(crate) fn find(app: &App, path: &str) -> Option<Arc<Value>> {
     let mut parts = path.strip_prefix("/apis/")?.split('/');
     let (group, version) = (parts.next()?, parts.next()?);
     let key = API_SERVICES.key("", &format!("{version}.{group}"));
@@ -49,7 +49,7 @@ fn is_forwarded(app: &App, name: &str, is_upgrade: bool) -> bool {
 }
 
 /// Answers a request that `user` may make with the extension server's response.
-pub async fn serve(
+pub(crate) async fn serve(
     app: &App,
     service: &Value,
     user: &User,

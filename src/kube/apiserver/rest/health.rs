@@ -48,7 +48,7 @@ async fn checks(context: &Context, readiness: bool) -> Vec<(&'static str, Option
 }
 
 /// A health endpoint, or one of its checks.
-pub async fn health(context: &Context, path: &str) -> HandlerResult {
+pub(crate) async fn health(context: &Context, path: &str) -> HandlerResult {
     let path = path.trim_matches('/');
     let (endpoint, single) = path.split_once('/').unwrap_or((path, ""));
     let checks = checks(context, endpoint == "readyz").await;
@@ -88,7 +88,7 @@ pub async fn health(context: &Context, path: &str) -> HandlerResult {
 }
 
 /// `/version`.
-pub fn version() -> Response<Body> {
+pub(crate) fn version() -> Response<Body> {
     let mut response = text_response(200, component::version().server_info().json(""));
     let json = http::HeaderValue::from_static("application/json");
     response.headers_mut().insert("content-type", json);

@@ -15,7 +15,7 @@ const ATTRIBUTES: [&str; 10] = [
 ];
 
 /// Replaces each quoted URL in a tag for which `relocate` has a replacement.
-pub fn rewrite(mut page: &str, relocate: &dyn Fn(&str) -> Option<String>) -> String {
+pub(crate) fn rewrite(mut page: &str, relocate: &dyn Fn(&str) -> Option<String>) -> String {
     let mut out = String::with_capacity(page.len());
     while let Some(start) = page.find('<') {
         out.push_str(&page[..start]);

@@ -144,7 +144,7 @@ async fn endpoints(context: &Context, service: &str, port_name: &str) -> Vec<(St
 }
 
 /// Any method on `…/proxy/PATH`.
-pub async fn serve(
+pub(crate) async fn serve(
     context: &Context,
     resource: &Resource,
     request: &mut Request<Incoming>,

@@ -28,7 +28,7 @@ const LATEST: i64 = -1;
 /// How many objects are read from etcd at once.
 const BATCH_SIZE: i64 = 500;
 
-pub async fn get(context: &Context, resource: &Resource) -> HandlerResult {
+pub(crate) async fn get(context: &Context, resource: &Resource) -> HandlerResult {
     let (app, namespace, name) = (&context.app, &context.info.namespace, &context.info.name);
     if context.query.is_true("export") {
         return Err(Failure::bad_request(
@@ -51,13 +51,13 @@ pub async fn get(context: &Context, resource: &Resource) -> HandlerResult {
     context.object(resource, 200, &object)
 }
 
-pub async fn list(context: &Context, resource: &Resource) -> HandlerResult {
+pub(crate) async fn list(context: &Context, resource: &Resource) -> HandlerResult {
     let (items, metadata) = select(context, resource).await?;
     context.list(resource, &items, metadata)
 }
 
 /// The objects that a request's list options select, and the metadata of their list.
-pub async fn select(
+pub(crate) async fn select(
     context: &Context,
     resource: &Resource,
 ) -> Result<(Vec<Cached>, Value), Failure> {

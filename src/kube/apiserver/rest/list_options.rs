@@ -11,7 +11,7 @@ use crate::cached::Cached;
 use crate::request::parse_bool;
 use crate::status::Failure;
 
-pub struct ListOptions {
+pub(crate) struct ListOptions {
     pub labels: LabelSelector,
     pub fields: FieldSelector,
     /// 0 is no limit.
@@ -28,7 +28,7 @@ pub struct ListOptions {
 }
 
 impl ListOptions {
-    pub fn parse(context: &Context, resource: &Resource) -> Result<ListOptions, Failure> {
+    pub(crate) fn parse(context: &Context, resource: &Resource) -> Result<ListOptions, Failure> {
         let (query, name) = (&context.query, &context.info.name);
         let text = |name| query.get(name).unwrap_or("");
         let number = |name| match query.all(name).first() {
@@ -121,7 +121,7 @@ impl ListOptions {
     }
 
     /// Whether the selectors match a stored object.
-    pub fn matches(&self, object: &Cached) -> bool {
+    pub(crate) fn matches(&self, object: &Cached) -> bool {
         object.matches(&self.labels, &self.fields)
     }
 }

@@ -7,7 +7,7 @@ use metrics::{Kind, Process, TextWriter};
 use super::Context;
 
 /// The whole text.
-pub async fn metrics(context: &Context) -> String {
+pub(crate) async fn metrics(context: &Context) -> String {
     let mut out = TextWriter::default();
     let version = component::version();
     let (git_version, minor) = (version.to_string(), version.release.minor.to_string());

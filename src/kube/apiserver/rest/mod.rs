@@ -13,45 +13,45 @@ use crate::request::{Accept, Format, Query, RequestInfo};
 use crate::status::Failure;
 use crate::user::User;
 
-pub mod admission;
-pub mod codec;
-pub mod components;
-pub mod create;
-pub mod delete;
-pub mod discovery;
-pub mod escalation;
-pub mod eviction;
-pub mod extension;
-pub mod health;
+pub(crate) mod admission;
+pub(crate) mod codec;
+pub(crate) mod components;
+pub(crate) mod create;
+pub(crate) mod delete;
+pub(crate) mod discovery;
+pub(crate) mod escalation;
+pub(crate) mod eviction;
+pub(crate) mod extension;
+pub(crate) mod health;
 mod html_links;
-pub mod http_proxy;
-pub mod list;
-pub mod list_options;
-pub mod metrics;
-pub mod openapi;
+pub(crate) mod http_proxy;
+pub(crate) mod list;
+pub(crate) mod list_options;
+pub(crate) mod metrics;
+pub(crate) mod openapi;
 mod openid;
-pub mod options;
-pub mod patch;
+pub(crate) mod options;
+pub(crate) mod patch;
 mod policy_params;
 mod present;
-pub mod proxy;
-pub mod reviews;
-pub mod route;
-pub mod services;
-pub mod subresources;
-pub mod tokens;
-pub mod update;
-pub mod view;
-pub mod watch;
+pub(crate) mod proxy;
+pub(crate) mod reviews;
+pub(crate) mod route;
+pub(crate) mod services;
+pub(crate) mod subresources;
+pub(crate) mod tokens;
+pub(crate) mod update;
+pub(crate) mod view;
+pub(crate) mod watch;
 
 /// A response's body.
-pub type Body = net::http::Body;
+pub(crate) type Body = net::http::Body;
 /// A handler's result.
-pub type HandlerResult = Result<Response<Body>, Failure>;
+pub(crate) type HandlerResult = Result<Response<Body>, Failure>;
 
 /// The context of one request.
 #[derive(Clone)]
-pub struct Context {
+pub(crate) struct Context {
     /// The server.
     pub app: Arc<App>,
     /// The user, after impersonation.
@@ -71,7 +71,7 @@ pub struct Context {
 }
 
 /// A body of bytes.
-pub fn body(bytes: impl Into<Bytes>) -> Body {
+pub(crate) fn body(bytes: impl Into<Bytes>) -> Body {
     Body::from(bytes.into())
 }
 
@@ -90,7 +90,7 @@ fn response(
 }
 
 /// A response of plain text.
-pub fn text_response(code: u16, content: impl Into<String>) -> Response<Body> {
+pub(crate) fn text_response(code: u16, content: impl Into<String>) -> Response<Body> {
     let headers = [
         ("content-type", "text/plain; charset=utf-8"),
         ("x-content-type-options", "nosniff"),
@@ -99,12 +99,12 @@ pub fn text_response(code: u16, content: impl Into<String>) -> Response<Body> {
 }
 
 /// The response for a path outside all served APIs.
-pub fn page_not_found() -> HandlerResult {
+pub(crate) fn page_not_found() -> HandlerResult {
     Ok(text_response(404, "404 page not found\n"))
 }
 
 /// A response of JSON.
-pub fn json_response(code: u16, value: &Value) -> Response<Body> {
+pub(crate) fn json_response(code: u16, value: &Value) -> Response<Body> {
     // kubectl compares the data of a ControllerRevision byte by byte with what Go would write.
     json_text_response(code, go::json::compact(value) + "\n")
 }
@@ -118,7 +118,7 @@ fn json_text_response(code: u16, text: String) -> Response<Body> {
 }
 
 /// An error response with a `Status`.
-pub fn error_response(failure: &Failure, format: Format) -> Response<Body> {
+pub(crate) fn error_response(failure: &Failure, format: Format) -> Response<Body> {
     let mut response = formatted_response(failure.code, &failure.to_value(), format);
     if let Some(seconds) = failure
         .details
@@ -132,7 +132,7 @@ pub fn error_response(failure: &Failure, format: Format) -> Response<Body> {
 }
 
 /// A value in the negotiated format. One without a protobuf form is sent as JSON.
-pub fn formatted_response(code: u16, value: &Value, format: Format) -> Response<Body> {
+pub(crate) fn formatted_response(code: u16, value: &Value, format: Format) -> Response<Body> {
     match format {
         Format::Json => json_response(code, value),
         Format::Yaml => {
@@ -155,7 +155,7 @@ fn protobuf_response(code: u16, bytes: Vec<u8>) -> Response<Body> {
 }
 
 /// Adds `Warning` headers. If they exceed 4 KiB, they are shortened, as in Kubernetes.
-pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
+pub(crate) fn warn(response: &mut Response<Body>, warnings: &[String]) {
     let mut room: usize = 4096;
     let fits = warnings.iter().map(String::len).sum::<usize>() <= room;
     for warning in warnings {
@@ -176,7 +176,7 @@ pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
 
 impl Context {
     /// The field manager of a write: the parameter, or the client's name.
-    pub fn field_manager(&self) -> String {
+    pub(crate) fn field_manager(&self) -> String {
         self.query
             .get("fieldManager")
             .map_or_else(|| self.agent.chars().take(128).collect(), str::to_string)

@@ -11,7 +11,7 @@ use super::{HandlerResult, body, json_response};
 use crate::protobuf::{message, string};
 
 /// Answers a path below `/openapi/`.
-pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> HandlerResult {
+pub(crate) fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> HandlerResult {
     if path == "/openapi/v2" {
         let accept = headers
             .get("accept")

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{Context, HandlerResult, page_not_found, response};
 
 /// GET of `/.well-known/…` and `/openid/…`. Both exist only if the issuer is an HTTPS URL.
-pub fn serve(context: &Context) -> HandlerResult {
+pub(crate) fn serve(context: &Context) -> HandlerResult {
     let (tokens, settings) = (&context.app.authenticator.tokens, &context.app.settings);
     let (document, media_type) = match context.info.path.trim_end_matches('/') {
         _ if !tokens.issuer().starts_with("https://") => return page_not_found(),

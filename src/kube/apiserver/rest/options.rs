@@ -34,7 +34,7 @@ fn dry_run(values: &Value) -> Option<FieldError> {
 }
 
 /// Checks the query of a request that creates, updates or patches.
-pub fn check(context: &Context) -> Result<(), Failure> {
+pub(crate) fn check(context: &Context) -> Result<(), Failure> {
     let query = &context.query;
     let kind = match context.info.verb.as_str() {
         "create" => "CreateOptions",
@@ -87,7 +87,7 @@ pub fn check(context: &Context) -> Result<(), Failure> {
 }
 
 /// The checked `DeleteOptions` of a request: its body or, if it has none, its query.
-pub fn for_deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
+pub(crate) fn for_deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
     let options = if bytes.is_empty() {
         from_query(context)?
     } else {
@@ -150,7 +150,7 @@ fn from_query(context: &Context) -> Result<Value, Failure> {
 }
 
 /// Checks `DeleteOptions`, wherever they come from.
-pub fn check_deletion(options: &Value) -> Result<(), Failure> {
+pub(crate) fn check_deletion(options: &Value) -> Result<(), Failure> {
     let mut errors = Vec::new();
     if let Some(policy) = options.get("propagationPolicy").filter(|p| !p.is_null()) {
         if options
@@ -178,12 +178,12 @@ pub fn check_deletion(options: &Value) -> Result<(), Failure> {
 }
 
 /// Whether a deletion is a dry run.
-pub fn is_dry_run(options: &Value) -> bool {
+pub(crate) fn is_dry_run(options: &Value) -> bool {
     !list(options, "dryRun").is_empty()
 }
 
 /// Checks the options of a request for a container's log.
-pub fn check_log(context: &Context) -> Result<(), Failure> {
+pub(crate) fn check_log(context: &Context) -> Result<(), Failure> {
     let (query, mut errors) = (&context.query, Vec::new());
     for (name, least, why) in [
         ("tailLines", 0, "must be greater than or equal to 0"),

@@ -17,13 +17,13 @@ use crate::status::Failure;
 const JSON: &str = "application/json-patch+json";
 const MERGE: &str = "application/merge-patch+json";
 const STRATEGIC: &str = "application/strategic-merge-patch+json";
-pub const APPLY: &str = "application/apply-patch+yaml";
+pub(crate) const APPLY: &str = "application/apply-patch+yaml";
 
 const MAX_OPERATIONS: usize = 10_000;
 const GO_MAP: &str = "map[string]interface {}";
 
 /// PATCH of an object or one of its subresources.
-pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let kind = view::kind(context, resource);
     match (context.content_type.as_str(), resource.is_builtin()) {
         (JSON | MERGE | APPLY, _) | (STRATEGIC, true) => {}

@@ -11,7 +11,7 @@ use crate::authz::Attributes;
 use crate::status::Failure;
 
 /// `old` is the object before the change; `None` if it is new.
-pub async fn check(
+pub(crate) async fn check(
     context: &Context,
     resource: &Resource,
     old: Option<&Value>,

@@ -19,7 +19,7 @@ const ITEMS_PER_PART: usize = 32;
 
 impl Context {
     /// Responds with a stored object.
-    pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> HandlerResult {
+    pub(crate) fn object(&self, resource: &Resource, code: u16, object: &Value) -> HandlerResult {
         Ok(formatted_response(
             code,
             &self.present(resource, object)?,
@@ -28,7 +28,7 @@ impl Context {
     }
 
     /// A stored object in the negotiated shape.
-    pub fn present(&self, resource: &Resource, object: &Value) -> Result<Value, Failure> {
+    pub(crate) fn present(&self, resource: &Resource, object: &Value) -> Result<Value, Failure> {
         let shown = view::to_client(self, resource, object);
         match &self.accept.shape {
             Representation::Plain => Ok(shown),
@@ -41,7 +41,7 @@ impl Context {
     }
 
     /// Whether the client gets whole objects, without any conversion.
-    pub fn wants_as_stored(&self, resource: &Resource) -> bool {
+    pub(crate) fn wants_as_stored(&self, resource: &Resource) -> bool {
         self.accept.shape == Representation::Plain
             && !view::is_scale(self)
             && resource.custom.is_none()
@@ -49,7 +49,12 @@ impl Context {
     }
 
     /// Responds with a list of stored objects.
-    pub fn list(&self, resource: &Resource, items: &[Cached], metadata: Value) -> HandlerResult {
+    pub(crate) fn list(
+        &self,
+        resource: &Resource,
+        items: &[Cached],
+        metadata: Value,
+    ) -> HandlerResult {
         if self.wants_as_stored(resource) {
             if self.accept.format == Format::Json {
                 let parts = json_list(resource, items.to_vec(), &metadata);

@@ -13,7 +13,7 @@ use super::{Body, Context, HandlerResult};
 use crate::status::Failure;
 
 /// Host and port of a node's kubelet.
-pub fn kubelet_address(context: &Context, node: &Value) -> Result<(String, u16), Failure> {
+pub(crate) fn kubelet_address(context: &Context, node: &Value) -> Result<(String, u16), Failure> {
     let addresses = list(node, "status.addresses");
     let address = context.app.settings.address_types.iter().find_map(|kind| {
         addresses
@@ -57,7 +57,7 @@ fn container(context: &Context, pod: &Value) -> Result<String, Failure> {
 }
 
 /// GET of `…/log`, GET and POST of `…/exec`, `…/attach`, `…/portforward`.
-pub async fn to_kubelet(
+pub(crate) async fn to_kubelet(
     context: &Context,
     resource: &Resource,
     request: &mut Request<Incoming>,
@@ -139,7 +139,7 @@ fn kubelet_query(query: &str, subresource: &str) -> String {
 }
 
 /// Repeats a request at another server, without the client's credentials.
-pub fn forward(
+pub(crate) fn forward(
     request: &Request<Incoming>,
     server: Dialer,
     uri: &str,

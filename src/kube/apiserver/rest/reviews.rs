@@ -11,7 +11,7 @@ use crate::status::Failure;
 use crate::user::User;
 
 /// POST of a review.
-pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let mut object = super::codec::object(context, resource, bytes)?;
     context.notes.record_body(&object);
     set_default(&mut object, "metadata", json!({}));

@@ -19,7 +19,7 @@ use crate::request::{MEDIA_TYPES, Query, RequestInfo};
 use crate::status::{Failure, kind_details};
 
 /// Handles a request within its timeout.
-pub async fn route(context: &Context, request: &mut Request<Incoming>) -> HandlerResult {
+pub(crate) async fn route(context: &Context, request: &mut Request<Incoming>) -> HandlerResult {
     let work = Box::pin(async {
         if context.info.is_resource {
             dispatch(context, request).await
@@ -51,7 +51,7 @@ pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Handle
 }
 
 /// The error for a request that took too long.
-pub fn timed_out() -> Failure {
+pub(crate) fn timed_out() -> Failure {
     let message = "Timeout: request did not complete within the allotted timeout";
     Failure::new(504, "Timeout", message).with_details(json!({}))
 }
@@ -81,7 +81,7 @@ fn accepts_only_tables(request: &Request<Incoming>) -> bool {
 }
 
 /// The error for an `Accept` header that a resource can't satisfy.
-pub fn not_acceptable(accept: &str) -> Failure {
+pub(crate) fn not_acceptable(accept: &str) -> Failure {
     if MEDIA_TYPES.split(", ").any(|known| accept.contains(known)) {
         return Failure::unsupported_media(406, "NotAcceptable", MEDIA_TYPES);
     }
@@ -90,7 +90,7 @@ pub fn not_acceptable(accept: &str) -> Failure {
 }
 
 /// Whether a request may run for as long as it likes.
-pub fn is_stream(info: &RequestInfo) -> bool {
+pub(crate) fn is_stream(info: &RequestInfo) -> bool {
     info.verb == "watch"
         || matches!(
             info.subresource.as_str(),
@@ -99,7 +99,7 @@ pub fn is_stream(info: &RequestInfo) -> bool {
 }
 
 /// Whether the response should be indented: on request, and for curl, wget and browsers.
-pub fn wants_pretty(request: &Request<Incoming>) -> bool {
+pub(crate) fn wants_pretty(request: &Request<Incoming>) -> bool {
     let query = Query::parse(request.uri().query().unwrap_or(""));
     let agent = request
         .headers()
@@ -120,7 +120,7 @@ pub fn wants_pretty(request: &Request<Incoming>) -> bool {
 }
 
 /// Indents a response if it is JSON.
-pub async fn indent(response: Response<Body>) -> Response<Body> {
+pub(crate) async fn indent(response: Response<Body>) -> Response<Body> {
     let (head, body) = response.into_parts();
     let bytes = body.collect().await.unwrap_or_default().to_bytes();
     let body = match serde_json::from_slice(&bytes) {
@@ -329,7 +329,7 @@ async fn bind(context: &Context, body: &[u8]) -> HandlerResult {
 }
 
 /// Reads a request's body, up to the limit.
-pub async fn read_body(request: &mut Request<Incoming>) -> Result<Vec<u8>, Failure> {
+pub(crate) async fn read_body(request: &mut Request<Incoming>) -> Result<Vec<u8>, Failure> {
     let mut body = Vec::new();
     let broken = |error: net::Error| Failure::bad_request(error.to_string());
     while let Some(chunk) = net::http::chunk(request.body_mut()).await.map_err(broken)? {

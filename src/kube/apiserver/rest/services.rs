@@ -22,7 +22,7 @@ fn in_network(network: Ipv4Net, address: Ipv4Addr) -> bool {
 
 /// On update, keeps allocated values that the client omitted, and drops defaulted fields that the
 /// new type doesn't use.
-pub fn keep_addresses(old: &Value, new: &mut Value) {
+pub(crate) fn keep_addresses(old: &Value, new: &mut Value) {
     drop_unused(old, new);
     keep_node_ports(old, new);
     if text(new, "spec.type") == "ExternalName" {
@@ -134,7 +134,7 @@ fn drop_unused(old: &Value, new: &mut Value) {
 }
 
 /// Allocates a Service's missing cluster IP and node ports. `old` is null for a new Service.
-pub async fn allocate(
+pub(crate) async fn allocate(
     context: &Context,
     resource: &Resource,
     service: &mut Value,

@@ -9,7 +9,7 @@ use super::{Context, HandlerResult, admission, delete, formatted_response, optio
 use crate::status::{self, Failure};
 
 /// POST of `pods/<name>/binding`, which assigns a Pod to a node.
-pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let binding = admission::admit_posted(context, resource, &BINDINGS, bytes).await?;
     let node = text(&binding, "target.name").to_string();
 
@@ -118,7 +118,7 @@ async fn update_unvalidated(
 }
 
 /// POST of `pods/<name>/eviction`.
-pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let eviction = admission::admit_posted(context, resource, &EVICTIONS, bytes).await?;
     check_name(context, &eviction, "Eviction")?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);

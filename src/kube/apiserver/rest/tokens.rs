@@ -12,7 +12,7 @@ use super::{Context, HandlerResult, admission, formatted_response};
 use crate::status::{Failure, kind_details};
 
 /// Issues a token.
-pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let mut request = admission::admit_posted(context, resource, &TOKEN_REQUESTS, bytes).await?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;

@@ -13,7 +13,7 @@ use crate::etcd::WriteResult;
 use crate::status::Failure;
 
 /// PUT of an object or one of its subresources.
-pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
+pub(crate) async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> HandlerResult {
     let body = codec::object(context, view::kind(context, resource), bytes)?;
     context.notes.record_body(&body);
     view::check_name(context, resource, &body)?;
@@ -34,11 +34,11 @@ pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Han
 }
 
 /// Computes the new object from the current one.
-pub type Updater<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
+pub(crate) type Updater<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
 
 /// Reads, modifies and writes an object, and starts over if another write came in between. With
 /// `may_create`, `make` gets null for a missing object.
-pub async fn read_modify_write(
+pub(crate) async fn read_modify_write(
     context: &Context,
     resource: &Resource,
     may_create: bool,

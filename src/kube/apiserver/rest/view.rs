@@ -13,17 +13,17 @@ use validation::FieldError;
 use super::Context;
 use crate::status::Failure;
 
-pub fn is_scale(context: &Context) -> bool {
+pub(crate) fn is_scale(context: &Context) -> bool {
     context.info.subresource == "scale"
 }
 
 /// The kind of the request's and the response's body.
-pub fn kind<'a>(context: &Context, resource: &'a Resource) -> &'a Resource {
+pub(crate) fn kind<'a>(context: &Context, resource: &'a Resource) -> &'a Resource {
     if is_scale(context) { &SCALES } else { resource }
 }
 
 /// A stored object in the version that updates are validated in.
-pub fn for_update(resource: &Resource, stored: &Value) -> Value {
+pub(crate) fn for_update(resource: &Resource, stored: &Value) -> Value {
     match resource.custom {
         Some(_) => resource.to_served(stored),
         None => stored.clone(),
@@ -39,7 +39,11 @@ fn replica_paths(resource: &Resource) -> [&str; 2] {
 }
 
 /// Fails if the request is for the scale of a custom object that has none.
-pub fn check_scale(context: &Context, resource: &Resource, stored: &Value) -> Result<(), Failure> {
+pub(crate) fn check_scale(
+    context: &Context,
+    resource: &Resource,
+    stored: &Value,
+) -> Result<(), Failure> {
     let [path, _] = replica_paths(resource);
     if is_scale(context) && at(&resource.to_served(stored), path).is_null() {
         return Err(Failure::internal(format!(
@@ -50,7 +54,7 @@ pub fn check_scale(context: &Context, resource: &Resource, stored: &Value) -> Re
 }
 
 /// A stored object as the client sees it.
-pub fn to_client(context: &Context, resource: &Resource, object: &Value) -> Value {
+pub(crate) fn to_client(context: &Context, resource: &Resource, object: &Value) -> Value {
     if !is_scale(context) {
         return resource.to_served(object);
     }
@@ -84,7 +88,7 @@ pub fn to_client(context: &Context, resource: &Resource, object: &Value) -> Valu
 
 /// Turns a decoded body into the object to store, with its defaults and field owners. `old` is
 /// null for a new object.
-pub fn from_client(
+pub(crate) fn from_client(
     context: &Context,
     resource: &Resource,
     old: &Value,
@@ -106,7 +110,7 @@ pub fn from_client(
 }
 
 /// Copies the replicas and the preconditions of a `Scale` into a workload.
-pub fn apply_scale(
+pub(crate) fn apply_scale(
     resource: &Resource,
     mut workload: Value,
     scale: &Value,
@@ -127,7 +131,7 @@ pub fn apply_scale(
 }
 
 /// Calls `write` with the request's field manager, and with `old` in the request's version.
-pub fn write_as<T>(
+pub(crate) fn write_as<T>(
     context: &Context,
     resource: &Resource,
     old: &Value,
@@ -146,11 +150,11 @@ pub fn write_as<T>(
     }
 }
 
-pub fn take_managed_fields(object: &mut Value) -> Option<Value> {
+pub(crate) fn take_managed_fields(object: &mut Value) -> Option<Value> {
     object::remove(object, "metadata.managedFields")
 }
 
-pub fn put_managed_fields(object: &mut Value, entries: Option<Value>) {
+pub(crate) fn put_managed_fields(object: &mut Value, entries: Option<Value>) {
     take_managed_fields(object);
     if let Some(entries) = entries {
         set(object, "metadata.managedFields", entries);
@@ -177,7 +181,11 @@ fn remove_duplicate_owners(context: &Context, object: &mut Value) {
 }
 
 /// Checks that a body is the object in the request's path.
-pub fn check_name(context: &Context, resource: &Resource, body: &Value) -> Result<(), Failure> {
+pub(crate) fn check_name(
+    context: &Context,
+    resource: &Resource,
+    body: &Value,
+) -> Result<(), Failure> {
     let (name, namespace) = (&context.info.name, object::namespace(body));
     Err(Failure::bad_request(match object::name(body) {
         _ if resource.namespaced

@@ -38,7 +38,7 @@ struct Watcher {
     out: mpsc::Sender<Bytes>,
 }
 
-pub async fn watch(context: &Context, resource: &Arc<Resource>) -> HandlerResult {
+pub(crate) async fn watch(context: &Context, resource: &Arc<Resource>) -> HandlerResult {
     let options = ListOptions::parse(context, resource)?;
     if context.accept.format == Format::Yaml {
         let streams =

@@ -12,14 +12,14 @@ use crate::syntax::{self, Access, Item, Kind, Loop, Macro, Node};
 use crate::types;
 use crate::value::{Key, Value};
 
-pub mod library;
+pub(crate) mod library;
 
 /// What one expression may cost.
 const CALL_LIMIT: usize = 1_000_000;
 /// How deep evaluation may go, through all variables, and how deep values may be nested.
 const MAX_DEPTH: usize = 300;
 
-pub type Outcome = Result<Value, Error>;
+pub(crate) type Outcome = Result<Value, Error>;
 
 /// A variable of a policy, which is computed when it is first used.
 enum Variable {

@@ -5,7 +5,8 @@ use serde_json::Value;
 
 use super::{Note, number};
 
-pub const NOT_STABILIZED: Note = ("ReadyForNewScale", "recommended size matches current size");
+pub(crate) const NOT_STABILIZED: Note =
+    ("ReadyForNewScale", "recommended size matches current size");
 const HELD_DOWN: Note = (
     "ScaleUpStabilized",
     "recent recommendations were lower than current one, applying the lowest recent recommendation",
@@ -14,7 +15,7 @@ const HELD_UP: Note = (
     "ScaleDownStabilized",
     "recent recommendations were higher than current one, applying the highest recent recommendation",
 );
-pub const NOT_LIMITED: Note = (
+pub(crate) const NOT_LIMITED: Note = (
     "DesiredWithinRange",
     "the desired count is within the acceptable range",
 );
@@ -56,12 +57,12 @@ impl Direction {
 }
 
 /// `minReplicas` and `maxReplicas`.
-pub fn bounds(autoscaler: &Value) -> (i64, i64) {
+pub(crate) fn bounds(autoscaler: &Value) -> (i64, i64) {
     let min = int(autoscaler, "spec.minReplicas").unwrap_or(1);
     (min, number(autoscaler, "spec.maxReplicas"))
 }
 
-pub struct Decision {
+pub(crate) struct Decision {
     pub replicas: i64,
     /// Why earlier proposals overruled this one.
     pub stabilized: Option<Note>,
@@ -77,7 +78,7 @@ struct Entry {
 
 /// An autoscaler's recent proposals and changes.
 #[derive(Default)]
-pub struct History {
+pub(crate) struct History {
     proposals: Vec<Entry>,
     /// Negative for replicas that were removed.
     changes: Vec<Entry>,
@@ -86,14 +87,14 @@ pub struct History {
 impl History {
     /// Counts the size at the first sync as a proposal, so that a new autoscaler, or a restarted
     /// controller, doesn't scale down at once.
-    pub fn begin(&mut self, replicas: i64, time_ms: i64) {
+    pub(crate) fn begin(&mut self, replicas: i64, time_ms: i64) {
         if self.proposals.is_empty() {
             self.proposals.push(Entry { time_ms, replicas });
         }
     }
 
     /// Records a change of size, which replaces one that no policy of its direction looks at.
-    pub fn scaled(&mut self, autoscaler: &Value, replicas: i64, time_ms: i64) {
+    pub(crate) fn scaled(&mut self, autoscaler: &Value, replicas: i64, time_ms: i64) {
         let direction = Direction::of(replicas);
         let policies = list(direction.rules(autoscaler), "policies").iter();
         let Some(longest_s) = policies.map(|one| number(one, "periodSeconds")).max() else {
@@ -109,7 +110,7 @@ impl History {
     }
 
     /// Records a proposal, and decides on the next size.
-    pub fn decide(
+    pub(crate) fn decide(
         &mut self,
         autoscaler: &Value,
         current: i64,

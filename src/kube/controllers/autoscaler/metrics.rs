@@ -40,12 +40,12 @@ impl Source {
 }
 
 /// Whether the autoscaler has a metric that can be read while the target has no Pods.
-pub fn work_without_pods(autoscaler: &Value) -> bool {
+pub(crate) fn work_without_pods(autoscaler: &Value) -> bool {
     let mut sources = (list(autoscaler, "spec.metrics").iter()).filter_map(Source::of);
     sources.any(|(source, _)| matches!(source, Source::Object | Source::External))
 }
 
-pub struct Reading {
+pub(crate) struct Reading {
     pub replicas: i64,
     /// What events and conditions call the metric.
     pub description: String,
@@ -53,7 +53,7 @@ pub struct Reading {
     pub status: Value,
 }
 
-pub struct Failure {
+pub(crate) struct Failure {
     pub reason: String,
     pub cause: String,
     /// The cause, with the metric that it belongs to.
@@ -63,7 +63,7 @@ pub struct Failure {
 /// The proposal, the metric's description and its `current` value.
 type Outcome = Result<(i64, String, Value), String>;
 
-pub struct Reader<'a> {
+pub(crate) struct Reader<'a> {
     pub client: &'a Client,
     pub namespace: &'a str,
     /// Selects the target's Pods.
@@ -73,7 +73,7 @@ pub struct Reader<'a> {
 
 impl Reader<'_> {
     /// Reads one item of `spec.metrics`.
-    pub async fn read(&self, spec: &Value) -> Result<Reading, Failure> {
+    pub(crate) async fn read(&self, spec: &Value) -> Result<Reading, Failure> {
         let Some((source, field)) = Source::of(spec) else {
             let cause = format!("unknown metric source type {:?}", text(spec, "type"));
             return Err(Failure {

@@ -31,7 +31,7 @@ use target::Target;
 const WORKERS: usize = 5;
 
 /// The flags `--horizontal-pod-autoscaler-*`.
-pub struct Settings {
+pub(crate) struct Settings {
     sync_period_ms: u64,
     downscale_window_ms: i64,
     tolerance: f64,
@@ -53,7 +53,7 @@ impl Default for Settings {
 
 impl Settings {
     /// Fails if the tolerance isn't a number.
-    pub fn from_flags(flags: &Flags) -> Result<Self, String> {
+    pub(crate) fn from_flags(flags: &Flags) -> Result<Self, String> {
         const TOLERANCE: &str = "horizontal-pod-autoscaler-tolerance";
         let default = Self::default();
         let ms = |name: &str, default_ms: i64| {
@@ -104,7 +104,7 @@ struct Memory {
 type Memories = Mutex<BTreeMap<String, Memory>>;
 
 /// Starts the controller. It syncs an autoscaler when its spec changes, and once in each period.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let (queue, store) = (Queue::new(), shared.store(&HORIZONTAL_POD_AUTOSCALERS));
     shared.store(&PODS);
     let memories = Arc::<Memories>::default();

@@ -14,13 +14,13 @@ const NO_PODS: &str = "no pods returned by selector while calculating replica co
 
 /// How far the ratio of usage to target may be from 1 without a change.
 #[derive(Clone, Copy)]
-pub struct Tolerance {
+pub(crate) struct Tolerance {
     down: f64,
     up: f64,
 }
 
 impl Tolerance {
-    pub fn of(autoscaler: &Value, default: f64) -> Self {
+    pub(crate) fn of(autoscaler: &Value, default: f64) -> Self {
         let [down, up] = ["scaleDown", "scaleUp"].map(|direction| {
             let own = text(&autoscaler["spec"]["behavior"][direction], "tolerance");
             Quantity::parse(own).map_or(default, |own| own.milli() as f64 / 1000.0)
@@ -34,18 +34,18 @@ impl Tolerance {
 }
 
 /// One Pod's value, measured over the window that ends at `time_s`.
-pub struct Sample {
+pub(crate) struct Sample {
     pub value: i64,
     pub time_s: i64,
     pub window_s: i64,
 }
 
 /// By the Pod's name.
-pub type Samples = BTreeMap<String, Sample>;
+pub(crate) type Samples = BTreeMap<String, Sample>;
 
 /// What each Pod should use on average.
 #[derive(Clone, Copy)]
-pub enum Goal<'a> {
+pub(crate) enum Goal<'a> {
     Average(i64),
     /// A share of the requests of one container or, if that is empty, of all.
     Utilization {
@@ -55,14 +55,14 @@ pub enum Goal<'a> {
     },
 }
 
-pub struct Usage {
+pub(crate) struct Usage {
     pub replicas: i64,
     pub average: i64,
     /// In percent, for [`Goal::Utilization`].
     pub utilization: Option<i64>,
 }
 
-pub struct Calculator<'a> {
+pub(crate) struct Calculator<'a> {
     pub pods: &'a [Arc<Value>],
     /// The replicas that the target asks for.
     pub current: i64,
@@ -85,7 +85,7 @@ struct Groups<'a> {
 impl Calculator<'_> {
     /// For a metric that each Pod has. Pods that are unready or lack a sample are assumed to use
     /// whatever makes the change smallest.
-    pub fn per_pod(
+    pub(crate) fn per_pod(
         &self,
         samples: &Samples,
         goal: Goal<'_>,
@@ -137,7 +137,7 @@ impl Calculator<'_> {
     }
 
     /// For one number that should stay at `target`.
-    pub fn for_total(&self, total: i64, target: i64) -> Result<i64, String> {
+    pub(crate) fn for_total(&self, total: i64, target: i64) -> Result<i64, String> {
         let ratio = total as f64 / target as f64;
         if self.current == 0 {
             return Ok(round_up(ratio));
@@ -154,7 +154,7 @@ impl Calculator<'_> {
     }
 
     /// For one number of which each Pod should get `target`.
-    pub fn for_shares(&self, total: i64, target: i64) -> Usage {
+    pub(crate) fn for_shares(&self, total: i64, target: i64) -> Usage {
         let needed = total as f64 / target as f64;
         let is_tolerable = self.tolerance.allows(needed / self.observed as f64);
         Usage {

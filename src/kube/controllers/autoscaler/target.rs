@@ -13,14 +13,14 @@ use super::number;
 /// How often an update is tried if others keep changing the target.
 const ATTEMPTS: u32 = 5;
 
-pub struct Target {
+pub(crate) struct Target {
     path: String,
     scale: Value,
 }
 
 impl Target {
     /// Reads the scale. Of the reference's `apiVersion`, only the group counts.
-    pub async fn find(client: &Client, autoscaler: &Value) -> Result<Self, String> {
+    pub(crate) async fn find(client: &Client, autoscaler: &Value) -> Result<Self, String> {
         let reference = &autoscaler["spec"]["scaleTargetRef"];
         let resource = find_kind(client, reference).await?;
         let name = escape(text(reference, "name"));
@@ -30,20 +30,24 @@ impl Target {
     }
 
     /// The number that the target asks for.
-    pub fn replicas(&self) -> i64 {
+    pub(crate) fn replicas(&self) -> i64 {
         number(&self.scale, "spec.replicas")
     }
 
     /// The number that it has.
-    pub fn observed_replicas(&self) -> i64 {
+    pub(crate) fn observed_replicas(&self) -> i64 {
         number(&self.scale, "status.replicas")
     }
 
-    pub fn selector(&self) -> &str {
+    pub(crate) fn selector(&self) -> &str {
         text(&self.scale, "status.selector")
     }
 
-    pub async fn resize(&mut self, client: &Client, replicas: i64) -> kube_client::Result<()> {
+    pub(crate) async fn resize(
+        &mut self,
+        client: &Client,
+        replicas: i64,
+    ) -> kube_client::Result<()> {
         let mut attempt = 1;
         loop {
             object::set(&mut self.scale, "spec.replicas", replicas.into());
@@ -57,7 +61,7 @@ impl Target {
 }
 
 /// The kind that a `CrossVersionObjectReference` names. Discovery is asked unless it is built in.
-pub async fn find_kind(client: &Client, reference: &Value) -> Result<Arc<Resource>, String> {
+pub(crate) async fn find_kind(client: &Client, reference: &Value) -> Result<Arc<Resource>, String> {
     let (group, _) = split_api_version(text(reference, "apiVersion"));
     let kind = text(reference, "kind");
     let find = |registry: &Registry| {
@@ -81,7 +85,7 @@ pub async fn find_kind(client: &Client, reference: &Value) -> Result<Arc<Resourc
 }
 
 /// The `apiVersion`s of a named group, the preferred one first; none if it isn't served.
-pub async fn versions(client: &Client, group: &str) -> Result<Vec<String>, String> {
+pub(crate) async fn versions(client: &Client, group: &str) -> Result<Vec<String>, String> {
     match client.get_path(&format!("/apis/{}", escape(group))).await {
         Ok(found) => Ok((list(&found, "versions").iter())
             .map(|version| text(version, "groupVersion").to_owned())

@@ -36,7 +36,7 @@ pub(super) struct Rollout<'a> {
 }
 
 impl Rollout<'_> {
-    pub fn status(&self) -> Value {
+    pub(crate) fn status(&self) -> Value {
         let (deployment, sets) = (self.deployment, self.sets);
         let available = sum(sets, ReplicaSet::available_replicas);
         let unavailable = sum(sets, ReplicaSet::replicas) - available;

@@ -18,7 +18,7 @@ const MANAGER: Manager = Manager {
 };
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     enqueue_changes(&shared.store(&SERVICES), &queue);
     enqueue_changes(&shared.store(&ENDPOINTS), &queue);

@@ -1,7 +1,7 @@
 //! Maintains the Endpoints of Services that have a selector. (`pkg/controller/endpoint`, 1.37.)
 
-pub mod mirroring;
-pub mod slices;
+pub(crate) mod mirroring;
+pub(crate) mod slices;
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ const TRIGGER_TIME: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 const LEADER: &str = "control-plane.alpha.kubernetes.io/leader";
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let (queue, endpoints) = (service_queue(shared), shared.store(&ENDPOINTS));
     // Manually created Endpoints are left alone, with or without a Service.
     let wake = Arc::clone(&queue);

@@ -21,7 +21,7 @@ const MANAGER: Manager = Manager {
 };
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let queue = service_queue(shared);
     MANAGER.watch(shared, &queue);
     shared.work("endpointslice", &queue, 2, sync);
@@ -83,7 +83,7 @@ fn endpoint(pod: &Value, service: &Value, node: &Value) -> Value {
 
 /// The slices that a Service should have.
 #[derive(Default)]
-pub struct Slices {
+pub(crate) struct Slices {
     /// Their labels, annotations and owner.
     pub metadata: Value,
     /// False while the owner is being deleted.
@@ -93,7 +93,7 @@ pub struct Slices {
 }
 
 impl Slices {
-    pub fn add(&mut self, ip: &str, mut ports: Vec<Value>, mut endpoint: Value) {
+    pub(crate) fn add(&mut self, ip: &str, mut ports: Vec<Value>, mut endpoint: Value) {
         for port in &mut ports {
             object::set_default(port, "name", json!(""));
         }
@@ -106,14 +106,14 @@ impl Slices {
 
 /// One of the two controllers that write EndpointSlices.
 #[derive(Clone, Copy)]
-pub struct Manager {
+pub(crate) struct Manager {
     pub name: &'static str,
     pub max_endpoints: usize,
 }
 
 impl Manager {
     /// Queues a Service whenever one of its slices changes, so that edits are undone.
-    pub fn watch(self, shared: &Shared, queue: &Arc<Queue>) {
+    pub(crate) fn watch(self, shared: &Shared, queue: &Arc<Queue>) {
         let queue = Arc::clone(queue);
         shared.store(&ENDPOINT_SLICES).on_change(move |old, new| {
             for slice in old.into_iter().chain(new) {
@@ -126,7 +126,7 @@ impl Manager {
     }
 
     /// Writes the slices of the Service `key`, reusing the existing ones where possible.
-    pub async fn reconcile(self, shared: &Shared, key: &str, wanted: &Slices) -> Result<()> {
+    pub(crate) async fn reconcile(self, shared: &Shared, key: &str, wanted: &Slices) -> Result<()> {
         let store = shared.store(&ENDPOINT_SLICES);
         store.synced().await;
         let (namespace, name) = key.split_once('/').unwrap_or_default();

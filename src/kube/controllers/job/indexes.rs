@@ -2,11 +2,11 @@
 
 /// Inclusive ranges in ascending order, which don't touch.
 #[derive(Clone, Default)]
-pub struct Indexes(Vec<(i64, i64)>);
+pub(crate) struct Indexes(Vec<(i64, i64)>);
 
 impl Indexes {
     /// Keeps only the indexes below `completions`, which can shrink.
-    pub fn parse(text: &str, completions: i64) -> Self {
+    pub(crate) fn parse(text: &str, completions: i64) -> Self {
         let mut indexes = Self::default();
         for part in text.split(',') {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -19,11 +19,11 @@ impl Indexes {
         indexes
     }
 
-    pub fn insert(&mut self, index: i64) {
+    pub(crate) fn insert(&mut self, index: i64) {
         self.insert_range(index, index);
     }
 
-    pub fn extend(&mut self, other: &Self) {
+    pub(crate) fn extend(&mut self, other: &Self) {
         for &(first, last) in &other.0 {
             self.insert_range(first, last);
         }
@@ -37,24 +37,24 @@ impl Indexes {
         self.0.insert(start, merged);
     }
 
-    pub fn contains(&self, index: i64) -> bool {
+    pub(crate) fn contains(&self, index: i64) -> bool {
         let next = self.0.get(self.0.partition_point(|range| range.1 < index));
         next.is_some_and(|range| range.0 <= index)
     }
 
-    pub fn count(&self) -> i64 {
+    pub(crate) fn count(&self) -> i64 {
         self.0.iter().map(|(first, last)| last - first + 1).sum()
     }
 
     /// How many indexes are in both sets.
-    pub fn overlap(&self, other: &Self) -> i64 {
+    pub(crate) fn overlap(&self, other: &Self) -> i64 {
         let mut union = self.clone();
         union.extend(other);
         self.count() + other.count() - union.count()
     }
 
     /// The indexes below `completions` that are not in the set, in ascending order.
-    pub fn missing(&self, completions: i64) -> impl Iterator<Item = i64> {
+    pub(crate) fn missing(&self, completions: i64) -> impl Iterator<Item = i64> {
         let starts = [0]
             .into_iter()
             .chain(self.0.iter().map(|range| range.1 + 1));
@@ -62,7 +62,7 @@ impl Indexes {
         starts.zip(ends).flat_map(|(start, end)| start..end)
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let parts = self.0.iter().map(|(first, last)| match last - first {
             0 => first.to_string(),
             1 => format!("{first},{last}"),

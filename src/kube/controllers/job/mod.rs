@@ -25,7 +25,7 @@ mod tests;
 
 type Context = Workload<plan::Failures>;
 
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     workload::start(shared, "job-controller", &JOBS, &[&PODS], |job| {
         Box::pin(sync(job))
     });
@@ -136,7 +136,7 @@ async fn release_orphan(shared: Arc<Shared>, key: String) -> Result<()> {
 }
 
 /// Starts the controller for `ttlSecondsAfterFinished`.
-pub fn start_ttl(shared: &Arc<Shared>) {
+pub(crate) fn start_ttl(shared: &Arc<Shared>) {
     workload::start(shared, "ttl-after-finished-controller", &JOBS, &[], |job| {
         Box::pin(expire(job))
     });

@@ -20,7 +20,7 @@ const FAILING: &str = "FailureTarget";
 const UNCOUNTED: &str = "status.uncountedTerminatedPods";
 
 #[derive(Default)]
-pub struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     pub create: Vec<Value>,
     /// Pods to delete without counting them.
     pub surplus: Vec<&'a Value>,
@@ -34,10 +34,10 @@ pub struct Plan<'a> {
 }
 
 /// When each Pod failed that did so since the last success, by its UID.
-pub type Failures = BTreeMap<String, i64>;
+pub(crate) type Failures = BTreeMap<String, i64>;
 
 /// The caller keeps `failures` between syncs, because filter Pods may be gone by then.
-pub fn plan<'a>(
+pub(crate) fn plan<'a>(
     job: &Value,
     pods: &'a [Arc<Value>],
     failures: &mut Failures,

@@ -16,15 +16,15 @@ const IGNORED_FAILURES: &str = "batch.kubernetes.io/job-index-ignored-failure-co
 /// The longest `generateName` that the API server doesn't truncate.
 const MAX_PREFIX: usize = 58;
 
-pub fn is_tracked(pod: &Value) -> bool {
+pub(crate) fn is_tracked(pod: &Value) -> bool {
     has_finalizer(pod, JOB_FINALIZER)
 }
 
-pub fn has_succeeded(pod: &Value) -> bool {
+pub(crate) fn has_succeeded(pod: &Value) -> bool {
     Pod(pod).is_in(Phase::Succeeded)
 }
 
-pub fn has_failed(job: Job<'_>, pod: &Value) -> bool {
+pub(crate) fn has_failed(job: Job<'_>, pod: &Value) -> bool {
     Pod(pod).is_in(Phase::Failed)
         || object::is_deleting(pod) && !has_succeeded(pod) && !job.awaits_termination()
 }
@@ -34,26 +34,26 @@ fn number(pod: &Value, key: &str) -> Option<i64> {
 }
 
 /// The completion index; `None` if it is missing or out of range.
-pub fn index(job: Job<'_>, pod: &Value) -> Option<i64> {
+pub(crate) fn index(job: Job<'_>, pod: &Value) -> Option<i64> {
     number(pod, INDEX).filter(|index| Some(*index) < job.completions())
 }
 
 /// How often the index of a failed Pod has failed, including this time: counted and ignored.
-pub fn index_failures(job: Job<'_>, pod: &Value) -> [i64; 2] {
+pub(crate) fn index_failures(job: Job<'_>, pod: &Value) -> [i64; 2] {
     let mut counts = [FAILURES, IGNORED_FAILURES].map(|key| number(pod, key).unwrap_or(0));
     counts[usize::from(failure_action(job, pod) == FailureAction::Ignore)] += 1;
     counts
 }
 
 /// The statuses of all containers, init containers last.
-pub fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
     list(pod, "status.containerStatuses")
         .iter()
         .chain(list(pod, "status.initContainerStatuses"))
 }
 
 /// When a Pod finished, as well as can be told.
-pub fn finished_at(pod: &Value) -> i64 {
+pub(crate) fn finished_at(pod: &Value) -> i64 {
     let ends = containers(pod).map(|status| time_at(status, "state.terminated.finishedAt"));
     let unready = object::condition(pod, "Ready").filter(|ready| ready["status"] == "False");
     ends.reduce(|a, b| Some(a?.max(b?)))
@@ -66,7 +66,7 @@ pub fn finished_at(pod: &Value) -> i64 {
 
 /// What a Pod's failure means for its Job.
 #[derive(PartialEq)]
-pub enum FailureAction {
+pub(crate) enum FailureAction {
     Count,
     Ignore,
     FailIndex,
@@ -75,7 +75,7 @@ pub enum FailureAction {
 }
 
 /// The action of the first matching rule in `podFailurePolicy`, or else `Count`.
-pub fn failure_action(job: Job<'_>, pod: &Value) -> FailureAction {
+pub(crate) fn failure_action(job: Job<'_>, pod: &Value) -> FailureAction {
     for (position, rule) in list(job.0, "spec.podFailurePolicy.rules")
         .iter()
         .enumerate()
@@ -120,7 +120,7 @@ fn push(object: &mut Value, path: &str, item: Value) {
     object::set(object, path, items);
 }
 
-pub fn new(job: Job<'_>) -> Value {
+pub(crate) fn new(job: Job<'_>) -> Value {
     let mut pod = template::pod(job.template(), job.0, &JOBS);
     if !is_tracked(&pod) {
         push(&mut pod, "metadata.finalizers", json!(JOB_FINALIZER));
@@ -129,7 +129,7 @@ pub fn new(job: Job<'_>) -> Value {
 }
 
 /// A Pod for an index that has had these [`index_failures`].
-pub fn new_indexed(job: Job<'_>, index: i64, [counted, ignored]: [i64; 2]) -> Value {
+pub(crate) fn new_indexed(job: Job<'_>, index: i64, [counted, ignored]: [i64; 2]) -> Value {
     let (mut pod, name, index) = (new(job), object::name(job.0), index.to_string());
     let room = MAX_PREFIX - index.len() - 2;
     pod["metadata"]["generateName"] = json!(format!("{name:.room$}-{index}-"));

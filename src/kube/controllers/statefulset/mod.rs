@@ -18,7 +18,7 @@ use plan::Step;
 mod plan;
 mod replica;
 
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     workload::start(
         shared,
         "statefulset-controller",

@@ -14,7 +14,7 @@ use crate::views::{StatefulSet, min_ready_s};
 use crate::workload::{BURST, count, set_counts};
 
 /// The numbers are ordinals.
-pub enum Step<'a> {
+pub(crate) enum Step<'a> {
     Create(i64),
     /// Bring the Pod's labels and claims up to date.
     Maintain(i64, &'a Value),
@@ -25,7 +25,7 @@ type ByOrdinal<'a> = BTreeMap<i64, &'a Value>;
 
 /// Fills gaps from the bottom, scales down from the top, and then rolls out the revision `update`.
 /// Unless the policy is `Parallel`, each step waits for the one before it to take effect.
-pub fn steps<'a>(
+pub(crate) fn steps<'a>(
     set: StatefulSet<'_>,
     pods: &'a [Arc<Value>],
     update: &str,
@@ -84,7 +84,7 @@ pub fn steps<'a>(
 }
 
 /// `current` and `update` name the revisions before and after the rollout.
-pub fn status(
+pub(crate) fn status(
     set: StatefulSet<'_>,
     pods: &[Arc<Value>],
     current: &str,

@@ -12,7 +12,7 @@ const NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 const OWNERS: &str = "metadata.ownerReferences";
 
 /// The Pod for an ordinal, from the template in a ControllerRevision.
-pub fn pod(set: &Value, ordinal: i64, revision: &Value) -> Value {
+pub(crate) fn pod(set: &Value, ordinal: i64, revision: &Value) -> Value {
     let template = at(revision, "data.spec.template");
     let mut pod = PODS.with_type_meta(&template::pod(template, set, &STATEFUL_SETS));
     let name = format!("{}-{ordinal}", object::name(set));
@@ -43,7 +43,7 @@ pub fn pod(set: &Value, ordinal: i64, revision: &Value) -> Value {
 }
 
 /// Sets the labels that identify a replica. Returns whether the one with its name was wrong.
-pub fn label(pod: &mut Value, ordinal: i64) -> bool {
+pub(crate) fn label(pod: &mut Value, ordinal: i64) -> bool {
     let was_wrong = object::label(pod, NAME_LABEL) != object::name(pod);
     pod["metadata"]["labels"][NAME_LABEL] = json!(object::name(pod));
     pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"] = json!(ordinal.to_string());
@@ -51,7 +51,7 @@ pub fn label(pod: &mut Value, ordinal: i64) -> bool {
 }
 
 /// The claims that a Pod should have.
-pub fn claims(set: &Value, pod: &Value) -> Vec<Value> {
+pub(crate) fn claims(set: &Value, pod: &Value) -> Vec<Value> {
     let mut claims = list(set, "spec.volumeClaimTemplates").to_vec();
     for claim in &mut claims {
         claim["metadata"]["name"] = json!(format!("{}-{}", object::name(claim), object::name(pod)));
@@ -67,7 +67,7 @@ pub fn claims(set: &Value, pod: &Value) -> Vec<Value> {
 }
 
 /// Whether a claim belongs to an earlier object with the kind and name of `owner`.
-pub fn has_stale_owner(claim: &Value, owner: &Value) -> bool {
+pub(crate) fn has_stale_owner(claim: &Value, owner: &Value) -> bool {
     list(claim, OWNERS).iter().any(|other| {
         other["kind"] == owner["kind"]
             && other["name"] == object::name(owner)
@@ -77,7 +77,12 @@ pub fn has_stale_owner(claim: &Value, owner: &Value) -> bool {
 
 /// The claim with the owner whose deletion should delete it too; `None` if nothing changes.
 /// `stays` is false for a Pod that is being scaled away.
-pub fn with_retention(set: &Value, pod: &Value, stays: bool, claim: &Value) -> Option<Value> {
+pub(crate) fn with_retention(
+    set: &Value,
+    pod: &Value,
+    stays: bool,
+    claim: &Value,
+) -> Option<Value> {
     if has_stale_owner(claim, set) || has_stale_owner(claim, pod) {
         return None;
     }

@@ -16,7 +16,7 @@ const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
 /// Set by the scheduler, when a claim that waits for a Pod is to be provisioned.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
-pub fn was_bound(claim: &Value) -> bool {
+pub(crate) fn was_bound(claim: &Value) -> bool {
     !object::annotation(claim, BIND_COMPLETED).is_empty()
 }
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::{Shared, owner};
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let needs_work = |pod: &Value| !object::is_deleting(pod) && volumes(pod).next().is_some();
     shared.reconcile("ephemeral", &PODS, needs_work, sync);
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::Shared;
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let events = shared.events.for_component("volume_expand");
     shared
         .store(&PERSISTENT_VOLUME_CLAIMS)

@@ -15,8 +15,8 @@ use super::Shared;
 use super::workload::set_or_omit;
 
 mod claim;
-pub mod ephemeral;
-pub mod expand;
+pub(crate) mod ephemeral;
+pub(crate) mod expand;
 mod reclaim;
 
 /// A single queue key, because a freed volume could match any claim.
@@ -35,7 +35,7 @@ struct Binder {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>) {
+pub(crate) fn start(shared: &Arc<Shared>) {
     let binder = Arc::new(Binder {
         shared: Arc::clone(shared),
         volumes: shared.store(&PERSISTENT_VOLUMES),

@@ -12,12 +12,12 @@ const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 const RECYCLER_PREFIX: &str = "recycler-for-";
 const RECYCLE_FAILED: &str = "Recycle failed";
 
-pub fn is_recycler(pod: &Value) -> bool {
+pub(crate) fn is_recycler(pod: &Value) -> bool {
     object::name(pod).starts_with(RECYCLER_PREFIX)
 }
 
 /// Whether the volume was provisioned for its claim, and is deleted with it.
-pub fn is_disposable(volume: &Value) -> bool {
+pub(crate) fn is_disposable(volume: &Value) -> bool {
     !object::annotation(volume, PROVISIONED_BY).is_empty()
         && text(volume, "spec.persistentVolumeReclaimPolicy") == "Delete"
 }

@@ -16,13 +16,13 @@ use tokio::task::JoinSet;
 use super::{Shared, adoption, owned_by, views::min_ready_s};
 
 #[cfg(test)]
-pub mod samples;
+pub(crate) mod samples;
 
 /// The most Pods that one sync creates.
-pub const BURST: usize = 500;
+pub(crate) const BURST: usize = 500;
 
 /// An object under reconciliation.
-pub struct Workload<M = ()> {
+pub(crate) struct Workload<M = ()> {
     pub shared: Arc<Shared>,
     /// The object, with `apiVersion` and `kind`.
     pub object: Value,
@@ -39,7 +39,7 @@ pub struct Workload<M = ()> {
 
 /// Runs `sync` when an object of `kind` or one of its `children` changes. `name` is the source of
 /// events. Returns the queue, for further triggers.
-pub fn start<M: Default + PartialEq + Send + 'static>(
+pub(crate) fn start<M: Default + PartialEq + Send + 'static>(
     shared: &Arc<Shared>,
     name: &'static str,
     kind: &Arc<Resource>,
@@ -128,22 +128,22 @@ fn wake_owners(queue: &Queue, owners: &Informer, child: &Value) {
 }
 
 impl<M> Workload<M> {
-    pub fn kind(&self) -> &Resource {
+    pub(crate) fn kind(&self) -> &Resource {
         &self.store.resource
     }
 
     /// Records a normal event.
-    pub fn note(&self, reason: &str, message: &str) {
+    pub(crate) fn note(&self, reason: &str, message: &str) {
         self.events.normal(&self.object, reason, message);
     }
 
     /// Records a warning event.
-    pub fn warn(&self, reason: &str, message: &str) {
+    pub(crate) fn warn(&self, reason: &str, message: &str) {
         self.events.warning(&self.object, reason, message);
     }
 
     /// Syncs again at that time, in seconds since the Unix epoch.
-    pub fn wake_at(&mut self, time: i64) {
+    pub(crate) fn wake_at(&mut self, time: i64) {
         let left = time
             .saturating_mul(1_000_000)
             .saturating_sub(self.shared.clock.now_us());
@@ -155,7 +155,7 @@ impl<M> Workload<M> {
     }
 
     /// Syncs again when the next of these Pods has been ready for `minReadySeconds`.
-    pub fn wake_when_available(&mut self, pods: &[Arc<Value>]) {
+    pub(crate) fn wake_when_available(&mut self, pods: &[Arc<Value>]) {
         let available_at = |pod| Pod(pod).available_at(min_ready_s(&self.object), self.now);
         let times = pods.iter().filter_map(|pod| available_at(pod));
         if let Some(time) = times.filter(|time| *time > self.now).min() {
@@ -164,7 +164,7 @@ impl<M> Workload<M> {
     }
 
     /// The objects of a kind that this one controls.
-    pub fn children(&self, kind: &Arc<Resource>) -> Vec<Arc<Value>> {
+    pub(crate) fn children(&self, kind: &Arc<Resource>) -> Vec<Arc<Value>> {
         let mut all = self
             .shared
             .store(kind)
@@ -174,7 +174,7 @@ impl<M> Workload<M> {
     }
 
     /// The `eligible` children, after adopting and releasing them by the selector.
-    pub async fn claim(
+    pub(crate) async fn claim(
         &self,
         kind: &Arc<Resource>,
         eligible: &(dyn Fn(&Value) -> bool + Sync),
@@ -189,26 +189,26 @@ impl<M> Workload<M> {
     }
 
     /// Reads an object in the same namespace, bypassing the cache.
-    pub async fn fetch(&self, kind: &Resource, name: &str) -> Result<Value> {
+    pub(crate) async fn fetch(&self, kind: &Resource, name: &str) -> Result<Value> {
         let namespace = object::namespace(&self.object);
         self.shared.client.get(kind, namespace, name).await
     }
 
-    pub async fn create(&self, kind: &Arc<Resource>, child: Value) -> Result<Value> {
+    pub(crate) async fn create(&self, kind: &Arc<Resource>, child: Value) -> Result<Value> {
         let namespace = object::namespace(&self.object);
         let created = self.shared.client.create(kind, namespace, child).await?;
         self.shared.store(kind).observe(&created);
         Ok(created)
     }
 
-    pub async fn update(&self, kind: &Arc<Resource>, child: &Value) -> Result<Value> {
+    pub(crate) async fn update(&self, kind: &Arc<Resource>, child: &Value) -> Result<Value> {
         let updated = self.shared.client.update(kind, child, "").await?;
         self.shared.store(kind).observe(&updated);
         Ok(updated)
     }
 
     /// Returns false if the child was already gone.
-    pub async fn delete(&self, kind: &Arc<Resource>, child: &Value) -> Result<bool> {
+    pub(crate) async fn delete(&self, kind: &Arc<Resource>, child: &Value) -> Result<bool> {
         let options = json!({"preconditions": {"uid": object::uid(child)}, "propagationPolicy": "Background"});
         let path = kind.path(object::namespace(child), object::name(child));
         match self.shared.client.delete_path(&path, &options).await {
@@ -221,7 +221,7 @@ impl<M> Workload<M> {
     }
 
     /// Creates a Pod and records the outcome as an event.
-    pub async fn create_pod(&self, pod: Value) -> Result<()> {
+    pub(crate) async fn create_pod(&self, pod: Value) -> Result<()> {
         let created = self.create(&PODS, pod).await;
         match created.as_ref().map(object::name) {
             Ok(name) => self.note("SuccessfulCreate", &format!("Created pod: {name}")),
@@ -232,7 +232,7 @@ impl<M> Workload<M> {
     }
 
     /// Deletes a Pod and records the outcome as an event.
-    pub async fn delete_pod(&self, pod: &Value) -> Result<()> {
+    pub(crate) async fn delete_pod(&self, pod: &Value) -> Result<()> {
         let (name, deleted) = (object::name(pod), self.delete(&PODS, pod).await);
         match &deleted {
             Ok(true) => self.note("SuccessfulDelete", &format!("Deleted pod: {name}")),
@@ -243,7 +243,7 @@ impl<M> Workload<M> {
     }
 
     /// Writes the status if it differs. Fails if the object has changed during the sync.
-    pub async fn write_status(&mut self, status: Value) -> Result<()> {
+    pub(crate) async fn write_status(&mut self, status: Value) -> Result<()> {
         if self.object["status"] != status {
             self.object["status"] = status;
             self.object = self.update_status(&self.object).await?;
@@ -252,7 +252,7 @@ impl<M> Workload<M> {
     }
 
     /// Writes the status of this version of the object, and returns the result.
-    pub async fn update_status(&self, object: &Value) -> Result<Value> {
+    pub(crate) async fn update_status(&self, object: &Value) -> Result<Value> {
         let client = &self.shared.client;
         let written = client.update(self.kind(), object, "status").await?;
         self.store.observe(&written);
@@ -261,12 +261,12 @@ impl<M> Workload<M> {
 }
 
 /// The number of items, in the type of the API's integers.
-pub fn count(items: impl IntoIterator) -> i64 {
+pub(crate) fn count(items: impl IntoIterator) -> i64 {
     i64::try_from(items.into_iter().count()).unwrap_or(i64::MAX)
 }
 
 /// Sets a field that the API omits when it is zero or empty.
-pub fn set_or_omit(object: &mut Value, path: &str, value: Value) {
+pub(crate) fn set_or_omit(object: &mut Value, path: &str, value: Value) {
     if value == 0 || value == "" || value == json!([]) {
         object::remove(object, path);
     } else {
@@ -275,7 +275,7 @@ pub fn set_or_omit(object: &mut Value, path: &str, value: Value) {
 }
 
 /// Sets counters that the API omits when they are zero.
-pub fn set_counts(status: &mut Value, counts: &[(&str, i64)]) {
+pub(crate) fn set_counts(status: &mut Value, counts: &[(&str, i64)]) {
     for (field, count) in counts {
         set_or_omit(status, field, json!(count));
     }

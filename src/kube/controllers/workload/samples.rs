@@ -6,21 +6,21 @@ use kube_api::object::set;
 use kube_api::time::rfc3339;
 use serde_json::{Value, json};
 
-pub const NOW: i64 = 10_000;
+pub(crate) const NOW: i64 = 10_000;
 
 /// A map, from YAML in flow style without the outer braces.
-pub fn yaml(fields: &str) -> Value {
+pub(crate) fn yaml(fields: &str) -> Value {
     go::yaml::parse_one(&format!("{{{fields}}}")).unwrap()
 }
 
 /// An object named `w`, created at time 0.
-pub fn with_spec(fields: &str) -> Value {
+pub(crate) fn with_spec(fields: &str) -> Value {
     json!({"metadata": {"name": "w", "uid": "w", "creationTimestamp": rfc3339(0)}, "spec": yaml(fields)})
 }
 
 /// Pods from a list such as `0, 1 old deleted`. The number is the ordinal, the completion index
 /// and the node. Without further words, a Pod has the revision `new` and has long been ready.
-pub fn pods(list: &str) -> Vec<Arc<Value>> {
+pub(crate) fn pods(list: &str) -> Vec<Arc<Value>> {
     list.split_terminator(", ")
         .enumerate()
         .map(pod)

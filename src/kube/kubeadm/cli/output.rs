@@ -9,7 +9,7 @@ use super::{Invocation, flags};
 use crate::error::{Context as _, Result};
 use crate::host;
 
-pub const FLAG: Flag = flags::text(
+pub(crate) const FLAG: Flag = flags::text(
     "output",
     "The format: text, json, yaml, jsonpath=TEMPLATE or go-template=TEMPLATE",
 )
@@ -17,7 +17,7 @@ pub const FLAG: Flag = flags::text(
 .short('o');
 
 /// A format other than the command's own text.
-pub enum Format {
+pub(crate) enum Format {
     Json,
     Yaml,
     JsonPath(String),
@@ -26,7 +26,7 @@ pub enum Format {
 
 impl Format {
     /// The format that `--output` names; `None` for text.
-    pub fn of(invocation: &Invocation) -> Result<Option<Self>> {
+    pub(crate) fn of(invocation: &Invocation) -> Result<Option<Self>> {
         let output = invocation.flags.text("output");
         Ok(Some(match output.split_once('=').unwrap_or((output, "")) {
             ("text", "") => return Ok(None),
@@ -45,7 +45,7 @@ impl Format {
     }
 
     /// Prints an object of `output.kubeadm.k8s.io`. JSON has its fields in the order of `order`.
-    pub fn print(&self, kind: &str, mut object: Value, order: &[&str]) -> Result {
+    pub(crate) fn print(&self, kind: &str, mut object: Value, order: &[&str]) -> Result {
         object["kind"] = kind.into();
         object["apiVersion"] = "output.kubeadm.k8s.io/v1alpha3".into();
         host::print(&match self {

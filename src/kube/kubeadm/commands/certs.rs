@@ -24,7 +24,7 @@ const RENEWAL: &str = "\
 A new certificate has the names of the old one and a new key, and is signed by the CA on this
 node. A component only uses it after a restart.";
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let one = |one: Renewable| {
         Command::new(one.name(), one.description())
             .flags(&FLAGS)

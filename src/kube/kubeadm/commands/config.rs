@@ -17,7 +17,7 @@ use crate::runtime::Runtime;
 
 const EXAMPLE_TOKEN: &str = "abcdef.0123456789abcdef";
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let for_images = [CONFIG, FEATURE_GATES, IMAGE_REPOSITORY, KUBERNETES_VERSION];
     let files = [
         flags::text("old-config", "The file to read"),

@@ -31,7 +31,7 @@ const FLAGS: [Flag; 5] = [
     ),
 ];
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     Command::new("kubeconfig", "Create kubeconfigs")
         .shows_help()
         .children([Command::new("user", "Print a kubeconfig for another user")

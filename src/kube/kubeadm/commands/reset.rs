@@ -44,7 +44,7 @@ struct Reset {
     cluster: Option<(Api, Config)>,
 }
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let reset = Command::new(
         "reset",
         "Undo 'kubeadm init' or 'kubeadm join' on this machine",

@@ -37,7 +37,7 @@ const CREATE_FLAGS: [Flag; 7] = [
     flags::list("usages", "What it may be used for").default("signing,authentication"),
 ];
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let generate = |_: &Invocation| {
         say!("{}", token::generate(component::random()));
         Ok(())

@@ -69,7 +69,7 @@ pub trait Field: Sized {
 }
 
 /// Sets a field unless the value is null or counts as not set.
-pub fn assign<T: Field>(
+pub(crate) fn assign<T: Field>(
     field: &mut T,
     value: &Value,
     place: &Place,
@@ -85,7 +85,7 @@ pub fn assign<T: Field>(
 }
 
 /// Writes a field unless Go's `omitempty` leaves it out.
-pub fn insert(map: &mut Map<String, Value>, name: &str, field: &impl Field, always: bool) {
+pub(crate) fn insert(map: &mut Map<String, Value>, name: &str, field: &impl Field, always: bool) {
     let value = field.encode();
     if always || !(field.is_unset() || value == false) {
         map.insert(name.into(), value);

@@ -13,15 +13,15 @@ use crate::{host, paths};
 
 /// A directory with certificates.
 #[derive(Clone, Copy)]
-pub struct Store<'a>(pub &'a str);
+pub(crate) struct Store<'a>(pub &'a str);
 
 impl Store<'_> {
-    pub fn path(self, cert: Cert, extension: &str) -> String {
+    pub(crate) fn path(self, cert: Cert, extension: &str) -> String {
         paths::join(self.0, &format!("{}.{extension}", cert.base_name()))
     }
 
     /// Whether the certificate or its key exists.
-    pub fn has(self, cert: Cert) -> bool {
+    pub(crate) fn has(self, cert: Cert) -> bool {
         host::exists(&self.path(cert, "crt")) || host::exists(&self.path(cert, "key"))
     }
 
@@ -36,7 +36,7 @@ impl Store<'_> {
             .context(format!("couldn't load the certificate file {path}"))
     }
 
-    pub fn cert(self, cert: Cert) -> Result<Certificate> {
+    pub(crate) fn cert(self, cert: Cert) -> Result<Certificate> {
         Ok(self.chain(cert)?.swap_remove(0))
     }
 
@@ -45,7 +45,7 @@ impl Store<'_> {
         read_key(&path).context(format!("couldn't load the private key file {path}"))
     }
 
-    pub fn pair(self, cert: Cert) -> Result<Pair> {
+    pub(crate) fn pair(self, cert: Cert) -> Result<Pair> {
         Ok(Pair {
             cert: self.cert(cert).context("failed to load certificate")?.pem(),
             key: self.key(cert).context("failed to load key")?,
@@ -53,7 +53,7 @@ impl Store<'_> {
     }
 
     /// A CA that can sign.
-    pub fn authority(self, ca: Cert) -> Result<Pair> {
+    pub(crate) fn authority(self, ca: Cert) -> Result<Pair> {
         let name = ca.base_name();
         if !self.has(ca) {
             return Err(format!(
@@ -72,7 +72,7 @@ impl Store<'_> {
     }
 
     /// Whether a CA is here without its key.
-    pub fn is_external(self, ca: Cert) -> bool {
+    pub(crate) fn is_external(self, ca: Cert) -> bool {
         !host::exists(&self.path(ca, "key")) && self.cert(ca).is_ok_and(|cert| cert.is_ca)
     }
 
@@ -114,7 +114,7 @@ impl Store<'_> {
     }
 
     /// Checks that the certificates of an external CA have been provided.
-    pub fn check_signed(self, ca: Cert) -> Result {
+    pub(crate) fn check_signed(self, ca: Cert) -> Result {
         let authority = self.cert(ca)?;
         for cert in Cert::ALL
             .into_iter()
@@ -138,7 +138,7 @@ impl Store<'_> {
     }
 
     /// Checks that what all control planes share is here.
-    pub fn check_shared(self, has_local_etcd: bool) -> Result {
+    pub(crate) fn check_shared(self, has_local_etcd: bool) -> Result {
         let authority = |ca, name| {
             self.cert(ca)
                 .context(format!("failure loading certificate for {name}"))
@@ -160,7 +160,7 @@ impl Store<'_> {
         aggregate(errors.into_iter().flatten().collect())
     }
 
-    pub fn write(self, cert: Cert, pair: &Pair) -> Result {
+    pub(crate) fn write(self, cert: Cert, pair: &Pair) -> Result {
         let written = cert.files(self.0, pair).iter().try_for_each(host::write);
         written.context(format!(
             "failure while saving {} certificate and key",
@@ -178,7 +178,7 @@ fn read_key(path: &str) -> Result<String> {
 
 impl Node {
     /// Starts on the keys of the certificates that don't exist, and on `more`.
-    pub fn prepare_keys(&self, more: usize) {
+    pub(crate) fn prepare_keys(&self, more: usize) {
         let (store, has_etcd) = (
             Store(&self.config.cluster.certificates_dir),
             self.config.cluster.etcd.local.is_some(),
@@ -190,7 +190,7 @@ impl Node {
     }
 
     /// A phase of `init`: creates a certificate unless it exists.
-    pub fn ensure_cert(&self, cert: Cert) -> Result {
+    pub(crate) fn ensure_cert(&self, cert: Cert) -> Result {
         let (name, existing) = (
             cert.base_name(),
             Store(&self.config.cluster.certificates_dir),
@@ -324,7 +324,7 @@ impl Node {
     }
 
     /// A phase of `join`: creates the certificates that the shared CAs sign.
-    pub fn ensure_all_certs(&self) -> Result {
+    pub(crate) fn ensure_all_certs(&self) -> Result {
         let has_etcd = self.config.cluster.etcd.local.is_some();
         let wanted = Cert::ALL
             .into_iter()
@@ -352,7 +352,7 @@ impl Node {
         self.ensure_service_account_key()
     }
 
-    pub fn ensure_service_account_key(&self) -> Result {
+    pub(crate) fn ensure_service_account_key(&self) -> Result {
         let path = paths::join(self.store().0, "sa.key");
         if host::exists(&path) {
             read_key(&path).context("file sa.key existed but it could not be loaded properly")?;

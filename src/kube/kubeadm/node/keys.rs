@@ -7,13 +7,13 @@ use pki::key::{Algorithm, KeyPair};
 
 use crate::error::{Context as _, Result};
 
-pub struct Keys {
+pub(crate) struct Keys {
     algorithm: Algorithm,
     started: RefCell<Vec<JoinHandle<Result<KeyPair>>>>,
 }
 
 impl Keys {
-    pub fn new(algorithm: Algorithm) -> Self {
+    pub(crate) fn new(algorithm: Algorithm) -> Self {
         Self {
             algorithm,
             started: RefCell::default(),
@@ -21,7 +21,7 @@ impl Keys {
     }
 
     /// Starts creating keys, so that `count` are under way.
-    pub fn prepare(&self, count: usize) {
+    pub(crate) fn prepare(&self, count: usize) {
         let (algorithm, mut started) = (self.algorithm, self.started.borrow_mut());
         let spawn = |_| {
             std::thread::Builder::new()
@@ -32,7 +32,7 @@ impl Keys {
         started.extend(more);
     }
 
-    pub fn take(&self) -> Result<KeyPair> {
+    pub(crate) fn take(&self) -> Result<KeyPair> {
         let prepared = self
             .started
             .borrow_mut()

@@ -11,12 +11,12 @@ use crate::phases::kubeconfig::User;
 use crate::{host, paths};
 
 impl Node {
-    pub fn kubeconfig_path(&self, user: User) -> String {
+    pub(crate) fn kubeconfig_path(&self, user: User) -> String {
         paths::join(self.directory(&self.kubeconfig_dir), user.file_name())
     }
 
     /// Creates a kubeconfig, unless there is one for the same CA.
-    pub fn ensure_kubeconfig(&self, user: User) -> Result {
+    pub(crate) fn ensure_kubeconfig(&self, user: User) -> Result {
         let (path, name) = (self.kubeconfig_path(user), user.file_name());
         if self.has_external_ca() {
             say!("[kubeconfig] External CA mode: Using user provided {name}");
@@ -86,7 +86,7 @@ impl Node {
     }
 
     /// Checks that all kubeconfigs have been provided, as they must be with an external CA.
-    pub fn check_provided_kubeconfigs(&self) -> Result {
+    pub(crate) fn check_provided_kubeconfigs(&self) -> Result {
         let trusted =
             host::read(&Store(&self.config.cluster.certificates_dir).path(Cert::Ca, "crt"))?;
         for user in [

@@ -1,13 +1,13 @@
 //! Writes what the phases create to this machine, or to the directory of a dry run.
 
-pub mod certs;
+pub(crate) mod certs;
 mod keys;
 mod kubeconfigs;
-pub mod renewal;
+pub(crate) mod renewal;
 
 use serde_json::Value;
 
-pub use keys::Keys;
+pub(crate) use keys::Keys;
 
 use crate::config::{Config, Taint, components};
 use crate::error::{Context as _, Result};
@@ -18,7 +18,7 @@ use crate::phases::{File, kubelet};
 use crate::{host, paths};
 
 /// This machine, with the configuration that it is to get.
-pub struct Node {
+pub(crate) struct Node {
     pub config: Config,
     pub patches: Patches,
     pub keys: Keys,
@@ -29,7 +29,7 @@ pub struct Node {
 }
 
 impl Node {
-    pub fn new(config: Config, patches: Patches, dry_run_dir: Option<String>) -> Self {
+    pub(crate) fn new(config: Config, patches: Patches, dry_run_dir: Option<String>) -> Self {
         let keys = Keys::new(config.cluster.algorithm());
         Self {
             config,
@@ -40,27 +40,27 @@ impl Node {
         }
     }
 
-    pub fn is_dry_run(&self) -> bool {
+    pub(crate) fn is_dry_run(&self) -> bool {
         self.dry_run_dir.is_some()
     }
 
     /// The directory that is written to instead of `usual`.
-    pub fn directory<'a>(&'a self, usual: &'a str) -> &'a str {
+    pub(crate) fn directory<'a>(&'a self, usual: &'a str) -> &'a str {
         self.dry_run_dir.as_deref().unwrap_or(usual)
     }
 
     /// The certificates that are written to.
-    pub fn store(&self) -> certs::Store<'_> {
+    pub(crate) fn store(&self) -> certs::Store<'_> {
         certs::Store(self.directory(&self.config.cluster.certificates_dir))
     }
 
     /// Whether the cluster's CA is here without its key.
-    pub fn has_external_ca(&self) -> bool {
+    pub(crate) fn has_external_ca(&self) -> bool {
         certs::Store(&self.config.cluster.certificates_dir).is_external(Cert::Ca)
     }
 
     /// A component's static Pod for this machine, with the user's patches.
-    pub fn pod(&self, component: Component) -> Result<Value> {
+    pub(crate) fn pod(&self, component: Component) -> Result<Value> {
         let variables = std::env::vars_os().filter_map(|(name, value)| {
             Some((name.into_string().ok()?, value.into_string().ok()?))
         });
@@ -80,7 +80,7 @@ impl Node {
     }
 
     /// etcd's static Pod, with the user's patches.
-    pub fn etcd_pod(&self, cluster: InitialCluster<'_>) -> Result<Value> {
+    pub(crate) fn etcd_pod(&self, cluster: InitialCluster<'_>) -> Result<Value> {
         self.patch_pod("etcd", manifests::etcd(&self.config, cluster))
     }
 
@@ -100,7 +100,7 @@ impl Node {
         ))
     }
 
-    pub fn write_component(&self, component: Component) -> Result {
+    pub(crate) fn write_component(&self, component: Component) -> Result {
         let name = component.name();
         say!("[control-plane] Creating static Pod manifest for {name:?}");
         self.write_manifest(name, &self.pod(component)?)
@@ -110,7 +110,7 @@ impl Node {
     }
 
     /// Creates etcd's data directory. `phase` starts the message of a dry run.
-    pub fn create_etcd_directory(&self, phase: &str) -> Result {
+    pub(crate) fn create_etcd_directory(&self, phase: &str) -> Result {
         let path = self
             .config
             .cluster
@@ -127,7 +127,7 @@ impl Node {
         ))
     }
 
-    pub fn write_etcd(&self, cluster: InitialCluster<'_>) -> Result {
+    pub(crate) fn write_etcd(&self, cluster: InitialCluster<'_>) -> Result {
         self.write_manifest("etcd", &self.etcd_pod(cluster)?)?;
         self.show(paths::MANIFESTS, "etcd.yaml")
     }
@@ -147,7 +147,7 @@ impl Node {
     }
 
     /// Writes `kubeadm-flags.env`. The kubelet registers with `taints`.
-    pub fn write_kubelet_flags(&self, taints: &[Taint]) -> Result {
+    pub(crate) fn write_kubelet_flags(&self, taints: &[Taint]) -> Result {
         let file = kubelet::flags_file(
             self.directory(paths::KUBELET),
             &self.config.init.node,
@@ -159,7 +159,7 @@ impl Node {
     }
 
     /// Writes `instance-config.yaml`.
-    pub fn write_kubelet_instance(&self) -> Result {
+    pub(crate) fn write_kubelet_instance(&self) -> Result {
         let file = kubelet::instance_file(
             self.directory(paths::KUBELET),
             &self.config.init.node.cri_socket,
@@ -169,7 +169,7 @@ impl Node {
     }
 
     /// Writes `config.yaml`.
-    pub fn write_kubelet_config(&self) -> Result {
+    pub(crate) fn write_kubelet_config(&self) -> Result {
         let patched = self
             .patches
             .apply("kubeletconfiguration", components::kubelet(&self.config));
@@ -187,7 +187,7 @@ impl Node {
     }
 
     /// Waits for the kubelet, at the address that its file gives.
-    pub fn wait_for_kubelet(&self) -> Result {
+    pub(crate) fn wait_for_kubelet(&self) -> Result {
         let written = host::read(&paths::join(self.directory(paths::KUBELET), "config.yaml")).ok();
         let written = written
             .and_then(|text| go::yaml::parse_one(&text).ok())
@@ -201,7 +201,7 @@ impl Node {
     }
 
     /// In a dry run, shows the file that would be in `usual`.
-    pub fn show(&self, usual: &str, name: &str) -> Result {
+    pub(crate) fn show(&self, usual: &str, name: &str) -> Result {
         if let Some(directory) = &self.dry_run_dir {
             let text = host::read(&paths::join(directory, name))?;
             host::print(&format!(
@@ -212,7 +212,7 @@ impl Node {
     }
 
     /// In a dry run, shows the manifests of `components` and the kubelet's files.
-    pub fn show_files(&self, components: &[Component]) -> Result {
+    pub(crate) fn show_files(&self, components: &[Component]) -> Result {
         let Some(directory) = &self.dry_run_dir else {
             return Ok(());
         };

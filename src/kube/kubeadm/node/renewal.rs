@@ -11,14 +11,14 @@ use crate::phases::kubeconfig::{User, embedded};
 use crate::{host, paths};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Renewable {
+pub(crate) enum Renewable {
     File(Cert),
     Embedded(User),
 }
 
 impl Renewable {
     /// All of them, sorted by name. The kubelet renews its own.
-    pub fn all(has_local_etcd: bool) -> Vec<Self> {
+    pub(crate) fn all(has_local_etcd: bool) -> Vec<Self> {
         let files = Cert::ALL
             .into_iter()
             .filter(|cert| cert.authority().is_some() && (has_local_etcd || !cert.is_for_etcd()));
@@ -28,14 +28,14 @@ impl Renewable {
         all
     }
 
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::File(cert) => cert.name(),
             Self::Embedded(user) => user.file_name(),
         }
     }
 
-    pub fn description(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
             Self::File(cert) => cert.description(),
             Self::Embedded(User::Admin) => {
@@ -57,7 +57,7 @@ impl Renewable {
     }
 
     /// The CA that signs it.
-    pub fn authority(self) -> Cert {
+    pub(crate) fn authority(self) -> Cert {
         match self {
             Self::File(cert) => cert.authority().unwrap_or(cert),
             Self::Embedded(_) => Cert::Ca,
@@ -72,7 +72,7 @@ impl Renewable {
     }
 
     /// The current certificate; `None` if its file is missing.
-    pub fn read(self, store: Store<'_>) -> Result<Option<Certificate>> {
+    pub(crate) fn read(self, store: Store<'_>) -> Result<Option<Certificate>> {
         let path = self.path(store);
         match self {
             _ if !host::exists(&path) => return Ok(None),
@@ -101,7 +101,7 @@ impl Renewable {
 
     /// Replaces `old` with a certificate that has the same names and a new key. Returns `false`
     /// if its CA is external.
-    pub fn renew(
+    pub(crate) fn renew(
         self,
         old: &Certificate,
         cluster: &ClusterConfiguration,

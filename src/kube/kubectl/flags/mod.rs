@@ -7,10 +7,10 @@ use crate::error::{Error, Outcome, fail};
 use go::pflag::FlagSet;
 use std::time::Duration;
 
-pub use shared::*;
+pub(crate) use shared::*;
 
 /// A parsed command line. A flag that the command doesn't have reads as empty, zero or false.
-pub struct Flags {
+pub(crate) struct Flags {
     set: FlagSet,
     /// The positional arguments.
     pub args: Vec<String>,
@@ -20,7 +20,7 @@ pub struct Flags {
 
 impl Flags {
     /// Wraps a flag set that has parsed its command line.
-    pub fn new(set: FlagSet) -> Self {
+    pub(crate) fn new(set: FlagSet) -> Self {
         Self {
             args: set.text_args(),
             dash: set.dash,
@@ -29,24 +29,24 @@ impl Flags {
     }
 
     /// Whether the flag is on the command line.
-    pub fn is_given(&self, name: &str) -> bool {
+    pub(crate) fn is_given(&self, name: &str) -> bool {
         self.set.changed(name)
     }
 
     /// Whether `-f` names any file, or `-k` a directory. `-f ""` names none.
-    pub fn has_files(&self) -> bool {
+    pub(crate) fn has_files(&self) -> bool {
         self.has("filename") && !self.list("filename").is_empty()
             || self.has("kustomize") && !self.text("kustomize").is_empty()
     }
 
     /// Whether the flag is the command's own rather than a global one.
-    pub fn is_own(&self, name: &str) -> bool {
+    pub(crate) fn is_own(&self, name: &str) -> bool {
         self.set.is_own(name)
     }
 
     /// The text of a global flag. Empty if the command's own flag of that name hides it:
     /// `create rolebinding --user` doesn't select credentials.
-    pub fn global(&self, name: &str) -> &str {
+    pub(crate) fn global(&self, name: &str) -> &str {
         if self.is_own(name) {
             ""
         } else {
@@ -55,7 +55,7 @@ impl Flags {
     }
 
     /// The arguments, then the flags with their values, as `--record` stores them.
-    pub fn to_command_line(&self) -> String {
+    pub(crate) fn to_command_line(&self) -> String {
         let flags = self
             .set
             .uses()
@@ -66,27 +66,27 @@ impl Flags {
     }
 
     /// Whether the command has the flag.
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.set.by_name(name).is_some()
     }
 
     /// The text of a flag of any kind.
-    pub fn text(&self, name: &str) -> &str {
+    pub(crate) fn text(&self, name: &str) -> &str {
         self.set.text(name)
     }
 
     /// The value of a boolean flag.
-    pub fn bool(&self, name: &str) -> bool {
+    pub(crate) fn bool(&self, name: &str) -> bool {
         self.set.boolean(name)
     }
 
     /// The value of an integer flag.
-    pub fn int(&self, name: &str) -> i64 {
+    pub(crate) fn int(&self, name: &str) -> i64 {
         self.set.int(name)
     }
 
     /// The value of a duration flag; `None` if it is negative.
-    pub fn duration(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn duration(&self, name: &str) -> Option<Duration> {
         u64::try_from(self.set.duration(name))
             .ok()
             .map(Duration::from_nanos)
@@ -96,7 +96,7 @@ impl Flags {
     ///
     /// # Errors
     /// It isn't a path or URL, or `--output` is set too.
-    pub fn raw_path(&self) -> Outcome<&str> {
+    pub(crate) fn raw_path(&self) -> Outcome<&str> {
         match self.text("raw") {
             _ if !self.text("output").is_empty() => {
                 fail("--raw and --output are mutually exclusive")
@@ -109,13 +109,13 @@ impl Flags {
     }
 
     /// The values of a list flag.
-    pub fn list(&self, name: &str) -> Vec<&str> {
+    pub(crate) fn list(&self, name: &str) -> Vec<&str> {
         self.set.list(name).iter().map(String::as_str).collect()
     }
 }
 
 /// Fails with a usage error that points to the command's help.
-pub fn usage_error<T>(command: &str, message: impl std::fmt::Display) -> Outcome<T> {
+pub(crate) fn usage_error<T>(command: &str, message: impl std::fmt::Display) -> Outcome<T> {
     Err(Error::Message(format!(
         "{message}\nSee 'kubectl {command} -h' for help and examples"
     )))

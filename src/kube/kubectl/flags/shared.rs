@@ -3,10 +3,10 @@
 use go::pflag::{Flag, Kind};
 
 /// The help of a flag that this kubectl ignores.
-pub const NO_EFFECT: &str = "Accepted for compatibility; has no effect.";
+pub(crate) const NO_EFFECT: &str = "Accepted for compatibility; has no effect.";
 
 /// The flags of every command.
-pub const GLOBAL: &[Flag] = &[
+pub(crate) const GLOBAL: &[Flag] = &[
     Flag::new(
         "as",
         Kind::Text,
@@ -143,7 +143,7 @@ pub const GLOBAL: &[Flag] = &[
 ];
 
 /// The flags of commands that print objects.
-pub const PRINTING: &[Flag] = &[
+pub(crate) const PRINTING: &[Flag] = &[
     Flag::new(
         "output",
         Kind::Text,
@@ -157,7 +157,7 @@ pub const PRINTING: &[Flag] = &[
 ];
 
 /// The flags of commands that read manifests.
-pub const FILES: &[Flag] = &[
+pub(crate) const FILES: &[Flag] = &[
     FILENAME,
     Flag::new(
         "kustomize",
@@ -170,238 +170,238 @@ pub const FILES: &[Flag] = &[
 ];
 
 /// The flags of `create` and its subcommands.
-pub const CREATING: &[Flag] = &[
+pub(crate) const CREATING: &[Flag] = &[
     DRY_RUN,
     SAVE_CONFIG,
     VALIDATE,
     FIELD_MANAGER.default("kubectl-create"),
 ];
 
-pub const ALL: Flag = Flag::new(
+pub(crate) const ALL: Flag = Flag::new(
     "all",
     Kind::Bool,
     "false",
     "Select all objects of the given type in the namespace.",
 );
-pub const ALL_NAMESPACES: Flag = Flag::new(
+pub(crate) const ALL_NAMESPACES: Flag = Flag::new(
     "all-namespaces",
     Kind::Bool,
     "false",
     "Look in all namespaces, ignoring --namespace and the context's namespace.",
 )
 .short('A');
-pub const ALLOW_MISSING_TEMPLATE_KEYS: Flag = Flag::new(
+pub(crate) const ALLOW_MISSING_TEMPLATE_KEYS: Flag = Flag::new(
     "allow-missing-template-keys",
     Kind::Bool,
     "true",
     "With -o jsonpath, print nothing for a missing field. If false, a missing field is an error.",
 );
-pub const CASCADE: Flag = Flag::new("cascade", Kind::Text, "background", "What happens to dependent objects: 'background' deletes them afterwards, 'foreground' deletes them first, 'orphan' keeps them.").implied("background");
-pub const CHUNK_SIZE: Flag = Flag::new(
+pub(crate) const CASCADE: Flag = Flag::new("cascade", Kind::Text, "background", "What happens to dependent objects: 'background' deletes them afterwards, 'foreground' deletes them first, 'orphan' keeps them.").implied("background");
+pub(crate) const CHUNK_SIZE: Flag = Flag::new(
     "chunk-size",
     Kind::Int,
     "500",
     "Fetch long lists in chunks of this many objects. 0 disables chunking.",
 );
-pub const CONTAINER: Flag = Flag::new(
+pub(crate) const CONTAINER: Flag = Flag::new(
     "container",
     Kind::Text,
     "",
     "The container's name. Defaults to the Pod's first container.",
 )
 .short('c');
-pub const CONTAINERS: Flag = Flag::new(
+pub(crate) const CONTAINERS: Flag = Flag::new(
     "containers",
     Kind::Text,
     "*",
     "The names of the containers to change; * is a wildcard.",
 )
 .short('c');
-pub const DRY_RUN: Flag = Flag::new("dry-run", Kind::Text, "none", "'client' prints the object without sending it, 'server' has the server validate it without storing it, 'none' makes the change.").implied("unchanged");
-pub const FIELD_MANAGER: Flag = Flag::new(
+pub(crate) const DRY_RUN: Flag = Flag::new("dry-run", Kind::Text, "none", "'client' prints the object without sending it, 'server' has the server validate it without storing it, 'none' makes the change.").implied("unchanged");
+pub(crate) const FIELD_MANAGER: Flag = Flag::new(
     "field-manager",
     Kind::Text,
     "",
     "The name recorded as the owner of the changed fields in metadata.managedFields.",
 );
-pub const FIELD_SELECTOR: Flag = Flag::new(
+pub(crate) const FIELD_SELECTOR: Flag = Flag::new(
     "field-selector",
     Kind::Text,
     "",
     "Filter by field, e.g. status.phase=Running,spec.nodeName!=node01. Each type supports only a few fields.",
 );
-pub const FILENAME: Flag = Flag::new(
+pub(crate) const FILENAME: Flag = Flag::new(
     "filename",
     Kind::List,
     "",
     "A manifest file or directory, or - for standard input. Can be repeated.",
 )
 .short('f');
-pub const FORCE: Flag = Flag::new(
+pub(crate) const FORCE: Flag = Flag::new(
     "force",
     Kind::Bool,
     "false",
     "With --grace-period=0, remove the object immediately, without waiting for the node.",
 );
-pub const FORCE_CONFLICTS: Flag = Flag::new(
+pub(crate) const FORCE_CONFLICTS: Flag = Flag::new(
     "force-conflicts",
     Kind::Bool,
     "false",
     "With --server-side, take over fields that another manager owns.",
 );
-pub const GRACE_PERIOD: Flag = Flag::new(
+pub(crate) const GRACE_PERIOD: Flag = Flag::new(
     "grace-period",
     Kind::Int,
     "-1",
     "Seconds that Pods are given to terminate. 0 requires --force; a negative value uses the Pod's setting.",
 );
-pub const GROUP: Flag = Flag::new(
+pub(crate) const GROUP: Flag = Flag::new(
     "group",
     Kind::Array,
     "",
     "A group to grant the role to. Can be repeated.",
 );
-pub const IGNORE_NOT_FOUND: Flag = Flag::new(
+pub(crate) const IGNORE_NOT_FOUND: Flag = Flag::new(
     "ignore-not-found",
     Kind::Bool,
     "false",
     "Succeed silently if the object doesn't exist.",
 );
-pub const IMAGE: Flag = Flag::new("image", Kind::Text, "", "The container's image.");
-pub const LOCAL: Flag = Flag::new(
+pub(crate) const IMAGE: Flag = Flag::new("image", Kind::Text, "", "The container's image.");
+pub(crate) const LOCAL: Flag = Flag::new(
     "local",
     Kind::Bool,
     "false",
     "Apply the change to the given manifests and print the result, without contacting the server.",
 );
-pub const NO_HEADERS: Flag = Flag::new(
+pub(crate) const NO_HEADERS: Flag = Flag::new(
     "no-headers",
     Kind::Bool,
     "false",
     "Don't print column headers.",
 );
-pub const OUTPUT: Flag =
+pub(crate) const OUTPUT: Flag =
     Flag::new("output", Kind::Text, "", "Output format: json or yaml.").short('o');
-pub const OVERWRITE: Flag = Flag::new(
+pub(crate) const OVERWRITE: Flag = Flag::new(
     "overwrite",
     Kind::Bool,
     "false",
     "Allow existing values to be replaced.",
 );
-pub const POD_RUNNING_TIMEOUT: Flag = Flag::new(
+pub(crate) const POD_RUNNING_TIMEOUT: Flag = Flag::new(
     "pod-running-timeout",
     Kind::Duration,
     "1m0s",
     "How long to wait for a running Pod, e.g. 30s or 1m.",
 );
-pub const QUIET: Flag = Flag::new(
+pub(crate) const QUIET: Flag = Flag::new(
     "quiet",
     Kind::Bool,
     "false",
     "Print only the container's output.",
 )
 .short('q');
-pub const RAW: Flag = Flag::new(
+pub(crate) const RAW: Flag = Flag::new(
     "raw",
     Kind::Text,
     "",
     "Send the request to this API path and print the raw response.",
 );
-pub const RECORD: Flag = Flag::new(
+pub(crate) const RECORD: Flag = Flag::new(
     "record",
     Kind::Bool,
     "false",
     "Record the command in an annotation.",
 )
 .deprecated("--record will be removed in the future");
-pub const RECURSIVE: Flag = Flag::new(
+pub(crate) const RECURSIVE: Flag = Flag::new(
     "recursive",
     Kind::Bool,
     "false",
     "With -f, also read manifests in subdirectories.",
 )
 .short('R');
-pub const RESOURCE_VERSION: Flag = Flag::new(
+pub(crate) const RESOURCE_VERSION: Flag = Flag::new(
     "resource-version",
     Kind::Text,
     "",
     "Only update the object if it has this resource version. Requires a single object.",
 );
-pub const RESTART: Flag = Flag::new(
+pub(crate) const RESTART: Flag = Flag::new(
     "restart",
     Kind::Text,
     "",
     "The restart policy: Always, OnFailure or Never.",
 );
-pub const SAVE_CONFIG: Flag = Flag::new(
+pub(crate) const SAVE_CONFIG: Flag = Flag::new(
     "save-config",
     Kind::Bool,
     "false",
     "Save the configuration in an annotation, for later use by 'kubectl apply'.",
 );
-pub const SELECTOR: Flag = Flag::new(
+pub(crate) const SELECTOR: Flag = Flag::new(
     "selector",
     Kind::Text,
     "",
     "Filter by label: key=value, key!=value, key, !key or 'key in (a,b)', separated by commas.",
 )
 .short('l');
-pub const SERVER_SIDE: Flag = Flag::new(
+pub(crate) const SERVER_SIDE: Flag = Flag::new(
     "server-side",
     Kind::Bool,
     "false",
     "Use server-side apply, which tracks the owner of each field.",
 );
-pub const SERVICEACCOUNT: Flag = Flag::new(
+pub(crate) const SERVICEACCOUNT: Flag = Flag::new(
     "serviceaccount",
     Kind::Array,
     "",
     "A service account to grant the role to, as NAMESPACE:NAME. Can be repeated.",
 );
-pub const SHOW_MANAGED_FIELDS: Flag = Flag::new(
+pub(crate) const SHOW_MANAGED_FIELDS: Flag = Flag::new(
     "show-managed-fields",
     Kind::Bool,
     "false",
     "Include metadata.managedFields in JSON and YAML output.",
 );
-pub const SUBRESOURCE: Flag = Flag::new(
+pub(crate) const SUBRESOURCE: Flag = Flag::new(
     "subresource",
     Kind::Text,
     "",
     "The subresource to operate on, e.g. status or scale.",
 );
-pub const TEMPLATE: Flag = Flag::new(
+pub(crate) const TEMPLATE: Flag = Flag::new(
     "template",
     Kind::Text,
     "",
     "The template for jsonpath output, or its path for the -file formats.",
 );
-pub const TIMEOUT: Flag = Flag::new(
+pub(crate) const TIMEOUT: Flag = Flag::new(
     "timeout",
     Kind::Duration,
     "0s",
     "How long to wait before giving up, e.g. 30s or 5m. 0s means no timeout.",
 );
-pub const TTY: Flag = Flag::new(
+pub(crate) const TTY: Flag = Flag::new(
     "tty",
     Kind::Bool,
     "false",
     "Allocate a terminal. Requires -i.",
 )
 .short('t');
-pub const VALIDATE: Flag = Flag::new("validate", Kind::Text, "strict", "How the server treats unknown fields: 'strict' rejects them, 'warn' warns about them, 'ignore' drops them silently.").implied("strict");
-pub const WAIT: Flag = Flag::new(
+pub(crate) const VALIDATE: Flag = Flag::new("validate", Kind::Text, "strict", "How the server treats unknown fields: 'strict' rejects them, 'warn' warns about them, 'ignore' drops them silently.").implied("strict");
+pub(crate) const WAIT: Flag = Flag::new(
     "wait",
     Kind::Bool,
     "false",
     "Wait until the objects are gone.",
 );
-pub const WATCH: Flag = Flag::new(
+pub(crate) const WATCH: Flag = Flag::new(
     "watch",
     Kind::Bool,
     "false",
     "After listing the objects, watch for changes.",
 )
 .short('w');
-pub const WINDOWS_LINE_ENDINGS: Flag =
+pub(crate) const WINDOWS_LINE_ENDINGS: Flag =
     Flag::new("windows-line-endings", Kind::Bool, "false", NO_EFFECT);

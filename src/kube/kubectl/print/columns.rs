@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// Headers and the expressions below them.
 #[derive(Debug)]
-pub struct Columns {
+pub(crate) struct Columns {
     columns: Vec<(String, JsonPath)>,
 }
 
@@ -15,7 +15,7 @@ impl Columns {
     ///
     /// # Errors
     /// The specification is empty, lacks a colon, or has an invalid expression.
-    pub fn parse(text: &str) -> Outcome<Self> {
+    pub(crate) fn parse(text: &str) -> Outcome<Self> {
         if text.is_empty() {
             return fail("custom-columns format specified but no custom columns given");
         }
@@ -38,7 +38,7 @@ impl Columns {
     ///
     /// # Errors
     /// The lines are missing or do not match.
-    pub fn parse_file(text: &str) -> Outcome<Self> {
+    pub(crate) fn parse_file(text: &str) -> Outcome<Self> {
         let mut lines = text.lines();
         let (Some(headers), Some(paths)) = (lines.next(), lines.next()) else {
             return fail("custom-columns format specified but no custom columns given");
@@ -63,7 +63,7 @@ impl Columns {
     }
 
     /// Adds the line of headers.
-    pub fn header(&self, hidden: bool, out: &mut String) {
+    pub(crate) fn header(&self, hidden: bool, out: &mut String) {
         if !hidden {
             let headers: Vec<&str> = self.columns.iter().map(|(h, _)| h.as_str()).collect();
             out.push_str(&headers.join("\t"));
@@ -75,7 +75,7 @@ impl Columns {
     ///
     /// # Errors
     /// An expression cannot be evaluated.
-    pub fn row(&self, object: &Value, out: &mut String) -> Outcome {
+    pub(crate) fn row(&self, object: &Value, out: &mut String) -> Outcome {
         for (i, (_, path)) in self.columns.iter().enumerate() {
             if i > 0 {
                 out.push('\t');

@@ -11,7 +11,7 @@ enum Node<'a> {
 }
 
 /// Converts the output of `-o json`, which has one value per line.
-pub fn from_json(json: &str) -> String {
+pub(crate) fn from_json(json: &str) -> String {
     let mut out = String::from("---\n");
     for (_, node) in members(&mut json.lines()) {
         render(&node, 0, &mut out);

@@ -1,10 +1,10 @@
 //! Output formats.
 
-pub mod columns;
+pub(crate) mod columns;
 mod kyaml;
-pub mod sort;
-pub mod table;
-pub mod tabwriter;
+pub(crate) mod sort;
+pub(crate) mod table;
+pub(crate) mod tabwriter;
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
@@ -16,7 +16,7 @@ use std::sync::Once;
 
 /// What `-o` asks for.
 #[derive(Debug)]
-pub enum Format {
+pub(crate) enum Format {
     /// The human-readable form of the command.
     Plain,
     /// The same with more columns.
@@ -74,7 +74,7 @@ impl Format {
     ///
     /// # Errors
     /// An unknown format, a template that does not parse.
-    pub fn from_flags(cx: &Cx, get: bool) -> Outcome<Self> {
+    pub(crate) fn from_flags(cx: &Cx, get: bool) -> Outcome<Self> {
         let output = cx.text("output");
         let template = if cx.flags.has("template") {
             cx.text("template")
@@ -149,7 +149,7 @@ impl Format {
     }
 
     /// Whether tables from the server are wanted.
-    pub fn is_table(&self) -> bool {
+    pub(crate) fn is_table(&self) -> bool {
         matches!(self, Self::Plain | Self::Wide)
     }
 
@@ -157,7 +157,7 @@ impl Format {
     ///
     /// # Errors
     /// A template cannot be evaluated on the object.
-    pub fn render(&self, cx: &Cx, object: &Value) -> Outcome<String> {
+    pub(crate) fn render(&self, cx: &Cx, object: &Value) -> Outcome<String> {
         Ok(match self {
             Self::Plain | Self::Wide => String::new(),
             Self::Json => json(cx, &self.for_display(cx, object)),
@@ -290,7 +290,7 @@ fn names(object: &Value) -> String {
 
 /// Prints results of commands that change objects: `-o` forms of the object, or
 /// `deployment.apps/web created`.
-pub struct ResultPrinter<'a> {
+pub(crate) struct ResultPrinter<'a> {
     cx: &'a Cx,
     format: Format,
     printed: std::cell::Cell<usize>,
@@ -302,7 +302,7 @@ impl<'a> ResultPrinter<'a> {
     ///
     /// # Errors
     /// As [`Format::from_flags`].
-    pub fn new(cx: &'a Cx) -> Outcome<Self> {
+    pub(crate) fn new(cx: &'a Cx) -> Outcome<Self> {
         let format = Format::from_flags(cx, false)?;
         let suffix = match dry_run(cx)? {
             DryRun::None => "",
@@ -323,7 +323,7 @@ impl<'a> ResultPrinter<'a> {
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
-    pub fn print(&self, res: &SharedResource, object: &Value, happened: &str) -> Outcome {
+    pub(crate) fn print(&self, res: &SharedResource, object: &Value, happened: &str) -> Outcome {
         let count = self.printed.get();
         self.printed.set(count + 1);
         match &self.format {
@@ -345,7 +345,7 @@ impl<'a> ResultPrinter<'a> {
 
 impl ResultPrinter<'_> {
     /// Whether `-o` asks for the objects themselves.
-    pub fn prints_objects(&self) -> bool {
+    pub(crate) fn prints_objects(&self) -> bool {
         !matches!(self.format, Format::Plain | Format::Name)
     }
 
@@ -353,7 +353,7 @@ impl ResultPrinter<'_> {
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
-    pub fn print_list(&self, mut objects: Vec<Value>) -> Outcome {
+    pub(crate) fn print_list(&self, mut objects: Vec<Value>) -> Outcome {
         let whole = if objects.len() == 1 {
             objects.remove(0)
         } else {
@@ -365,7 +365,7 @@ impl ResultPrinter<'_> {
 
 /// The `--dry-run` mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DryRun {
+pub(crate) enum DryRun {
     /// Make the change.
     None,
     /// Nothing is sent.
@@ -394,7 +394,7 @@ fn warn_deprecated(place: &str, what: &str, better: &str) {
 ///
 /// # Errors
 /// The value is invalid.
-pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
+pub(crate) fn dry_run(cx: &Cx) -> Outcome<DryRun> {
     if !cx.flags.has("dry-run") {
         return Ok(DryRun::None);
     }
@@ -423,7 +423,7 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
 }
 
 /// Adds `dryRun=All` for a server-side dry run.
-pub fn with_dry_run(
+pub(crate) fn with_dry_run(
     target: kube_api::request::Target,
     dry_run: DryRun,
 ) -> kube_api::request::Target {

@@ -10,7 +10,11 @@ use std::cmp::Ordering;
 ///
 /// # Errors
 /// The expression is invalid, or matches no object.
-pub fn sort_by<T>(things: &mut [T], expression: &str, object: impl Fn(&T) -> &Value) -> Outcome {
+pub(crate) fn sort_by<T>(
+    things: &mut [T],
+    expression: &str,
+    object: impl Fn(&T) -> &Value,
+) -> Outcome {
     let path = JsonPath::parse(&expand_relaxed(expression)?)?.allow_missing_keys(true);
     let mut keys: Vec<(usize, Option<Value>)> = Vec::with_capacity(things.len());
     for (at, thing) in things.iter().enumerate() {

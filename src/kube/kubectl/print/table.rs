@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Options for printing a table.
 #[derive(Debug, Clone, Default)]
-pub struct Options {
+pub(crate) struct Options {
     /// Columns of lower priority too.
     pub wide: bool,
     /// Omit the header row.
@@ -25,7 +25,7 @@ pub struct Options {
 }
 
 /// The lines of a table with tabs between cells.
-pub struct Lines {
+pub(crate) struct Lines {
     /// The line of headers, unless hidden.
     pub header: Option<String>,
     /// A line for each row.
@@ -33,7 +33,7 @@ pub struct Lines {
 }
 
 /// Lays out a table; `columns` are the definitions (a watch sends them once).
-pub fn lines(columns: &[Value], rows: &[Value], options: &Options, event: &str) -> Lines {
+pub(crate) fn lines(columns: &[Value], rows: &[Value], options: &Options, event: &str) -> Lines {
     let shown: Vec<usize> = columns
         .iter()
         .enumerate()
@@ -123,6 +123,6 @@ fn cell_text(value: &Value) -> String {
 }
 
 /// The rows of a table.
-pub fn rows(table: &Value) -> &[Value] {
+pub(crate) fn rows(table: &Value) -> &[Value] {
     list(table, "rows")
 }

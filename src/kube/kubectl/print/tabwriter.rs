@@ -3,8 +3,8 @@
 use go::tabwriter::Layout;
 
 /// Tables of `get` (`printers.GetNewTabWriter`).
-pub const TABLE: Layout = Layout::spaces(6, 3);
+pub(crate) const TABLE: Layout = Layout::spaces(6, 3);
 /// Lines of `describe`.
-pub const DESCRIBE: Layout = Layout::spaces(0, 2);
+pub(crate) const DESCRIBE: Layout = Layout::spaces(0, 2);
 /// Lists of `rollout history`, `config get-contexts` and `api-resources`.
-pub const LIST: Layout = Layout::spaces(6, 3);
+pub(crate) const LIST: Layout = Layout::spaces(6, 3);

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 ///
 /// # Errors
 /// A flag is invalid, a file can't be read, or the server doesn't respond.
-pub async fn read(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
+pub(crate) async fn read(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
     let validates = validates(cx)?;
     let manifests = manifests(cx)?;
     let (mut items, mut errors) = (Vec::new(), Vec::new());
@@ -66,7 +66,7 @@ fn manifests(cx: &Cx) -> Outcome<Vec<Manifest>> {
 ///
 /// # Errors
 /// The value of `--validate` is invalid.
-pub fn validates(cx: &Cx) -> Outcome<bool> {
+pub(crate) fn validates(cx: &Cx) -> Outcome<bool> {
     match cx.text("validate") {
         "" | "false" | "ignore" => Ok(false),
         "true" | "strict" | "warn" => Ok(cx.command != "replace" || !cx.bool("force")),
@@ -103,7 +103,7 @@ fn documents(manifest: &Manifest, validates: bool) -> (Vec<Value>, Option<String
 ///
 /// # Errors
 /// It isn't an object, or its `apiVersion` or `kind` is missing or malformed.
-pub fn validate(document: &Value) -> Outcome {
+pub(crate) fn validate(document: &Value) -> Outcome {
     if !document.is_object() {
         return fail("invalid object to validate");
     }
@@ -119,7 +119,7 @@ pub fn validate(document: &Value) -> Outcome {
 }
 
 /// The items of a list, or else the document itself.
-pub fn flatten(document: Value) -> Vec<Value> {
+pub(crate) fn flatten(document: Value) -> Vec<Value> {
     let kind = text(&document, "kind").strip_suffix("List");
     let Some(kind) = kind.filter(|_| document["items"].is_array()) else {
         return vec![document];
@@ -139,7 +139,7 @@ pub fn flatten(document: Value) -> Vec<Value> {
 ///
 /// # Errors
 /// The object has no kind, or a field of its metadata has the wrong type.
-pub fn check_metadata(object: &Value, source: &str) -> Outcome {
+pub(crate) fn check_metadata(object: &Value, source: &str) -> Outcome {
     let mut metadata = json!({"metadata": object["metadata"]});
     // Any built-in kind has the schema of the metadata.
     let shape = resources::CONFIG_MAPS.shape();

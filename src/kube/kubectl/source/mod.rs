@@ -2,7 +2,7 @@
 //!
 //! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.37.
 
-pub mod manifest;
+pub(crate) mod manifest;
 
 use crate::cx::Cx;
 use crate::discovery;
@@ -14,11 +14,11 @@ use kube_api::request::Target;
 use serde_json::Value;
 
 /// The error when no objects are specified.
-pub const NO_OBJECTS_MESSAGE: &str = "You must provide one or more resources by argument or filename.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'\n   '<resource> <name>'\n   '<resource>'";
+pub(crate) const NO_OBJECTS_MESSAGE: &str = "You must provide one or more resources by argument or filename.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'\n   '<resource> <name>'\n   '<resource>'";
 
 /// An object that a command operates on.
 #[derive(Debug, Clone)]
-pub struct Item {
+pub(crate) struct Item {
     /// Its resource.
     pub res: SharedResource,
     /// Its namespace; empty for cluster-scoped objects.
@@ -33,7 +33,7 @@ pub struct Item {
 
 impl Item {
     /// The path of the object.
-    pub fn path(&self) -> String {
+    pub(crate) fn path(&self) -> String {
         mapping::path(&self.res, &self.namespace, &self.name)
     }
 
@@ -41,7 +41,7 @@ impl Item {
     ///
     /// # Errors
     /// The request fails.
-    pub async fn get(&self, cx: &Cx) -> Outcome<Value> {
+    pub(crate) async fn get(&self, cx: &Cx) -> Outcome<Value> {
         match cx.client()?.get(&self.path()).await {
             Err(e) => Err(missing_namespace_error(cx, &self.namespace, e).await),
             found => found,
@@ -49,12 +49,12 @@ impl Item {
     }
 
     /// The path of the collection.
-    pub fn collection(&self) -> String {
+    pub(crate) fn collection(&self) -> String {
         mapping::path(&self.res, &self.namespace, "")
     }
 
     /// `deployment.apps/name`
-    pub fn display(&self) -> String {
+    pub(crate) fn display(&self) -> String {
         mapping::display(&self.res, &self.name)
     }
 }
@@ -63,7 +63,7 @@ impl Item {
 ///
 /// # Errors
 /// Any error of [`manifest::read`].
-pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
+pub(crate) async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
     let (items, errors) = manifest::read(cx).await?;
     Error::collect(errors).map(|()| items)
 }
@@ -72,7 +72,7 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
 ///
 /// # Errors
 /// The name is empty, or isn't a path segment.
-pub fn check_name(name: &str) -> Outcome {
+pub(crate) fn check_name(name: &str) -> Outcome {
     match kube_api::names::path_segment(name).join(" ").as_str() {
         _ if name.is_empty() => fail("resource name may not be empty"),
         "" => Ok(()),
@@ -84,7 +84,7 @@ pub fn check_name(name: &str) -> Outcome {
 }
 
 /// The error for an object that names another namespace than the command.
-pub fn wrong_namespace(own: &str, expected: &str) -> Error {
+pub(crate) fn wrong_namespace(own: &str, expected: &str) -> Error {
     Error::Message(format!(
         "the namespace from the provided object {} does not match the namespace {}. You must pass '--namespace={own}' to perform this operation.",
         quote(own),
@@ -96,7 +96,7 @@ pub fn wrong_namespace(own: &str, expected: &str) -> Error {
 ///
 /// # Errors
 /// The object's namespace contradicts `--namespace`.
-pub fn resolve_namespace(
+pub(crate) fn resolve_namespace(
     cx: &Cx,
     res: &SharedResource,
     mut object: Value,
@@ -137,7 +137,7 @@ pub fn resolve_namespace(
 
 /// What the arguments select.
 #[derive(Debug)]
-pub enum Selection {
+pub(crate) enum Selection {
     /// Objects by name.
     Named(Vec<Item>),
     /// All objects of these kinds that match the selectors.
@@ -148,7 +148,7 @@ pub enum Selection {
 ///
 /// # Errors
 /// Unknown types, mixed forms.
-pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
+pub(crate) async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
     cx.namespace()?;
     let mut items = Vec::new();
     let Some((words, names)) = args.split_first() else {
@@ -224,7 +224,7 @@ fn named_item(cx: &Cx, res: &SharedResource, name: &str) -> Outcome<Item> {
 ///
 /// # Errors
 /// The argument is invalid, or the request fails.
-pub async fn fetch(cx: &Cx, default: &SharedResource, arg: &str) -> Outcome<Item> {
+pub(crate) async fn fetch(cx: &Cx, default: &SharedResource, arg: &str) -> Outcome<Item> {
     let mut item = match arg.contains('/') {
         true => parse_type_and_name(cx, arg).await?,
         false => named_item(cx, default, arg)?,
@@ -237,7 +237,11 @@ pub async fn fetch(cx: &Cx, default: &SharedResource, arg: &str) -> Outcome<Item
 ///
 /// # Errors
 /// A request fails.
-pub async fn list(cx: &Cx, res: &SharedResource, all_namespaces: bool) -> Outcome<Vec<Item>> {
+pub(crate) async fn list(
+    cx: &Cx,
+    res: &SharedResource,
+    all_namespaces: bool,
+) -> Outcome<Vec<Item>> {
     let selector = |flag: &str| match cx.flags.has(flag) {
         true => cx.text(flag),
         false => "",
@@ -250,7 +254,7 @@ pub async fn list(cx: &Cx, res: &SharedResource, all_namespaces: bool) -> Outcom
 ///
 /// # Errors
 /// A request fails.
-pub async fn list_by(
+pub(crate) async fn list_by(
     cx: &Cx,
     res: &SharedResource,
     all_namespaces: bool,
@@ -270,7 +274,7 @@ pub async fn list_by(
 ///
 /// # Errors
 /// A request fails.
-pub async fn list_in(
+pub(crate) async fn list_in(
     cx: &Cx,
     res: &SharedResource,
     namespace: &str,
@@ -299,7 +303,7 @@ pub async fn list_in(
 }
 
 /// Wraps a list error as kubectl does.
-pub fn list_error(e: Error, res: &SharedResource, fields: &str, labels: &str) -> Error {
+pub(crate) fn list_error(e: Error, res: &SharedResource, fields: &str, labels: &str) -> Error {
     match e {
         Error::Status(mut status)
             if matches!(text(&status, "reason"), "BadRequest" | "NotFound") =>
@@ -322,7 +326,7 @@ pub fn list_error(e: Error, res: &SharedResource, fields: &str, labels: &str) ->
 }
 
 /// An object from a list, which lacks the kind that single objects have.
-pub fn from_list_entry(res: &SharedResource, mut object: Value) -> Item {
+pub(crate) fn from_list_entry(res: &SharedResource, mut object: Value) -> Item {
     if let Some(map) = object.as_object_mut() {
         map.entry("apiVersion")
             .or_insert_with(|| Value::from(res.api_version()));
@@ -340,7 +344,7 @@ pub fn from_list_entry(res: &SharedResource, mut object: Value) -> Item {
 
 /// Options of [`resolve`].
 #[derive(Debug, Clone, Copy, Default)]
-pub struct ResolveOptions {
+pub(crate) struct ResolveOptions {
     /// Allow selectors and `--all` instead of names.
     pub by_selector: bool,
     /// Fetch each named object's present state.
@@ -349,12 +353,12 @@ pub struct ResolveOptions {
 
 impl ResolveOptions {
     /// The present state of objects that are named or selected.
-    pub const SELECTED: Self = Self {
+    pub(crate) const SELECTED: Self = Self {
         by_selector: true,
         fetch: true,
     };
     /// The present state of objects that are named.
-    pub const NAMED: Self = Self {
+    pub(crate) const NAMED: Self = Self {
         by_selector: false,
         fetch: true,
     };
@@ -365,7 +369,7 @@ impl ResolveOptions {
 ///
 /// # Errors
 /// The command line doesn't specify any objects.
-pub async fn resolve(
+pub(crate) async fn resolve(
     cx: &Cx,
     args: &[String],
     wanted: ResolveOptions,
@@ -440,7 +444,7 @@ fn type_means_all(cx: &Cx) -> bool {
 }
 
 /// If an object wasn't found because its namespace is missing, returns that error instead.
-pub async fn missing_namespace_error(cx: &Cx, namespace: &str, error: Error) -> Error {
+pub(crate) async fn missing_namespace_error(cx: &Cx, namespace: &str, error: Error) -> Error {
     let path = mapping::path(&kube_api::resources::NAMESPACES, "", namespace);
     if error.is_not_found()
         && !matches!(namespace, "" | "default")

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use streaming::client::DetachKeys;
 
-pub const DETACH_KEYS: Flag = Flag::new(
+pub(crate) const DETACH_KEYS: Flag = Flag::new(
     "detach-keys",
     Kind::Text,
     DetachKeys::DEFAULT,
@@ -25,7 +25,7 @@ pub const DETACH_KEYS: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static ATTACH: Command = Command {
+pub(crate) static ATTACH: Command = Command {
     path: "attach",
     about: "Attach to a running container",
     usage: "(POD | TYPE/NAME) -c CONTAINER",
@@ -122,7 +122,12 @@ async fn log(cx: &Cx, pod: &Value, container: &Value) -> Outcome<Bytes> {
 }
 
 /// Prints what a new container has logged so far, and attaches unless it has exited.
-pub async fn attach_to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bool) -> Outcome {
+pub(crate) async fn attach_to_new(
+    cx: &Cx,
+    pod: &Value,
+    container: &str,
+    has_exited: bool,
+) -> Outcome {
     let container = remote::container(pod, container, cx.bool("quiet"))?;
     let earlier = log(cx, pod, container).await;
     if has_exited {
@@ -149,7 +154,7 @@ pub async fn attach_to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bo
 }
 
 /// Watches a Pod until it meets a condition, and returns it. Fails if it is deleted.
-pub async fn wait(
+pub(crate) async fn wait(
     cx: &Cx,
     pod: &Value,
     timeout: Duration,
@@ -173,7 +178,7 @@ pub async fn wait(
 
 /// For `kubectl run`: attaches to the first object, a Pod, and fails with its exit code. With
 /// `--rm`, deletes all objects afterwards, even after an interrupt.
-pub async fn follow(cx: &Cx, created: &[Item]) -> Outcome {
+pub(crate) async fn follow(cx: &Cx, created: &[Item]) -> Outcome {
     let outcome = tokio::select! {
         outcome = run_to_completion(cx, &created[0].object) => outcome,
         _ = tokio::signal::ctrl_c() => Err(Error::Exit(INTERRUPTED)),

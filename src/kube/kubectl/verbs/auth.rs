@@ -16,7 +16,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static AUTH: Command = Command {
+pub(crate) static AUTH: Command = Command {
     path: "auth",
     about: "Inspect authorization",
     examples: &[
@@ -31,7 +31,7 @@ pub static AUTH: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static CAN_I: Command = Command {
+pub(crate) static CAN_I: Command = Command {
     path: "auth can-i",
     about: "Check whether an action is allowed",
     usage: "VERB [TYPE | TYPE/NAME | NONRESOURCEURL]",
@@ -52,7 +52,7 @@ pub static CAN_I: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static WHOAMI: Command = Command {
+pub(crate) static WHOAMI: Command = Command {
     path: "auth whoami",
     about: "Experimental: Check self subject attributes",
     flags: &[&[

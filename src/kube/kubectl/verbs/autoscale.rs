@@ -15,7 +15,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static AUTOSCALE: Command = Command {
+pub(crate) static AUTOSCALE: Command = Command {
     path: "autoscale",
     about: "Auto-scale a deployment, replica set, stateful set, or replication controller",
     usage: "(-f FILENAME | TYPE NAME | TYPE/NAME) [--min=MINPODS] --max=MAXPODS [--cpu=CPU] [--memory=MEMORY]",

@@ -14,7 +14,7 @@ use kube_api::resources;
 use serde_json::json;
 
 #[rustfmt::skip]
-pub static CERTIFICATE: Command = Command {
+pub(crate) static CERTIFICATE: Command = Command {
     path: "certificate",
     about: "Modify certificate resources",
     examples: &[
@@ -28,7 +28,7 @@ pub static CERTIFICATE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static APPROVE: Command = Command {
+pub(crate) static APPROVE: Command = Command {
     path: "certificate approve",
     about: "Approve a certificate signing request",
     usage: "(-f FILENAME | NAME)",
@@ -43,7 +43,7 @@ pub static APPROVE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static DENY: Command = Command {
+pub(crate) static DENY: Command = Command {
     path: "certificate deny",
     about: "Deny a certificate signing request",
     usage: "(-f FILENAME | NAME)",

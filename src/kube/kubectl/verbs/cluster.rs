@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use std::io::IsTerminal as _;
 
 #[rustfmt::skip]
-pub static API_RESOURCES: Command = Command {
+pub(crate) static API_RESOURCES: Command = Command {
     path: "api-resources",
     about: "Print the supported API resources on the server",
     usage: "[flags]",
@@ -42,7 +42,7 @@ pub static API_RESOURCES: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static API_VERSIONS: Command = Command {
+pub(crate) static API_VERSIONS: Command = Command {
     path: "api-versions",
     about: "Print the supported API versions on the server, in the form of \"group/version\"",
     examples: &[
@@ -53,7 +53,7 @@ pub static API_VERSIONS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static CLUSTER_INFO: Command = Command {
+pub(crate) static CLUSTER_INFO: Command = Command {
     path: "cluster-info",
     about: "Display cluster information",
     usage: "[flags]",
@@ -68,7 +68,7 @@ pub static CLUSTER_INFO: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static OPTIONS: Command = Command {
+pub(crate) static OPTIONS: Command = Command {
     path: "options",
     about: "Print the list of flags inherited by all commands",
     action: Action::Local(|_| options()),

@@ -17,7 +17,7 @@ use streaming::client::command::Session;
 use tokio::task::spawn_blocking;
 
 #[rustfmt::skip]
-pub static CP: Command = Command {
+pub(crate) static CP: Command = Command {
     path: "cp",
     about: "Copy files and directories to and from containers",
     usage: "<file-spec-src> <file-spec-dest>",

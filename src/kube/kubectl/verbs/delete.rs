@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 #[rustfmt::skip]
-pub static DELETE: Command = Command {
+pub(crate) static DELETE: Command = Command {
     path: "delete",
     about: "Delete resources by file names, stdin, resources and names, or by resources and label selector",
     usage: "([-f FILENAME] | [-k DIRECTORY] | TYPE [(NAME | -l label | --all)])",
@@ -41,7 +41,7 @@ pub static DELETE: Command = Command {
 
 /// How objects are deleted.
 #[derive(Debug, Clone)]
-pub struct Options {
+pub(crate) struct Options {
     /// The grace period in seconds; the server's default when negative.
     pub grace: i64,
     /// `Background`, `Foreground` or `Orphan`.
@@ -52,7 +52,7 @@ pub struct Options {
 
 impl Options {
     /// The body of the request.
-    pub fn body(&self) -> Value {
+    pub(crate) fn body(&self) -> Value {
         let mut body = json!({
             "kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": self.cascade,
         });
@@ -71,7 +71,7 @@ impl Options {
 ///
 /// # Errors
 /// The value is invalid.
-pub fn cascade(cx: &Cx) -> Outcome<&'static str> {
+pub(crate) fn cascade(cx: &Cx) -> Outcome<&'static str> {
     match cx.text("cascade") {
         "background" => Ok("Background"),
         "foreground" => Ok("Foreground"),
@@ -202,7 +202,7 @@ fn options(cx: &Cx) -> Outcome<Options> {
 }
 
 /// Deletes an object and returns its UID, if the server reports it.
-pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<String> {
+pub(crate) async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<String> {
     if options.dry_run == DryRun::Client {
         return Ok(String::new());
     }
@@ -217,7 +217,7 @@ pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<Stri
 }
 
 /// Reports that an object was deleted.
-pub fn print_deleted(cx: &Cx, item: &Item, options: &Options) -> Outcome {
+pub(crate) fn print_deleted(cx: &Cx, item: &Item, options: &Options) -> Outcome {
     if cx.text("output") == "name" {
         return write_line(item.display());
     }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::path::Path;
 
 #[rustfmt::skip]
-pub static DIFF: Command = Command {
+pub(crate) static DIFF: Command = Command {
     path: "diff",
     about: "Diff the live version against a would-be applied version",
     usage: "-f FILENAME",
@@ -38,7 +38,7 @@ pub static DIFF: Command = Command {
 ///
 /// # Errors
 /// The arguments are invalid, a request fails, or the diff program exits non-zero.
-pub async fn run(cx: &Cx) -> Outcome {
+pub(crate) async fn run(cx: &Cx) -> Outcome {
     if !cx.flags.has_files() {
         return fail("must specify one of -f and -k");
     }
@@ -79,7 +79,7 @@ pub async fn run(cx: &Cx) -> Outcome {
 }
 
 /// Failures must not look like differences: their exit status is 2.
-pub fn as_diff_failure(e: Error) -> Error {
+pub(crate) fn as_diff_failure(e: Error) -> Error {
     if let Error::Exit(_) = e {
         return e;
     }

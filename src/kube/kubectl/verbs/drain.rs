@@ -105,7 +105,7 @@ async fn plan(cx: &Cx, node: &Item) -> Outcome<Plan> {
 ///
 /// # Errors
 /// Some Pods can't be evicted, or didn't terminate in time.
-pub async fn drain_node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
+pub(crate) async fn drain_node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
     let plan = plan(cx, node).await?;
     let refused = plan.refused.iter().map(|(why, pods)| {
         let pods = pods.join(", ");

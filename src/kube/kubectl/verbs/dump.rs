@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::path::Path;
 
 #[rustfmt::skip]
-pub static DUMP: Command = Command {
+pub(crate) static DUMP: Command = Command {
     path: "cluster-info dump",
     about: "Dump relevant information for debugging and diagnosis",
     usage: "[flags]",

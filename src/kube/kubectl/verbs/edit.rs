@@ -20,7 +20,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 #[rustfmt::skip]
-pub static EDIT: Command = Command {
+pub(crate) static EDIT: Command = Command {
     path: "edit",
     about: "Edit a resource on the server",
     usage: "(RESOURCE/NAME | -f FILENAME)",
@@ -74,7 +74,7 @@ fn path(cx: &Cx, item: &Item) -> String {
 ///
 /// # Errors
 /// The arguments are invalid or a request fails.
-pub async fn selected_objects(cx: &Cx) -> Outcome<Vec<Item>> {
+pub(crate) async fn selected_objects(cx: &Cx) -> Outcome<Vec<Item>> {
     let (items, errors) = source::resolve(cx, cx.args(), ResolveOptions::SELECTED).await?;
     Error::collect(errors).map(|()| items)
 }
@@ -86,7 +86,7 @@ type Diff = fn(&Item, &Value) -> (Value, &'static str);
 ///
 /// # Errors
 /// The editor fails, or the changes can't be saved. They are then kept in a file.
-pub async fn edit_until_saved(cx: &Cx, items: &[Item], head: &str, diff: Diff) -> Outcome {
+pub(crate) async fn edit_until_saved(cx: &Cx, items: &[Item], head: &str, diff: Diff) -> Outcome {
     let shown = match items {
         [only] => only.object.clone(),
         _ => {

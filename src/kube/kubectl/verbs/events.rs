@@ -17,7 +17,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static EVENTS: Command = Command {
+pub(crate) static EVENTS: Command = Command {
     path: "events",
     about: "List events",
     usage: "[(-o|--output=)json|yaml|name] [--for TYPE/NAME] [--watch] [--types=Normal,Warning]",

@@ -15,7 +15,7 @@ use serde_json::Value;
 use streaming::client::command::Session;
 
 #[rustfmt::skip]
-pub static EXEC: Command = Command {
+pub(crate) static EXEC: Command = Command {
     path: "exec",
     about: "Execute a command in a container",
     usage: "(POD | TYPE/NAME) [-c CONTAINER] [flags] -- COMMAND [args...]",
@@ -82,7 +82,7 @@ async fn pod_of_file(cx: &Cx) -> Outcome<Value> {
 }
 
 /// The container that `--container` selects. Fails if the Pod has completed.
-pub fn container<'a>(cx: &Cx, pod: &'a Value, quiet: bool) -> Outcome<&'a Value> {
+pub(crate) fn container<'a>(cx: &Cx, pod: &'a Value, quiet: bool) -> Outcome<&'a Value> {
     if remote::is_completed(pod) {
         return fail(format!(
             "cannot exec into a container in a completed pod; current phase is {}",
@@ -93,7 +93,7 @@ pub fn container<'a>(cx: &Cx, pod: &'a Value, quiet: bool) -> Outcome<&'a Value>
 }
 
 /// Runs a command, and closes the session's streams.
-pub async fn execute(
+pub(crate) async fn execute(
     cx: &Cx,
     pod: &Value,
     container: &Value,

@@ -14,7 +14,7 @@ use kube_api::resources::Registry;
 use serde_json::Value;
 
 #[rustfmt::skip]
-pub static EXPLAIN: Command = Command {
+pub(crate) static EXPLAIN: Command = Command {
     path: "explain",
     about: "Get documentation for a resource",
     usage: "TYPE [--recursive=FALSE|TRUE] [--api-version=api-version-group]",

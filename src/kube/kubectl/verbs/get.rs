@@ -18,7 +18,7 @@ use kube_api::request::Target;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static GET: Command = Command {
+pub(crate) static GET: Command = Command {
     path: "get",
     about: "Display one or many resources",
     usage: "[(-o|--output=)...] (TYPE[.VERSION][.GROUP] [NAME | -l label] | TYPE/NAME ...) [flags]",
@@ -49,7 +49,7 @@ pub static GET: Command = Command {
 };
 
 /// The media types with which the server is asked for a table.
-pub const AS_TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json;as=Table;v=v1beta1;g=meta.k8s.io,application/json";
+pub(crate) const AS_TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json;as=Table;v=v1beta1;g=meta.k8s.io,application/json";
 
 /// One request of the command: a collection or a named object.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ pub(super) struct Query {
 
 impl Query {
     /// Path and query of the request.
-    pub fn target(&self, cx: &Cx) -> Target {
+    pub(crate) fn target(&self, cx: &Cx) -> Target {
         let mut path = crate::mapping::path(&self.res, &self.namespace, &self.name);
         if !cx.text("subresource").is_empty() {
             path = format!("{path}/{}", cx.text("subresource"));

@@ -26,7 +26,7 @@ const REFUSED: &[Flag] = &[
 ];
 
 #[rustfmt::skip]
-pub static KUSTOMIZE: Command = Command {
+pub(crate) static KUSTOMIZE: Command = Command {
     path: "kustomize",
     about: "Build a kustomization target from a directory or URL",
     usage: "DIR [flags]",

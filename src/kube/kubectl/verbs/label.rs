@@ -17,7 +17,7 @@ use kube_api::request::Target;
 use serde_json::{Map, Value, json};
 
 #[rustfmt::skip]
-pub static ANNOTATE: Command = Command {
+pub(crate) static ANNOTATE: Command = Command {
     path: "annotate",
     about: "Update the annotations on a resource",
     usage: "[--overwrite] (-f FILENAME | TYPE NAME) KEY_1=VAL_1 ... KEY_N=VAL_N",
@@ -37,7 +37,7 @@ pub static ANNOTATE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static LABEL: Command = Command {
+pub(crate) static LABEL: Command = Command {
     path: "label",
     about: "Update the labels on a resource",
     usage: "[--overwrite] (-f FILENAME | TYPE NAME) KEY_1=VAL_1 ... KEY_N=VAL_N",

@@ -15,7 +15,7 @@ use kube_api::resources;
 use serde_json::Value;
 
 #[rustfmt::skip]
-pub static LOGS: Command = Command {
+pub(crate) static LOGS: Command = Command {
     path: "logs",
     
     about: "Print the logs for a container in a pod",

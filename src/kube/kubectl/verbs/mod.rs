@@ -21,13 +21,13 @@ mod events;
 mod exec;
 mod explain;
 mod get;
-pub mod kuberc;
+pub(crate) mod kuberc;
 mod kustomize;
 mod label;
 mod logs;
 mod node;
 mod patch;
-pub mod plugin;
+pub(crate) mod plugin;
 mod pods;
 mod port_forward;
 mod proxy;
@@ -49,13 +49,13 @@ use crate::command::Command;
 use crate::error::{Outcome, fail};
 use serde_json::Value;
 
-pub use diff::as_diff_failure;
+pub(crate) use diff::as_diff_failure;
 
-pub use kube_api::apply::LAST_APPLIED;
+pub(crate) use kube_api::apply::LAST_APPLIED;
 
 /// kubectl itself. Its commands are in the order in which upstream's lists and suggests them.
 #[rustfmt::skip]
-pub static KUBECTL: Command = Command {
+pub(crate) static KUBECTL: Command = Command {
     children: &[
         &create::CREATE,
         &run::EXPOSE,
@@ -107,7 +107,7 @@ pub static KUBECTL: Command = Command {
 };
 
 /// `80` as a number, `25%` or `http` as text.
-pub fn int_or_text(text: &str) -> Value {
+pub(crate) fn int_or_text(text: &str) -> Value {
     text.parse::<i32>()
         .map_or_else(|_| Value::from(text), Value::from)
 }

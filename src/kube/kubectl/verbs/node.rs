@@ -17,7 +17,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static CORDON: Command = Command {
+pub(crate) static CORDON: Command = Command {
     path: "cordon",
     about: "Mark node as unschedulable",
     usage: "NODE",
@@ -33,7 +33,7 @@ pub static CORDON: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static DRAIN: Command = Command {
+pub(crate) static DRAIN: Command = Command {
     path: "drain",
     about: "Drain node in preparation for maintenance",
     usage: "NODE",
@@ -56,7 +56,7 @@ pub static DRAIN: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static UNCORDON: Command = Command {
+pub(crate) static UNCORDON: Command = Command {
     path: "uncordon",
     about: "Mark node as schedulable",
     usage: "NODE",
@@ -123,7 +123,7 @@ async fn run(cx: &Cx) -> Outcome {
 }
 
 /// What the output says of a dry run.
-pub fn dry_run_suffix(dry_run: DryRun) -> &'static str {
+pub(crate) fn dry_run_suffix(dry_run: DryRun) -> &'static str {
     match dry_run {
         DryRun::None => "",
         DryRun::Client => " (dry run)",

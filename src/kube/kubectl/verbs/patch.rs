@@ -15,7 +15,7 @@ use kube_api::request::Target;
 use serde_json::Value;
 
 #[rustfmt::skip]
-pub static PATCH: Command = Command {
+pub(crate) static PATCH: Command = Command {
     path: "patch",
     about: "Update fields of a resource",
     usage: "(-f FILENAME | TYPE NAME) [-p PATCH|--patch-file FILE]",

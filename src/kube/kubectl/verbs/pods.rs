@@ -11,7 +11,7 @@ use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
 /// All containers of a Pod: init, regular, ephemeral.
-pub fn containers(pod: &Value) -> Vec<&Value> {
+pub(crate) fn containers(pod: &Value) -> Vec<&Value> {
     [
         "spec.initContainers",
         "spec.containers",
@@ -23,7 +23,7 @@ pub fn containers(pod: &Value) -> Vec<&Value> {
 }
 
 /// Their names as `Defaulted container` lists them.
-pub fn container_names(pod: &Value) -> String {
+pub(crate) fn container_names(pod: &Value) -> String {
     let part = |path, mark: &str| -> Vec<String> {
         list(pod, path)
             .iter()
@@ -40,7 +40,7 @@ pub fn container_names(pod: &Value) -> String {
 ///
 /// # Errors
 /// A request fails.
-pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Vec<Value>> {
+pub(crate) async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Vec<Value>> {
     let path = Target::new(resources::PODS.path(namespace, ""))
         .with("labelSelector", selector)
         .finish();
@@ -53,7 +53,7 @@ pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Ve
 ///
 /// # Errors
 /// The word names nothing, or something that has no Pods.
-pub async fn for_argument(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
+pub(crate) async fn for_argument(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
     let namespace = cx.namespace()?;
     discovery::ensure_cached(cx, 4).await?;
     if word.is_empty() {

@@ -13,7 +13,7 @@ use serde_json::Value;
 use streaming::client::port_forward::{Forwarder, PROTOCOL};
 
 #[rustfmt::skip]
-pub static PORT_FORWARD: Command = Command {
+pub(crate) static PORT_FORWARD: Command = Command {
     path: "port-forward",
     about: "Forward one or more local ports to a pod",
     usage: "TYPE/NAME [options] [LOCAL_PORT:]REMOTE_PORT [...[LOCAL_PORT_N:]REMOTE_PORT_N]",

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use tokio::net::{TcpListener, UnixListener};
 
 #[rustfmt::skip]
-pub static PROXY: Command = Command {
+pub(crate) static PROXY: Command = Command {
     path: "proxy",
     about: "Run a proxy to the Kubernetes API server",
     usage: "[--port=PORT] [--api-prefix=prefix]",

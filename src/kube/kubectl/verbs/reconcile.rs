@@ -15,7 +15,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static RECONCILE: Command = Command {
+pub(crate) static RECONCILE: Command = Command {
     path: "auth reconcile",
     about: "Reconciles rules for RBAC role, role binding, cluster role, and cluster role binding objects",
     usage: "-f FILENAME",

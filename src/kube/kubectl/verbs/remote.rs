@@ -12,7 +12,7 @@ use streaming::client::command::{self, Session};
 use streaming::{Link, Role};
 
 /// The path of a Pod's subresource.
-pub fn target(pod: &Value, subresource: &str) -> Target {
+pub(crate) fn target(pod: &Value, subresource: &str) -> Target {
     Target::new(format!(
         "{}/{subresource}",
         resources::PODS.path(namespace(pod), name(pod))
@@ -20,12 +20,12 @@ pub fn target(pod: &Value, subresource: &str) -> Target {
 }
 
 /// Whether all of the Pod's containers have exited for good.
-pub fn is_completed(pod: &Value) -> bool {
+pub(crate) fn is_completed(pod: &Value) -> bool {
     matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
 }
 
 /// The container called `wanted`. If that is empty, the annotated default or else the first.
-pub fn container<'a>(pod: &'a Value, wanted: &str, quiet: bool) -> Outcome<&'a Value> {
+pub(crate) fn container<'a>(pod: &'a Value, wanted: &str, quiet: bool) -> Outcome<&'a Value> {
     let (all, names) = (pods::containers(pod), pods::container_names(pod));
     let wanted = match wanted {
         "" => annotation(pod, "kubectl.kubernetes.io/default-container"),
@@ -50,7 +50,7 @@ pub fn container<'a>(pod: &'a Value, wanted: &str, quiet: bool) -> Outcome<&'a V
 }
 
 /// A session on the standard streams, with a terminal if one is wanted and available.
-pub fn session(cx: &Cx, wants_tty: bool) -> Session {
+pub(crate) fn session(cx: &Cx, wants_tty: bool) -> Session {
     let (stdin, is_terminal) = (cx.bool("stdin"), std::io::stdin().is_terminal());
     if stdin && wants_tty && !is_terminal && !cx.bool("quiet") {
         eprintln!("Unable to use a TTY - input is not a terminal or the right kind of file");
@@ -59,7 +59,7 @@ pub fn session(cx: &Cx, wants_tty: bool) -> Session {
 }
 
 /// Opens a WebSocket with a subprotocol.
-pub async fn connect(cx: &Cx, target: Target, protocol: &str) -> Outcome<Link> {
+pub(crate) async fn connect(cx: &Cx, target: Target, protocol: &str) -> Outcome<Link> {
     let headers = streaming::client::handshake(protocol);
     let headers = headers
         .each_ref()
@@ -72,7 +72,7 @@ pub async fn connect(cx: &Cx, target: Target, protocol: &str) -> Outcome<Link> {
 }
 
 /// Runs a session on `exec` or `attach`. A non-zero exit code is an [`Error::Command`].
-pub async fn stream(
+pub(crate) async fn stream(
     cx: &Cx,
     mut target: Target,
     container: &Value,
@@ -99,6 +99,6 @@ pub async fn stream(
 }
 
 /// Fetches `TYPE/NAME`, or the Pod `NAME`.
-pub async fn fetch(cx: &Cx, arg: &str) -> Outcome<crate::source::Item> {
+pub(crate) async fn fetch(cx: &Cx, arg: &str) -> Outcome<crate::source::Item> {
     crate::source::fetch(cx, &resources::PODS, arg).await
 }

@@ -17,7 +17,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 #[rustfmt::skip]
-pub static REPLACE: Command = Command {
+pub(crate) static REPLACE: Command = Command {
     path: "replace",
     about: "Replace a resource by file name or stdin",
     usage: "-f FILENAME",

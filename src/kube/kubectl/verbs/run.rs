@@ -32,7 +32,7 @@ const OVERRIDES_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static EXPOSE: Command = Command {
+pub(crate) static EXPOSE: Command = Command {
     path: "expose",
     about: "Take a replication controller, service, deployment or pod and expose it as a new Kubernetes service",
     usage: "(-f FILENAME | TYPE NAME) [--port=port] [--protocol=TCP|UDP|SCTP] [--target-port=number-or-name]",
@@ -62,7 +62,7 @@ pub static EXPOSE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static RUN: Command = Command {
+pub(crate) static RUN: Command = Command {
     path: "run",
     about: "Run a particular image on the cluster",
     usage: "NAME --image=image [--env=\"key=value\"] [--port=port] [--dry-run=server|client] [--overrides=inline-json] [--command] -- [COMMAND] [args...]",

@@ -16,7 +16,7 @@ use kube_api::request::Target;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static SCALE: Command = Command {
+pub(crate) static SCALE: Command = Command {
     path: "scale",
     about: "Set a new size for a deployment, replica set, or replication controller",
     usage: "[--resource-version=version] [--current-replicas=count] --replicas=COUNT (-f FILENAME | TYPE NAME)",

@@ -16,7 +16,7 @@ use kube_api::{names, resources};
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static TAINT: Command = Command {
+pub(crate) static TAINT: Command = Command {
     path: "taint",
     about: "Update the taints on one or more nodes",
     usage: "NODE NAME KEY_1=VAL_1:TAINT_EFFECT_1 ... KEY_N=VAL_N:TAINT_EFFECT_N",

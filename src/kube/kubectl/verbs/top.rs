@@ -37,7 +37,7 @@ const USE_PROTOCOL_BUFFERS_FLAG: Flag =
     Flag::new("use-protocol-buffers", Kind::Bool, "true", flags::NO_EFFECT);
 
 #[rustfmt::skip]
-pub static TOP: Command = Command {
+pub(crate) static TOP: Command = Command {
     path: "top",
     about: "Display resource (CPU/memory) usage",
     examples: &[
@@ -51,7 +51,7 @@ pub static TOP: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static NODE: Command = Command {
+pub(crate) static NODE: Command = Command {
     path: "top node",
     aliases: &["nodes", "no"],
     about: "Display resource (CPU/memory) usage of nodes",
@@ -70,7 +70,7 @@ pub static NODE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static POD: Command = Command {
+pub(crate) static POD: Command = Command {
     path: "top pod",
     aliases: &["pods", "po"],
     about: "Display resource (CPU/memory) usage of pods",

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// What an observer says about an object's state.
-pub enum Verdict {
+pub(crate) enum Verdict {
     /// The condition isn't met yet.
     NotYet,
     /// The condition is met.
@@ -22,7 +22,7 @@ pub enum Verdict {
 ///
 /// # Errors
 /// A request or the observer fails, or the wait ends with [`Error::TimedOut`].
-pub async fn object(
+pub(crate) async fn object(
     cx: &Cx,
     item: &Item,
     limit: Duration,
@@ -98,7 +98,7 @@ async fn follow(
 ///
 /// # Errors
 /// As [`object`].
-pub async fn deleted(cx: &Cx, item: &Item, uid: &str, limit: Duration) -> Outcome {
+pub(crate) async fn deleted(cx: &Cx, item: &Item, uid: &str, limit: Duration) -> Outcome {
     object(cx, item, limit, |state| {
         Ok(match state {
             None => Verdict::Done,

@@ -9,7 +9,7 @@ use kube_api::object::text;
 use kube_api::version::Info;
 
 #[rustfmt::skip]
-pub static VERSION: Command = Command {
+pub(crate) static VERSION: Command = Command {
     path: "version",
     about: "Print the client and server version information",
     usage: "[flags]",

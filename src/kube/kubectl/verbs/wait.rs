@@ -16,7 +16,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 #[rustfmt::skip]
-pub static WAIT: Command = Command {
+pub(crate) static WAIT: Command = Command {
     path: "wait",
     about: "Wait for a specific condition on one or many resources",
     usage: "([-f FILENAME] | resource.group/resource.name | resource.group [(-l label | --all)]) [--for=create|--for=delete|--for condition=available|--for=jsonpath='{}'[=value]]",

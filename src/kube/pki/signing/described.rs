@@ -7,7 +7,7 @@ use x509_parser::prelude::{FromDer, X509Name};
 use x509_parser::x509::AttributeTypeAndValue;
 
 /// A title and at least one value.
-pub type Part = (&'static str, Vec<String>);
+pub(crate) type Part = (&'static str, Vec<String>);
 
 impl Request {
     /// The subject, without its common name and serial number.

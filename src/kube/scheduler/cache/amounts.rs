@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 /// Millicores of CPU, and whole units of other resources. Sums of these can't overflow.
 #[derive(Default, PartialEq)]
-pub struct Amounts {
+pub(crate) struct Amounts {
     // A decision reads the first three for every node.
     cpu: i128,
     memory: i128,
@@ -17,7 +17,7 @@ pub struct Amounts {
 }
 
 impl Amounts {
-    pub fn new(quantities: pod_resources::Amounts) -> Self {
+    pub(crate) fn new(quantities: pod_resources::Amounts) -> Self {
         let mut amounts = Self::default();
         for (name, quantity) in quantities {
             let amount = match name.as_str() {
@@ -30,7 +30,7 @@ impl Amounts {
     }
 
     /// A Pod's requests with a default for each missing one, so that such Pods spread too.
-    pub fn for_scoring(pod: &Value) -> Self {
+    pub(crate) fn for_scoring(pod: &Value) -> Self {
         static DEFAULTS: LazyLock<pod_resources::Amounts> = LazyLock::new(|| {
             pod_resources::read(&json!({"all": {"cpu": "100m", "memory": "200Mi"}}), "all")
         });
@@ -38,7 +38,7 @@ impl Amounts {
     }
 
     #[inline]
-    pub fn get(&self, name: &str) -> i128 {
+    pub(crate) fn get(&self, name: &str) -> i128 {
         match name {
             "cpu" => self.cpu,
             "memory" => self.memory,
@@ -57,7 +57,7 @@ impl Amounts {
     }
 
     /// The amounts by name. Some may be zero.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, i128)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, i128)> {
         let common = [
             ("cpu", self.cpu),
             ("memory", self.memory),
@@ -67,7 +67,7 @@ impl Amounts {
         (common.into_iter()).chain(others.map(|(name, amount)| (name.as_str(), *amount)))
     }
 
-    pub fn add(&mut self, other: &Self, sign: i128) {
+    pub(crate) fn add(&mut self, other: &Self, sign: i128) {
         for (name, amount) in other.iter() {
             *self.get_mut(name) += sign * amount;
         }

@@ -10,14 +10,14 @@ use kube_client::{Node, Pod};
 use serde_json::Value;
 
 use self::amounts::Amounts;
-pub use self::terms::Term;
+pub(crate) use self::terms::Term;
 use self::terms::Terms;
 
 mod amounts;
 mod terms;
 
 /// A Pod, with what the plugins need in parsed form.
-pub struct PodInfo {
+pub(crate) struct PodInfo {
     pub json: Arc<Value>,
     pub key: String,
     pub namespace: String,
@@ -31,7 +31,7 @@ pub struct PodInfo {
 }
 
 impl PodInfo {
-    pub fn new(json: Arc<Value>) -> Arc<Self> {
+    pub(crate) fn new(json: Arc<Value>) -> Arc<Self> {
         let (namespace, is_deleting) = (object::namespace(&json), object::is_deleting(&json));
         let [labels, near, far] = [
             "metadata.labels",
@@ -52,25 +52,25 @@ impl PodInfo {
         })
     }
 
-    pub fn view(&self) -> Pod<'_> {
+    pub(crate) fn view(&self) -> Pod<'_> {
         Pod(&self.json)
     }
 
-    pub fn labels(&self) -> &Value {
+    pub(crate) fn labels(&self) -> &Value {
         self.view().labels()
     }
 
-    pub fn uid(&self) -> &str {
+    pub(crate) fn uid(&self) -> &str {
         object::uid(&self.json)
     }
 
     /// The node on which room is being made for the Pod; empty if there is none.
-    pub fn nominated_node(&self) -> &str {
+    pub(crate) fn nominated_node(&self) -> &str {
         text(&self.json, "status.nominatedNodeName")
     }
 
     /// Whether two versions of a Pod keep the same Pods off their node.
-    pub fn is_equivalent(&self, other: &Self) -> bool {
+    pub(crate) fn is_equivalent(&self, other: &Self) -> bool {
         self.uid() == other.uid()
             && self.labels() == other.labels()
             && self.requests == other.requests
@@ -78,11 +78,11 @@ impl PodInfo {
 }
 
 /// Pods that are imagined to be added to a node (1) or removed from it (-1).
-pub type Changes<'a> = [(&'a PodInfo, i64)];
+pub(crate) type Changes<'a> = [(&'a PodInfo, i64)];
 
 /// A node and its unfinished Pods.
 #[derive(Default)]
-pub struct NodeInfo {
+pub(crate) struct NodeInfo {
     pub json: Arc<Value>,
     pub name: String,
     pub is_unschedulable: bool,
@@ -99,17 +99,17 @@ pub struct NodeInfo {
 }
 
 impl NodeInfo {
-    pub fn view(&self) -> Node<'_> {
+    pub(crate) fn view(&self) -> Node<'_> {
         Node(&self.json)
     }
 
-    pub fn label(&self, key: &str) -> Option<&str> {
+    pub(crate) fn label(&self, key: &str) -> Option<&str> {
         let found = self.labels.iter().find(|(name, _)| name == key);
         found.map(|(_, value)| value.as_str())
     }
 
     /// The number of Pods in these groups, whose IDs must be sorted.
-    pub fn count(&self, groups: &[u64]) -> i64 {
+    pub(crate) fn count(&self, groups: &[u64]) -> i64 {
         let counted = (self.groups.iter()).filter(|(id, _)| groups.binary_search(id).is_ok());
         counted.map(|(_, count)| count).sum()
     }
@@ -148,7 +148,7 @@ impl NodeInfo {
 }
 
 /// Pods with the same namespace, labels and affinity, such as those of a ReplicaSet.
-pub struct Group {
+pub(crate) struct Group {
     pub id: u64,
     pub sample: Arc<PodInfo>,
     /// By the name of the node.
@@ -156,7 +156,7 @@ pub struct Group {
 }
 
 /// A Pod on a node.
-pub struct Assigned {
+pub(crate) struct Assigned {
     pub pod: Arc<PodInfo>,
     pub node: String,
     /// The ID of its group.
@@ -165,13 +165,13 @@ pub struct Assigned {
 
 impl Assigned {
     /// Whether the watch has yet to confirm the binding.
-    pub fn is_assumed(&self) -> bool {
+    pub(crate) fn is_assumed(&self) -> bool {
         self.pod.view().node_name().is_none()
     }
 }
 
 #[derive(Default)]
-pub struct Cache {
+pub(crate) struct Cache {
     pub nodes: BTreeMap<String, NodeInfo>,
     /// Pods that wait for their victims to terminate, by key.
     pub nominated: BTreeMap<String, Arc<PodInfo>>,
@@ -184,7 +184,7 @@ pub struct Cache {
 
 impl Cache {
     /// Adds or updates a node.
-    pub fn set_node(&mut self, json: Arc<Value>) {
+    pub(crate) fn set_node(&mut self, json: Arc<Value>) {
         let name = object::name(&json);
         let node = self.nodes.entry(name.to_owned()).or_insert_with(|| {
             let mut node = NodeInfo::default();
@@ -195,16 +195,16 @@ impl Cache {
         node.update(json);
     }
 
-    pub fn get(&self, key: &str) -> Option<&Assigned> {
+    pub(crate) fn get(&self, key: &str) -> Option<&Assigned> {
         self.assigned.get(key)
     }
 
-    pub fn pods(&self) -> impl Iterator<Item = &PodInfo> {
+    pub(crate) fn pods(&self) -> impl Iterator<Item = &PodInfo> {
         self.assigned.values().map(|found| &*found.pod)
     }
 
     /// Puts a Pod on a node. Returns its previous version.
-    pub fn assign(&mut self, pod: Arc<PodInfo>, node: &str) -> Option<Assigned> {
+    pub(crate) fn assign(&mut self, pod: Arc<PodInfo>, node: &str) -> Option<Assigned> {
         let old = self.remove(&pod.key);
         let id = self.next_group_id;
         self.next_group_id += 1;
@@ -227,7 +227,7 @@ impl Cache {
         old
     }
 
-    pub fn remove(&mut self, key: &str) -> Option<Assigned> {
+    pub(crate) fn remove(&mut self, key: &str) -> Option<Assigned> {
         let old = self.assigned.remove(key)?;
         if let Some(node) = self.nodes.get_mut(&old.node) {
             node.remove(&old);
@@ -252,17 +252,20 @@ impl Cache {
         }
     }
 
-    pub fn groups(&self) -> impl Iterator<Item = &Group> {
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &Group> {
         self.plain_groups.values().chain(self.groups_with_terms())
     }
 
     /// The groups that have affinity or anti-affinity to Pods.
-    pub fn groups_with_terms(&self) -> impl Iterator<Item = &Group> {
+    pub(crate) fn groups_with_terms(&self) -> impl Iterator<Item = &Group> {
         self.groups_with_terms.values()
     }
 
     /// The nodes that have Pods of a group, and how many.
-    pub fn nodes_of<'a>(&'a self, group: &'a Group) -> impl Iterator<Item = (&'a NodeInfo, i64)> {
+    pub(crate) fn nodes_of<'a>(
+        &'a self,
+        group: &'a Group,
+    ) -> impl Iterator<Item = (&'a NodeInfo, i64)> {
         let counts = group.counts.iter();
         counts.filter_map(|(name, count)| Some((self.nodes.get(name)?, *count)))
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::PodInfo;
 
 /// A `PodAffinityTerm`.
-pub struct Term {
+pub(crate) struct Term {
     selector: LabelSelector,
     namespaces: Vec<String>,
     namespace_selector: Option<LabelSelector>,
@@ -33,7 +33,7 @@ impl Term {
         }
     }
 
-    pub fn matches(&self, pod: &PodInfo, namespaces: &Informer) -> bool {
+    pub(crate) fn matches(&self, pod: &PodInfo, namespaces: &Informer) -> bool {
         let selects = |selector: &LabelSelector| {
             let namespace = namespaces.get(&pod.namespace).unwrap_or_default();
             selector.matches(at(&namespace, "metadata.labels"))
@@ -45,14 +45,14 @@ impl Term {
 }
 
 /// A Pod's affinity and anti-affinity to other Pods.
-pub struct Terms {
+pub(crate) struct Terms {
     pub required: Vec<Term>,
     pub forbidden: Vec<Term>,
     pub preferred: Vec<Term>,
 }
 
 impl Terms {
-    pub fn new(pod: &Value) -> Self {
+    pub(crate) fn new(pod: &Value) -> Self {
         let (affinity, namespace) = (at(pod, "spec.affinity"), object::namespace(pod));
         let required = |kind: &str| {
             let path = "requiredDuringSchedulingIgnoredDuringExecution";
@@ -74,11 +74,11 @@ impl Terms {
         }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.required.is_empty() && self.forbidden.is_empty() && self.preferred.is_empty()
     }
 
-    pub fn all_required_match(&self, pod: &PodInfo, namespaces: &Informer) -> bool {
+    pub(crate) fn all_required_match(&self, pod: &PodInfo, namespaces: &Informer) -> bool {
         (self.required.iter()).all(|term| term.matches(pod, namespaces))
     }
 }

@@ -9,7 +9,7 @@ use crate::topology::{HOSTNAME, ZONE};
 const MAX_INT32: i64 = i32::MAX as i64;
 
 /// The arguments of all plugins.
-pub struct Args {
+pub(crate) struct Args {
     pub fit: Fit,
     /// The resources whose utilisation should be even.
     pub balanced: Vec<String>,
@@ -25,7 +25,7 @@ pub struct Args {
 }
 
 /// How a resource's utilisation is scored.
-pub enum Strategy {
+pub(crate) enum Strategy {
     LeastAllocated,
     MostAllocated,
     /// Points of utilisation and score, both from 0 to 100, with straight lines between them.
@@ -33,7 +33,7 @@ pub enum Strategy {
 }
 
 /// The arguments of NodeResourcesFit.
-pub struct Fit {
+pub(crate) struct Fit {
     pub strategy: Strategy,
     pub weights: Vec<(String, i128)>,
     pub ignored: Vec<String>,

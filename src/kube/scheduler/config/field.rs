@@ -5,21 +5,21 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
-pub type Result<T> = std::result::Result<T, String>;
+pub(crate) type Result<T> = std::result::Result<T, String>;
 
 /// A value and its path. A missing one is null.
-pub struct Field<'a> {
+pub(crate) struct Field<'a> {
     pub value: &'a Value,
     path: String,
 }
 
 impl<'a> Field<'a> {
-    pub fn root(value: &'a Value) -> Self {
+    pub(crate) fn root(value: &'a Value) -> Self {
         let path = String::new();
         Self { value, path }
     }
 
-    pub fn at(&self, name: &str) -> Self {
+    pub(crate) fn at(&self, name: &str) -> Self {
         let separator = if self.path.is_empty() { "" } else { "." };
         Self {
             value: &self.value[name],
@@ -27,18 +27,18 @@ impl<'a> Field<'a> {
         }
     }
 
-    pub fn is_set(&self) -> bool {
+    pub(crate) fn is_set(&self) -> bool {
         !self.value.is_null()
     }
 
     /// The fields of an object that has no others.
-    pub fn fields<const N: usize>(&self, names: [&str; N]) -> Result<[Self; N]> {
+    pub(crate) fn fields<const N: usize>(&self, names: [&str; N]) -> Result<[Self; N]> {
         self.allow(&names)?;
         Ok(names.map(|name| self.at(name)))
     }
 
     /// Checks that this is an object without other fields.
-    pub fn allow(&self, names: &[&str]) -> Result<()> {
+    pub(crate) fn allow(&self, names: &[&str]) -> Result<()> {
         let map = self.typed(self.value.as_object(), "an object")?;
         let mut keys = map.into_iter().flat_map(|map| map.keys());
         match keys.find(|key| !names.contains(&key.as_str())) {
@@ -50,7 +50,7 @@ impl<'a> Field<'a> {
         }
     }
 
-    pub fn items(&self) -> Result<Vec<Self>> {
+    pub(crate) fn items(&self) -> Result<Vec<Self>> {
         let items = self.typed(self.value.as_array(), "a list")?;
         let items = items.into_iter().flatten().enumerate();
         let field = |(index, value)| Self {
@@ -60,17 +60,17 @@ impl<'a> Field<'a> {
         Ok(items.map(field).collect())
     }
 
-    pub fn text(&self) -> Result<&'a str> {
+    pub(crate) fn text(&self) -> Result<&'a str> {
         Ok(self.typed(self.value.as_str(), "a string")?.unwrap_or(""))
     }
 
-    pub fn strings(&self) -> Result<Vec<String>> {
+    pub(crate) fn strings(&self) -> Result<Vec<String>> {
         let items = self.items()?;
         items.iter().map(|item| Ok(item.text()?.into())).collect()
     }
 
     /// A string from a list. A missing one is empty.
-    pub fn one_of(&self, choices: &[&str]) -> Result<&'a str> {
+    pub(crate) fn one_of(&self, choices: &[&str]) -> Result<&'a str> {
         let text = self.text()?;
         if choices.contains(&text) {
             return Ok(text);
@@ -83,11 +83,11 @@ impl<'a> Field<'a> {
         ))
     }
 
-    pub fn boolean(&self, default: bool) -> Result<bool> {
+    pub(crate) fn boolean(&self, default: bool) -> Result<bool> {
         Ok((self.typed(self.value.as_bool(), "true or false")?).unwrap_or(default))
     }
 
-    pub fn number(&self, default: i64, range: RangeInclusive<i64>) -> Result<i64> {
+    pub(crate) fn number(&self, default: i64, range: RangeInclusive<i64>) -> Result<i64> {
         let number = (self.typed(self.value.as_i64(), "an integer")?).unwrap_or(default);
         if !range.contains(&number) {
             let (low, high) = range.into_inner();
@@ -103,19 +103,19 @@ impl<'a> Field<'a> {
         }
     }
 
-    pub fn invalid(&self, why: impl Display) -> String {
+    pub(crate) fn invalid(&self, why: impl Display) -> String {
         format!("{}: Invalid value: {}: {why}", self.path, self.value)
     }
 
-    pub fn duplicate(&self) -> String {
+    pub(crate) fn duplicate(&self) -> String {
         format!("{}: Duplicate value: {}", self.path, self.value)
     }
 
-    pub fn required(&self) -> String {
+    pub(crate) fn required(&self) -> String {
         format!("{}: Required value", self.path)
     }
 
-    pub fn not_supported(&self, why: impl Display) -> String {
+    pub(crate) fn not_supported(&self, why: impl Display) -> String {
         format!("{} is not supported: {why}", self.path)
     }
 }

@@ -6,9 +6,9 @@ use kube_api::object::text;
 use serde_json::Value;
 
 use self::args::Args;
-pub use self::args::{Fit, Strategy};
+pub(crate) use self::args::{Fit, Strategy};
 use self::field::{Field, Result};
-pub use self::plugins::{Plugin, Point};
+pub(crate) use self::plugins::{Plugin, Point};
 
 mod args;
 mod field;
@@ -19,7 +19,7 @@ const KIND: &str = "KubeSchedulerConfiguration";
 const MAX_VALUES: usize = 100_000;
 const MAX_BACKOFF_S: i64 = 24 * 3600;
 
-pub struct Config {
+pub(crate) struct Config {
     pub profiles: Vec<Profile>,
     /// Empty for the Pod's service account.
     pub kubeconfig: String,
@@ -30,7 +30,7 @@ pub struct Config {
 }
 
 /// The settings for the Pods with one `schedulerName`.
-pub struct Profile {
+pub(crate) struct Profile {
     pub name: String,
     /// 0 lets the size of the cluster decide.
     pub nodes_to_score_percent: usize,
@@ -60,22 +60,22 @@ impl Profile {
     }
 
     /// The plugins of an extension point in their order, with their weights.
-    pub fn plugins(&self, point: Point) -> impl Iterator<Item = (Plugin, i64)> {
+    pub(crate) fn plugins(&self, point: Point) -> impl Iterator<Item = (Plugin, i64)> {
         self.plugins[point as usize].iter().copied()
     }
 
-    pub fn has(&self, point: Point, plugin: Plugin) -> bool {
+    pub(crate) fn has(&self, point: Point, plugin: Plugin) -> bool {
         self.plugins(point).any(|(other, _)| other == plugin)
     }
 }
 
 impl Config {
     /// The settings without a file.
-    pub fn defaults() -> Result<Self> {
+    pub(crate) fn defaults() -> Result<Self> {
         Self::read(&Field::root(&Value::Null))
     }
 
-    pub fn parse(yaml: &str) -> Result<Self> {
+    pub(crate) fn parse(yaml: &str) -> Result<Self> {
         let (file, duplicates) =
             go::yaml::parse_strict(yaml, MAX_VALUES).map_err(|error| error.to_string())?;
         if let Some(duplicate) = duplicates.first() {

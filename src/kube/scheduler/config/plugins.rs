@@ -4,7 +4,7 @@ use super::field::{Field, Result};
 
 /// An extension point.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Point {
+pub(crate) enum Point {
     PreEnqueue,
     QueueSort,
     PreFilter,
@@ -41,7 +41,7 @@ const POINTS: [(Point, &str); 12] = [
 
 /// A plugin's name is that of its variant.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Plugin {
+pub(crate) enum Plugin {
     SchedulingGates,
     PrioritySort,
     NodeName,
@@ -114,7 +114,7 @@ impl Plugin {
 }
 
 /// Plugins in the order in which they run, with their weights.
-pub type Weighted = Vec<(Plugin, i64)>;
+pub(crate) type Weighted = Vec<(Plugin, i64)>;
 
 /// The lists `enabled` and `disabled` of one extension point.
 struct Set<'a> {

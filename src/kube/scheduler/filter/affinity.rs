@@ -32,7 +32,7 @@ impl<'a> Domains<'a> {
 }
 
 /// Where the Pods are that attract or repel the incoming Pod.
-pub struct Filter<'a> {
+pub(crate) struct Filter<'a> {
     pod: &'a PodInfo,
     namespaces: &'a Informer,
     /// Pods that match all of its required terms.
@@ -46,7 +46,7 @@ pub struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    pub fn new(context: Context<'a>) -> Self {
+    pub(crate) fn new(context: Context<'a>) -> Self {
         let Context { pod, cache, .. } = context;
         let namespaces = &*context.stores.namespaces;
         let [mut wanted, mut avoided, mut avoiding] = [(); 3].map(|()| Domains::default());
@@ -81,7 +81,7 @@ impl<'a> Filter<'a> {
         }
     }
 
-    pub fn check(&self, node: &NodeInfo, changes: &Changes<'_>) -> Result<(), Reason> {
+    pub(crate) fn check(&self, node: &NodeInfo, changes: &Changes<'_>) -> Result<(), Reason> {
         if !self.pod.terms.required.is_empty() && !self.has_affinity(node, changes) {
             return Err(Reason::PodAffinity);
         }
@@ -124,7 +124,7 @@ impl<'a> Filter<'a> {
 }
 
 /// Scores from 0 to 100, by the preferences of the incoming Pod and those of the others.
-pub fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
+pub(crate) fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
     let Context { pod, cache, .. } = context;
     let (args, namespaces) = (&context.profile.args, &*context.stores.namespaces);
     if args.ignores_existing_preferences && pod.terms.preferred.is_empty() {

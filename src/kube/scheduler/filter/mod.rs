@@ -13,9 +13,9 @@ use crate::claims::VolumeConflict;
 use crate::config::{Plugin, Point, Profile};
 use crate::stores::Stores;
 
-pub mod affinity;
-pub mod resources;
-pub mod spread;
+pub(crate) mod affinity;
+pub(crate) mod resources;
+pub(crate) mod spread;
 mod volumes;
 
 const REQUIRED_NODES: &str =
@@ -23,7 +23,7 @@ const REQUIRED_NODES: &str =
 
 /// A Pod to place, and everything that the decision depends on.
 #[derive(Clone, Copy)]
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     pub pod: &'a PodInfo,
     pub profile: &'a Profile,
     pub cache: &'a Cache,
@@ -32,7 +32,7 @@ pub struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    pub fn new(
+    pub(crate) fn new(
         pod: &'a PodInfo,
         profile: &'a Profile,
         cache: &'a Cache,
@@ -48,17 +48,17 @@ impl<'a> Context<'a> {
         }
     }
 
-    pub fn matches_node_affinity(self, node: &NodeInfo) -> bool {
+    pub(crate) fn matches_node_affinity(self, node: &NodeInfo) -> bool {
         !self.has_node_affinity || affinity_matches(&self.pod.json, &node.json)
     }
 }
 
-pub fn tolerates_node(pod: &PodInfo, node: &NodeInfo) -> bool {
+pub(crate) fn tolerates_node(pod: &PodInfo, node: &NodeInfo) -> bool {
     !node.has_taints || untolerated(&pod.json, &node.json, &["NoSchedule", "NoExecute"]).is_none()
 }
 
 /// Why a node is ruled out.
-pub enum Reason {
+pub(crate) enum Reason {
     /// The Pod's affinity lists other nodes by name.
     NotListed,
     Unschedulable,
@@ -82,7 +82,7 @@ pub enum Reason {
 
 impl Reason {
     /// Whether removing other Pods could make the node feasible.
-    pub fn preemption_may_help(&self) -> bool {
+    pub(crate) fn preemption_may_help(&self) -> bool {
         matches!(
             self,
             Self::PortConflict
@@ -98,12 +98,12 @@ impl Reason {
     }
 
     /// Whether placing other Pods could make the node feasible.
-    pub fn other_pods_may_help(&self) -> bool {
+    pub(crate) fn other_pods_may_help(&self) -> bool {
         matches!(self, Self::Spread | Self::PodAffinity)
     }
 
     /// Only resources can have more than one.
-    pub fn messages(&self) -> Vec<String> {
+    pub(crate) fn messages(&self) -> Vec<String> {
         let message = match self {
             Self::NotListed => "node(s) didn't satisfy plugin(s) [NodeAffinity]",
             Self::Unschedulable => "node(s) were unschedulable",
@@ -139,7 +139,7 @@ impl Reason {
 }
 
 /// `0/3 nodes are available: 1 first message, 2 second message.`
-pub fn summary(nodes: usize, messages: impl IntoIterator<Item = String>) -> String {
+pub(crate) fn summary(nodes: usize, messages: impl IntoIterator<Item = String>) -> String {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for message in messages {
         *counts.entry(message).or_default() += 1;
@@ -150,7 +150,7 @@ pub fn summary(nodes: usize, messages: impl IntoIterator<Item = String>) -> Stri
 }
 
 /// A profile's filters, prepared for one Pod.
-pub struct Filters<'a> {
+pub(crate) struct Filters<'a> {
     pub context: Context<'a>,
     pub volumes: Volumes,
     listed_nodes: Option<BTreeSet<&'a str>>,
@@ -163,7 +163,7 @@ pub struct Filters<'a> {
 
 impl<'a> Filters<'a> {
     /// Fails with the reason why the Pod can't run on any node.
-    pub fn new(context: Context<'a>) -> Result<Self, String> {
+    pub(crate) fn new(context: Context<'a>) -> Result<Self, String> {
         let Context { pod, profile, .. } = context;
         let listed_nodes =
             listed_nodes(pod).filter(|_| profile.has(Point::PreFilter, Plugin::NodeAffinity));
@@ -189,7 +189,7 @@ impl<'a> Filters<'a> {
     }
 
     /// Whether the Pod fits after these changes, both with the nominated Pods and without them.
-    pub fn check(&self, node: &NodeInfo, changes: &Changes<'a>) -> Result<(), Reason> {
+    pub(crate) fn check(&self, node: &NodeInfo, changes: &Changes<'a>) -> Result<(), Reason> {
         if let Some(names) = &self.listed_nodes
             && !names.contains(node.name.as_str())
         {

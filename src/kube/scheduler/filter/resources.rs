@@ -13,7 +13,7 @@ impl Fit {
         })
     }
 
-    pub fn filter(
+    pub(crate) fn filter(
         &self,
         pod: &PodInfo,
         node: &NodeInfo,
@@ -44,7 +44,7 @@ impl Fit {
         })
     }
 
-    pub fn score(&self, pod: &PodInfo, node: &NodeInfo) -> i64 {
+    pub(crate) fn score(&self, pod: &PodInfo, node: &NodeInfo) -> i64 {
         let is_ratio = matches!(self.strategy, Strategy::RequestedToCapacityRatio(_));
         let (mut total, mut weights) = (0, 0);
         for (name, weight) in &self.weights {
@@ -89,7 +89,7 @@ fn interpolate(shape: &[(i128, i128)], x: i128) -> i128 {
 }
 
 /// Above 75 if the Pod makes the utilisation of the node's resources more even.
-pub fn balance_score(names: &[String], pod: &PodInfo, node: &NodeInfo) -> i64 {
+pub(crate) fn balance_score(names: &[String], pod: &PodInfo, node: &NodeInfo) -> i64 {
     let balance = |pods: i128| {
         let fractions = Vec::from_iter(names.iter().filter_map(|name| {
             let used = node.requested.get(name) + pods * pod.requests.get(name);

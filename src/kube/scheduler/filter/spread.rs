@@ -113,14 +113,14 @@ struct Counts<'a> {
 }
 
 /// The constraints with `DoNotSchedule`.
-pub struct Filter<'a> {
+pub(crate) struct Filter<'a> {
     context: Context<'a>,
     constraints: Vec<Constraint<'a>>,
     counts: Vec<Counts<'a>>,
 }
 
 impl<'a> Filter<'a> {
-    pub fn new(context: Context<'a>) -> Self {
+    pub(crate) fn new(context: Context<'a>) -> Self {
         let constraints = constraints(context, "DoNotSchedule");
         let count = |constraint: &Constraint<'a>| {
             let groups = constraint.groups(context);
@@ -143,7 +143,7 @@ impl<'a> Filter<'a> {
         }
     }
 
-    pub fn check(&self, node: &NodeInfo, changes: &Changes<'_>) -> Result<(), Reason> {
+    pub(crate) fn check(&self, node: &NodeInfo, changes: &Changes<'_>) -> Result<(), Reason> {
         let pod = self.context.pod;
         for (constraint, counts) in self.constraints.iter().zip(&self.counts) {
             let domain = node.label(constraint.key).ok_or(Reason::SpreadLabel)?;
@@ -170,7 +170,7 @@ impl<'a> Filter<'a> {
 }
 
 /// Scores from 0 to 100, by the constraints with `ScheduleAnyway`.
-pub fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
+pub(crate) fn scores(context: Context<'_>, nodes: &[&NodeInfo]) -> Vec<i64> {
     let constraints = constraints(context, "ScheduleAnyway");
     // The system's defaults also apply to nodes that have no zone.
     let is_lenient =

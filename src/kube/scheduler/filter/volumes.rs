@@ -23,7 +23,7 @@ const REGION: &str = "topology.kubernetes.io/region";
 
 /// A Pod's claims, and the volumes that it could get.
 #[derive(Default)]
-pub struct Volumes {
+pub(crate) struct Volumes {
     pub claims: Vec<Claim>,
     all: Vec<Arc<Value>>,
     bound: Vec<Arc<Value>>,
@@ -33,7 +33,7 @@ pub struct Volumes {
 
 impl Volumes {
     /// Fails with the reason why the Pod can't run on any node.
-    pub fn new(context: Context<'_>) -> Result<Self, String> {
+    pub(crate) fn new(context: Context<'_>) -> Result<Self, String> {
         let Context { pod, stores, .. } = context;
         let mut found = Self::default();
         let claim = |key: &str| stores.claims.get(key);
@@ -67,7 +67,7 @@ impl Volumes {
         claims::is_taken_by(&self.claims, other.view())
     }
 
-    pub fn check_users(&self, changes: &Changes<'_>) -> Result<(), Reason> {
+    pub(crate) fn check_users(&self, changes: &Changes<'_>) -> Result<(), Reason> {
         let users = changes.iter().filter(|(other, _)| self.is_taken_by(other));
         match self.exclusive_users + users.map(|(_, sign)| sign).sum::<i64>() {
             1.. => Err(Reason::Volumes(VolumeConflict::InUse)),
@@ -76,12 +76,12 @@ impl Volumes {
     }
 
     /// What to write so that each claim gets a volume on the node.
-    pub fn reservations(&self, node: &NodeInfo) -> Result<Vec<Reservation>, Reason> {
+    pub(crate) fn reservations(&self, node: &NodeInfo) -> Result<Vec<Reservation>, Reason> {
         claims::reservations(&self.claims, &self.all, node.view()).map_err(Reason::Volumes)
     }
 
     /// Nodes without any zone or region can use all volumes.
-    pub fn check_zone(&self, node: &NodeInfo) -> Result<(), Reason> {
+    pub(crate) fn check_zone(&self, node: &NodeInfo) -> Result<(), Reason> {
         let is_outside = |volume: &Arc<Value>| {
             ZONE_LABELS.iter().any(|(key, successor)| {
                 let zones = object::label(volume, key);

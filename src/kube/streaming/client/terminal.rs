@@ -4,13 +4,13 @@ use nix::sys::termios::{SetArg, Termios, cfmakeraw, tcgetattr, tcsetattr};
 use std::os::fd::AsFd as _;
 
 /// Standard input's terminal in raw mode until dropped.
-pub struct RawTerminal {
+pub(crate) struct RawTerminal {
     before: Termios,
 }
 
 impl RawTerminal {
     /// Enters raw mode; `None` when standard input isn't a terminal.
-    pub fn enter() -> Option<Self> {
+    pub(crate) fn enter() -> Option<Self> {
         let stdin = std::io::stdin();
         let before = tcgetattr(stdin.as_fd()).ok()?;
         let mut raw = before.clone();
@@ -20,7 +20,7 @@ impl RawTerminal {
     }
 
     /// Columns and lines; 80 × 24 when the terminal does not know.
-    pub fn size(&self) -> (u16, u16) {
+    pub(crate) fn size(&self) -> (u16, u16) {
         window_size().unwrap_or((80, 24))
     }
 }

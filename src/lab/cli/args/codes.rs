@@ -5,7 +5,7 @@ use std::{ffi::OsString, path::PathBuf};
 use clap::{Args as Group, ValueEnum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum CodesFormat {
+pub(crate) enum CodesFormat {
     /// The columns student, code and labs
     Csv,
     /// A list of objects with the same fields
@@ -13,7 +13,7 @@ pub enum CodesFormat {
 }
 
 #[derive(Debug, Group)]
-pub struct Codes {
+pub(crate) struct Codes {
     /// The lab or exam pack, as for `grade`
     #[arg(value_name = "LAB_OR_PACK")]
     pub lab: String,

@@ -7,7 +7,7 @@ use lab_format::Name;
 use super::{BinaryOverrides, Format};
 
 #[derive(Debug, Args)]
-pub struct List {
+pub(crate) struct List {
     /// Show only what has these words in its name, title or competencies
     #[arg(value_name = "WORD")]
     pub words: Vec<String>,
@@ -32,7 +32,7 @@ pub struct List {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum ListState {
+pub(crate) enum ListState {
     /// Never started
     New,
     /// Started, but not solved without `solution`
@@ -64,7 +64,7 @@ impl From<ListKind> for Kind {
 }
 
 #[derive(Debug, Args)]
-pub struct Drill {
+pub(crate) struct Drill {
     /// One of troubleshooting, architecture, networking, workloads and storage [default: all]
     pub domain: Option<Domain>,
     #[command(flatten)]

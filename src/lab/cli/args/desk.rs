@@ -10,7 +10,7 @@ use super::Format;
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 #[derive(Debug, Group)]
-pub struct Desk {
+pub(crate) struct Desk {
     /// Port to listen on; 0 for any [default: 7680, or any if that is taken]
     #[arg(long)]
     pub port: Option<u16>,
@@ -33,7 +33,7 @@ pub struct Desk {
 
 impl Desk {
     /// What `--browser` stands for.
-    pub fn for_browser(format: Format) -> Self {
+    pub(crate) fn for_browser(format: Format) -> Self {
         Self {
             port: None,
             listen: LOOPBACK,

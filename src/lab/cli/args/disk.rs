@@ -3,7 +3,7 @@
 use super::Format;
 
 #[derive(Debug, clap::Args)]
-pub struct Disk {
+pub(crate) struct Disk {
     /// The lab or exam
     pub lab: String,
     /// Delete this file or directory, while the nodes are switched off

@@ -6,7 +6,7 @@ use engine::class::Code;
 use super::{BinaryOverrides, Format, name_and_value};
 
 #[derive(Debug, Group)]
-pub struct Exam {
+pub(crate) struct Exam {
     /// Name or file of the exam pack
     pub pack: String,
     /// Seed for the labs' variables [default: random]

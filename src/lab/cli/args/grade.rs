@@ -8,7 +8,7 @@ use engine::{class::Shard, run::limits::Limits};
 use super::{BinaryOverrides, Job, name_and_value};
 
 /// The default limits of a submission.
-pub const GRADE_LIMITS: Limits = Limits {
+pub(crate) const GRADE_LIMITS: Limits = Limits {
     time_limit: 600,
     output_limit: 16,
     memory_limit: 4096,
@@ -16,7 +16,7 @@ pub const GRADE_LIMITS: Limits = Limits {
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum GradeFormat {
+pub(crate) enum GradeFormat {
     /// A table of students, or the full report for a single one
     Text,
     /// A list of submissions with their reports
@@ -28,7 +28,7 @@ pub enum GradeFormat {
 }
 
 #[derive(Debug, Group)]
-pub struct Grade {
+pub(crate) struct Grade {
     /// Name of a lab or exam pack that is built in or in KUBEDRILL_LABS, or its path, such as
     /// ./labs/NAME
     #[arg(value_name = "LAB_OR_PACK")]

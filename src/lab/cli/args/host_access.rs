@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
-pub enum HostAccess {
+pub(crate) enum HostAccess {
     /// Print a kubeconfig for reaching a running lab from this machine
     Kubeconfig {
         /// The lab; optional if only one is running

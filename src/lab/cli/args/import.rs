@@ -7,13 +7,13 @@ use clap::{Args, Subcommand};
 use super::Format;
 
 #[derive(Debug, Subcommand)]
-pub enum Import {
+pub(crate) enum Import {
     /// Import a Killercoda scenario, and list what could not be carried over
     Killercoda(Killercoda),
 }
 
 #[derive(Debug, Args)]
-pub struct Killercoda {
+pub(crate) struct Killercoda {
     /// The scenario's directory, which contains index.json
     pub dir: PathBuf,
     /// The directory to create. Its name is the lab's id [default: labs/NAME]

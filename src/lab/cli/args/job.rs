@@ -6,11 +6,11 @@ use clap::{Args as Group, value_parser};
 const MAX_SHARDS: i64 = 100_000;
 
 /// A Pod's host name is the Job's name, a hyphen and the index, in 63 characters.
-pub const MAX_JOB_NAME_CHARS: usize = 57;
+pub(crate) const MAX_JOB_NAME_CHARS: usize = 57;
 
 #[derive(Debug, Group)]
 #[command(next_help_heading = "Grading on a Kubernetes cluster")]
-pub struct Job {
+pub(crate) struct Job {
     /// Don't grade, but print a Job that does. Paths must be relative: the Job finds them on the
     /// volume of --submissions-claim, and --results on that of --results-claim
     #[arg(long, requires = "image")]

@@ -1,7 +1,7 @@
 //! The command line.
 
-pub mod host_access;
-pub mod import;
+pub(crate) mod host_access;
+pub(crate) mod import;
 
 mod codes;
 mod course;
@@ -22,16 +22,18 @@ use clap::{
 };
 use engine::{class::Code, state::session};
 
-pub use self::codes::{Codes, CodesFormat};
-pub use self::course::{Drill, List, ListState};
-pub use self::desk::Desk;
-pub use self::disk::Disk;
-pub use self::exam::Exam;
-pub use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
-pub use self::job::{Job, MAX_JOB_NAME_CHARS};
-pub use self::report::{Report, ReportFormat};
-pub use self::tools::Tools;
-pub use self::verbs::{AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb, Verb, command};
+pub(crate) use self::codes::{Codes, CodesFormat};
+pub(crate) use self::course::{Drill, List, ListState};
+pub(crate) use self::desk::Desk;
+pub(crate) use self::disk::Disk;
+pub(crate) use self::exam::Exam;
+pub(crate) use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
+pub(crate) use self::job::{Job, MAX_JOB_NAME_CHARS};
+pub(crate) use self::report::{Report, ReportFormat};
+pub(crate) use self::tools::Tools;
+pub(crate) use self::verbs::{
+    AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb, Verb, command,
+};
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -43,7 +45,7 @@ pub use self::verbs::{AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb,
          lab file, 3 could not check, 4 this machine can't run labs, 5 any other failure.",
     args_conflicts_with_subcommands = true
 )]
-pub struct Args {
+pub(crate) struct Args {
     /// Without a command: show your level in each domain and what to do next
     #[command(subcommand)]
     pub verb: Option<Verb>,
@@ -53,7 +55,7 @@ pub struct Args {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// Human-readable
     #[default]
     Text,
@@ -62,7 +64,7 @@ pub enum Format {
 }
 
 /// A suggestion to print after clap's own error, if there is one.
-pub fn suggestion(error: &clap::Error) -> Option<String> {
+pub(crate) fn suggestion(error: &clap::Error) -> Option<String> {
     match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) else {
@@ -94,7 +96,7 @@ pub fn suggestion(error: &clap::Error) -> Option<String> {
 }
 
 /// Whether `word` is one of kubedrill's commands.
-pub fn is_verb(word: &str) -> bool {
+pub(crate) fn is_verb(word: &str) -> bool {
     Args::command().find_subcommand(word).is_some()
 }
 
@@ -120,7 +122,7 @@ fn parse_executable(text: &str) -> Result<PathBuf, String> {
 
 /// Upstream binaries to use instead of ours.
 #[derive(Debug, Clone, Default, Group)]
-pub struct BinaryOverrides {
+pub(crate) struct BinaryOverrides {
     /// Use this etcd instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = parse_executable)]
     pub etcd: Option<PathBuf>,
@@ -143,14 +145,14 @@ pub struct BinaryOverrides {
 
 impl BinaryOverrides {
     /// One of these flags that was given, such as `--etcd`.
-    pub fn any_flag(&self) -> Option<String> {
+    pub(crate) fn any_flag(&self) -> Option<String> {
         match self.control_plane {
             Some(_) => Some("--control-plane".into()),
             None => Some(format!("--{}", self.overrides().binaries.keys().next()?)),
         }
     }
 
-    pub fn overrides(&self) -> session::BinaryOverrides {
+    pub(crate) fn overrides(&self) -> session::BinaryOverrides {
         let named = [
             ("etcd", &self.etcd),
             ("etcdctl", &self.etcdctl),
@@ -200,7 +202,7 @@ impl From<Limits> for engine::run::limits::Limits {
 }
 
 #[derive(Debug, Group)]
-pub struct Start {
+pub(crate) struct Start {
     /// Name or directory of the lab
     pub lab: String,
     /// Seed for the lab's variables [default: random]
@@ -221,7 +223,7 @@ pub struct Start {
 
 /// The flags of `start` that don't choose the lab or its values.
 #[derive(Debug, Clone, Copy, Default, Group)]
-pub struct StartMode {
+pub(crate) struct StartMode {
     /// Continue an interrupted run of this lab
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
@@ -243,13 +245,13 @@ pub struct StartMode {
 }
 
 #[derive(Debug, Group)]
-pub struct LabSelector {
+pub(crate) struct LabSelector {
     /// The lab; optional if only one is running
     pub lab: Option<String>,
 }
 
 #[derive(Debug, Group)]
-pub struct Shell {
+pub(crate) struct Shell {
     /// The node [default: the first], or a lab's name for its first node
     pub node: Option<String>,
     /// The lab; optional if only one is running
@@ -258,7 +260,7 @@ pub struct Shell {
 }
 
 #[derive(Debug, Group)]
-pub struct Task {
+pub(crate) struct Task {
     /// The lab; optional if only one is running
     pub lab: Option<String>,
     /// The task's id or number; `all` for everything, `review` once the lab is solved
@@ -266,7 +268,7 @@ pub struct Task {
 }
 
 #[derive(Debug, Group)]
-pub struct Check {
+pub(crate) struct Check {
     /// The lab; optional if only one is running
     pub lab: Option<String>,
     /// The task's id or number, to show all of its checks
@@ -277,7 +279,7 @@ pub struct Check {
 }
 
 #[derive(Debug, Group)]
-pub struct Hint {
+pub(crate) struct Hint {
     /// The task's id or number; omit it to see which tasks have hints left
     pub task: Option<String>,
     /// The lab; optional if only one is running
@@ -286,7 +288,7 @@ pub struct Hint {
 }
 
 #[derive(Debug, Group)]
-pub struct Solution {
+pub(crate) struct Solution {
     /// The task's id or number; omit it for the whole solution
     pub task: Option<String>,
     /// The lab; optional if only one is running
@@ -295,7 +297,7 @@ pub struct Solution {
 }
 
 #[derive(Debug, Group)]
-pub struct Play {
+pub(crate) struct Play {
     /// Name or directory of the lab
     pub lab: String,
     /// Number of the solution, starting at 1 [default: the first for the drawn values]
@@ -319,7 +321,7 @@ fn verify_jobs() -> usize {
 }
 
 #[derive(Debug, Group)]
-pub struct Verify {
+pub(crate) struct Verify {
     /// Labs or exam packs, by name or path, or directories that contain them
     #[arg(required = true)]
     pub labs: Vec<String>,
@@ -353,7 +355,7 @@ pub struct Verify {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum LintFormat {
+pub(crate) enum LintFormat {
     /// Human-readable
     Text,
     /// A list of findings
@@ -365,7 +367,7 @@ pub enum LintFormat {
 }
 
 #[derive(Debug, Group)]
-pub struct Lint {
+pub(crate) struct Lint {
     /// Labs or exam packs, by name or path, or directories that contain them
     #[arg(required = true)]
     pub labs: Vec<String>,
@@ -375,7 +377,7 @@ pub struct Lint {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum SchemaKind {
+pub(crate) enum SchemaKind {
     /// `lab.toml`
     Lab,
     /// An exam pack's file
@@ -393,14 +395,14 @@ pub enum SchemaKind {
 }
 
 #[derive(Debug, Group)]
-pub struct Schema {
+pub(crate) struct Schema {
     /// Which schema to print
     #[arg(value_enum)]
     pub what: SchemaKind,
 }
 
 #[derive(Debug, Group)]
-pub struct New {
+pub(crate) struct New {
     /// The directory to create. Its name is the lab's id: lower-case letters, digits and hyphens
     pub dir: PathBuf,
     /// Copy this lab, with its solutions: the name of a built-in one, or a path
@@ -420,7 +422,7 @@ fn parse_control_plane(text: &str) -> Result<PathBuf, String> {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum Image {
+pub(crate) enum Image {
     /// Download images from a registry
     Pull {
         /// Images, such as nginx:1.27

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args as Group, ValueEnum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum ReportFormat {
+pub(crate) enum ReportFormat {
     /// Human-readable
     Text,
     /// Everything; see `kubedrill schema gradebook`
@@ -27,7 +27,7 @@ pub enum ReportFormat {
     after_help = "Exit status: 3 if results are missing, conflicting or from another version. The \
          report is still written, and such students have no score."
 )]
-pub struct Report {
+pub(crate) struct Report {
     /// Directories that `grade --results` wrote, or directories that contain them
     #[arg(value_name = "DIR", required = true)]
     pub dirs: Vec<PathBuf>,

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use lab_format::model::Tool;
 
 #[derive(Debug, Subcommand)]
-pub enum Tools {
+pub(crate) enum Tools {
     /// Show where each program is; the default
     List,
     /// Download the official releases of the programs that are missing

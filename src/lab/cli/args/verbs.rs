@@ -8,7 +8,7 @@ use super::{
 };
 
 #[derive(Debug, Subcommand)]
-pub enum Verb {
+pub(crate) enum Verb {
     #[command(flatten)]
     Learner(LearnerVerb),
     #[command(flatten)]
@@ -22,7 +22,7 @@ pub enum Verb {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum LearnerVerb {
+pub(crate) enum LearnerVerb {
     /// List the labs, drills and exams with your results
     List(List),
     /// Start a lab and open a root shell on its first node
@@ -38,7 +38,7 @@ pub enum LearnerVerb {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum LabVerb {
+pub(crate) enum LabVerb {
     /// Show the tasks of a running lab, or one of them
     Task(Task),
     /// Grade a running lab, or one of its tasks
@@ -60,7 +60,7 @@ pub enum LabVerb {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum AuthorVerb {
+pub(crate) enum AuthorVerb {
     /// Create a small working lab to start from, or copy one
     New(New),
     /// Turn a scenario from another platform into a lab
@@ -75,7 +75,7 @@ pub enum AuthorVerb {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum GraderVerb {
+pub(crate) enum GraderVerb {
     /// Grade submitted scripts and manifests, each in its own cluster
     Grade(Box<Grade>),
     /// Print the codes that give students their own values
@@ -85,7 +85,7 @@ pub enum GraderVerb {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum MachineVerb {
+pub(crate) enum MachineVerb {
     /// Check whether this machine can run labs
     Doctor,
     /// Manage real container images, which replace built-in ones
@@ -101,7 +101,7 @@ pub enum MachineVerb {
 }
 
 /// The whole command line. clap can't put commands under several headings, so its template has them.
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let groups = [
         group::<LearnerVerb>("For learners"),
         group::<LabVerb>("In a lab that you have started"),

@@ -18,7 +18,7 @@ const COMMANDS: &str =
     "`task` lists the tasks, `task N` shows one, `flag N` marks it, `finish` ends.";
 
 /// The opening screen. `missing_tools` counts the labs that were replaced or left out.
-pub fn welcome(view: &ExamView, missing_tools: usize, page: Page) -> String {
+pub(crate) fn welcome(view: &ExamView, missing_tools: usize, page: Page) -> String {
     let noun = if view.tasks.len() == 1 {
         "task"
     } else {
@@ -47,7 +47,7 @@ pub fn welcome(view: &ExamView, missing_tools: usize, page: Page) -> String {
 }
 
 /// The answer to a command.
-pub fn shown(view: &ExamView, shown: Shown, page: Page) -> String {
+pub(crate) fn shown(view: &ExamView, shown: Shown, page: Page) -> String {
     let find = |number| view.tasks.iter().find(|task| task.number == number);
     match shown {
         Shown::Clock => format!("{} left.\n", minutes(view.time_left())),

@@ -17,7 +17,7 @@ const TWO_COLUMNS: usize = 120;
 
 /// The whole report. A terminal gets one line per task, anything else their details too. The
 /// verdict comes last, so that it stays on screen.
-pub fn whole(report: &Report, page: Page) -> String {
+pub(crate) fn whole(report: &Report, page: Page) -> String {
     let mut parts = Vec::new();
     if page.rows.is_none() {
         parts.extend(report.items().map(|item| details(report, item, page)));
@@ -127,7 +127,11 @@ fn result(report: &Report, page: Page) -> String {
 }
 
 /// All there is to learn from one task.
-pub fn details(report: &Report, (task, item): (&TaskReport, &ItemReport), page: Page) -> String {
+pub(crate) fn details(
+    report: &Report,
+    (task, item): (&TaskReport, &ItemReport),
+    page: Page,
+) -> String {
     let paint = page.paint;
     let heading = format!("Task {}: {}", task.number, item.title);
     let score = score(item.earned_hundredths, item.weight);

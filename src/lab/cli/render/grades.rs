@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The grade of a lab in progress.
-pub struct Graded<'a> {
+pub(crate) struct Graded<'a> {
     pub report: &'a Report,
     pub lab: &'a LabView,
     pub progress: &'a Progress,
@@ -24,7 +24,7 @@ pub struct Graded<'a> {
 impl Graded<'_> {
     /// One line per task, what is wrong with the first unsolved one, and the score. The full report
     /// if the page has unlimited height.
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let page = self.page;
         if page.rows.is_none() {
             return report(self.report, Some(self.lab), page) + &self.next_steps();
@@ -52,7 +52,7 @@ impl Graded<'_> {
     }
 
     /// Like [`Self::summary`], for a student who has left the lab and already seen its review.
-    pub fn exit_summary(&self) -> String {
+    pub(crate) fn exit_summary(&self) -> String {
         if self.page.rows.is_none() {
             return report(self.report, Some(self.lab), self.page)
                 + &suggest_next_lab(self.report, self.lab, self.page);
@@ -70,7 +70,7 @@ impl Graded<'_> {
     }
 
     /// Everything about one task, and the score.
-    pub fn task(&self, task: &TaskReport) -> String {
+    pub(crate) fn task(&self, task: &TaskReport) -> String {
         let asked = self.lab.tasks.iter().find(|one| one.id == task.id);
         let paint = self.page.paint;
         let mut about = task_score(task);
@@ -226,7 +226,7 @@ fn task_score(task: &TaskReport) -> String {
 }
 
 /// Suggests the next lab; empty until this one is solved.
-pub fn suggest_next_lab(report: &Report, lab: &LabView, page: Page) -> String {
+pub(crate) fn suggest_next_lab(report: &Report, lab: &LabView, page: Page) -> String {
     if !report.solved() {
         return String::new();
     }
@@ -245,7 +245,7 @@ pub fn suggest_next_lab(report: &Report, lab: &LabView, page: Page) -> String {
 }
 
 /// The score and the overall verdict.
-pub fn score(report: &Report, page: Page) -> String {
+pub(crate) fn score(report: &Report, page: Page) -> String {
     let score = format!(
         "{} of {} points",
         points(report.earned_hundredths),
@@ -270,7 +270,7 @@ pub fn score(report: &Report, page: Page) -> String {
 }
 
 /// The full report. With `lab`, it includes node names and, once solved, the review.
-pub fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
+pub(crate) fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
     let mut text = String::new();
     for task in &report.tasks {
         let asked = lab.and_then(|lab| lab.tasks.iter().find(|one| one.id == task.id));

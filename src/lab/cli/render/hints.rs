@@ -5,7 +5,7 @@ use engine::course::view::{HintStatus, HintView};
 use crate::page::Page;
 
 /// One line per task, with the cost of its next hint.
-pub fn overview(all: &[HintStatus]) -> String {
+pub(crate) fn overview(all: &[HintStatus]) -> String {
     let mut text = String::from("`hint TASK` shows the next hint for a task:\n\n");
     for HintStatus {
         task,
@@ -34,7 +34,7 @@ fn is_command(text: &str) -> bool {
 }
 
 /// Renders the hint that was just taken, or says that the task has none.
-pub fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String {
+pub(crate) fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String {
     let Some(hint) = hint else {
         return format!(
             "The task {0} has no hints. `solution {0}` shows the way.\n",

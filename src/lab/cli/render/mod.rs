@@ -1,7 +1,7 @@
 //! Renders tasks, hints and grades as text.
 
-pub mod exam;
-pub mod exam_report;
+pub(crate) mod exam;
+pub(crate) mod exam_report;
 mod grades;
 mod hints;
 mod par;
@@ -9,11 +9,11 @@ mod response;
 mod solution;
 mod tasks;
 
-pub use grades::{Graded, report, score, suggest_next_lab};
-pub use par::against_par;
-pub use response::response;
-pub use solution::{REPEAT_NOTE, step_comments};
-pub use tasks::LabScreen;
+pub(crate) use grades::{Graded, report, score, suggest_next_lab};
+pub(crate) use par::against_par;
+pub(crate) use response::response;
+pub(crate) use solution::{REPEAT_NOTE, step_comments};
+pub(crate) use tasks::LabScreen;
 
 use crate::error::Error;
 
@@ -21,7 +21,7 @@ use crate::error::Error;
 ///
 /// # Errors
 /// Serialization fails, which doesn't happen for reports.
-pub fn json(value: &impl serde::Serialize) -> Result<String, Error> {
+pub(crate) fn json(value: &impl serde::Serialize) -> Result<String, Error> {
     let text = serde_json::to_string_pretty(value);
     Ok(text.map_err(|error| Error::Failed(error.to_string()))? + "\n")
 }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 /// As in `2:05`.
-pub fn minutes_and_seconds(time: Duration) -> String {
+pub(crate) fn minutes_and_seconds(time: Duration) -> String {
     format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
 }
 
 /// As in `2:05, 0:55 under par`.
-pub fn against_par(took: Duration, par_minutes: u32) -> String {
+pub(crate) fn against_par(took: Duration, par_minutes: u32) -> String {
     let par = Duration::from_secs(u64::from(par_minutes) * 60);
     let side = if took > par { "over" } else { "under" };
     let [time, difference] = [took, took.abs_diff(par)].map(minutes_and_seconds);

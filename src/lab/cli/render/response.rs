@@ -11,7 +11,7 @@ use crate::page::Page;
 
 /// What a command prints, and how it ends.
 #[derive(Debug, Default)]
-pub struct Output {
+pub(crate) struct Output {
     pub stdout: String,
     /// A message without the prefix `kubedrill:`; empty if there is none.
     pub error: String,
@@ -22,7 +22,7 @@ pub struct Output {
 ///
 /// # Errors
 /// Serialization fails, which doesn't happen for a report.
-pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output, Error> {
+pub(crate) fn response(response: Response, as_json: bool, page: Page) -> Result<Output, Error> {
     let mut output = Output::default();
     output.stdout = match response {
         Response::Grade {

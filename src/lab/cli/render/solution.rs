@@ -5,10 +5,10 @@ use engine::course::walkthrough::{Command, Step, Walkthrough};
 use crate::page::Page;
 
 /// The note above a command that a script passes to `eventually`.
-pub const REPEAT_NOTE: &str = "# Repeat until it works:";
+pub(crate) const REPEAT_NOTE: &str = "# Repeat until it works:";
 
 /// The whole text of `solution`.
-pub fn solution(walkthrough: &Walkthrough, page: Page) -> String {
+pub(crate) fn solution(walkthrough: &Walkthrough, page: Page) -> String {
     let mut text = comment(&format!("Solution: {}", walkthrough.title), page);
     for step in &walkthrough.steps {
         text += &format!("\n{}", step_comments(step, page));
@@ -23,7 +23,7 @@ pub fn solution(walkthrough: &Walkthrough, page: Page) -> String {
 }
 
 /// The lines above a step's commands: the tasks whose part starts there, and the reason.
-pub fn step_comments(step: &Step, page: Page) -> String {
+pub(crate) fn step_comments(step: &Step, page: Page) -> String {
     let heading = match step.starts.as_slice() {
         [] => String::new(),
         [task] => format!("--- Task {task} ---"),

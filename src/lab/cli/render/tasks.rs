@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// A lab as presented to the student.
-pub struct LabScreen<'a> {
+pub(crate) struct LabScreen<'a> {
     pub lab: &'a LabView,
     pub progress: Progress,
     pub page: Page,
@@ -22,7 +22,7 @@ pub struct LabScreen<'a> {
 
 impl LabScreen<'_> {
     /// The opening screen: the introduction, the first unsolved task, and the names of the rest.
-    pub fn opening_screen(&self) -> String {
+    pub(crate) fn opening_screen(&self) -> String {
         if self.page.rows.is_none() {
             return self.full_text();
         }
@@ -42,7 +42,7 @@ impl LabScreen<'_> {
     }
 
     /// The introduction, and a line for each task.
-    pub fn overview(&self) -> String {
+    pub(crate) fn overview(&self) -> String {
         if self.page.rows.is_none() {
             return self.full_text();
         }
@@ -61,12 +61,12 @@ impl LabScreen<'_> {
     }
 
     /// The whole assignment and the available commands, never truncated.
-    pub fn full_text(&self) -> String {
+    pub(crate) fn full_text(&self) -> String {
         format!("{}\n{}\n", self.assignment(), self.command_hints())
     }
 
     /// The whole assignment, without the list of commands.
-    pub fn assignment(&self) -> String {
+    pub(crate) fn assignment(&self) -> String {
         let mut parts = vec![Part::fixed(self.heading()), Part::fixed(self.intro())];
         let tasks = self.lab.tasks.iter().map(|task| self.task_with_docs(task));
         parts.extend(tasks.map(Part::fixed));
@@ -74,7 +74,7 @@ impl LabScreen<'_> {
     }
 
     /// One task in full, with its links. Each has a line of its own, so that it can be opened.
-    pub fn task_with_docs(&self, task: &TaskView) -> String {
+    pub(crate) fn task_with_docs(&self, task: &TaskView) -> String {
         let mut text = self.task(task);
         if !task.docs.is_empty() {
             let _ = writeln!(text, "\n   {}", self.page.paint.dim("Documentation:"));
@@ -86,7 +86,7 @@ impl LabScreen<'_> {
     }
 
     /// One task's heading and text.
-    pub fn task(&self, task: &TaskView) -> String {
+    pub(crate) fn task(&self, task: &TaskView) -> String {
         let paint = self.page.paint;
         let number = self.lab.tasks.iter().position(|one| one.id == task.id);
         let noun = if task.points == 1 { "point" } else { "points" };
@@ -199,7 +199,7 @@ impl LabScreen<'_> {
 }
 
 /// How much of the lab's suggested time is left.
-pub fn time_left(lab: &LabView, worked: Duration) -> String {
+pub(crate) fn time_left(lab: &LabView, worked: Duration) -> String {
     if lab.is_drill {
         return match worked.as_secs() {
             ..5 => format!("par {}:00", lab.minutes),

@@ -10,7 +10,7 @@ use crate::{
     prompt,
 };
 
-pub fn run(args: &Check) -> Result<u8, Error> {
+pub(crate) fn run(args: &Check) -> Result<u8, Error> {
     let (lab, task) = resolve(args.lab.as_deref(), args.task.as_deref())?;
     client::send_to_session(
         &running(lab)?,
@@ -19,17 +19,17 @@ pub fn run(args: &Check) -> Result<u8, Error> {
     )
 }
 
-pub fn task(args: &Task) -> Result<u8, Error> {
+pub(crate) fn task(args: &Task) -> Result<u8, Error> {
     let (lab, task) = resolve(args.lab.as_deref(), args.task.as_deref())?;
     send(lab, &Request::Task(task))
 }
 
-pub fn solution(args: &Solution) -> Result<u8, Error> {
+pub(crate) fn solution(args: &Solution) -> Result<u8, Error> {
     let (task, can_ask) = (args.task.clone(), prompt::can_ask());
     send(args.lab.as_deref(), &Request::Solution { task, can_ask })
 }
 
 /// Sends a request to a running lab, and prints the response as text.
-pub fn send(lab: Option<&str>, request: &Request) -> Result<u8, Error> {
+pub(crate) fn send(lab: Option<&str>, request: &Request) -> Result<u8, Error> {
     client::send_to_session(&running(lab)?, request, false)
 }

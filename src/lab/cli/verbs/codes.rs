@@ -20,7 +20,7 @@ struct Row<'a> {
     labs: Vec<&'a str>,
 }
 
-pub fn run(args: &Codes) -> Result<u8, Error> {
+pub(crate) fn run(args: &Codes) -> Result<u8, Error> {
     let target = find::assignment(&args.lab)?;
     let Some(secret) = secret::read(args.secret_file.as_deref())? else {
         return Err(Error::Usage(

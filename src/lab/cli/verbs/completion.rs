@@ -15,7 +15,7 @@ use crate::{
     error::{Error, status},
 };
 
-pub fn run(shell: Shell) -> Result<u8, Error> {
+pub(crate) fn run(shell: Shell) -> Result<u8, Error> {
     let search_path = SearchPath::from_env();
     let (labs, exams) = (names(&search_path.labs()), names(&search_path.packs()));
     let mut command = with_names(Args::command(), &labs, &exams);

@@ -29,19 +29,19 @@ use crate::{
 
 const DEFAULT_PORT: u16 = 7680;
 
-pub fn run(args: args::Desk) -> Result<u8, Error> {
+pub(crate) fn run(args: args::Desk) -> Result<u8, Error> {
     Opened::new(args)?.serve(None)
 }
 
 /// A desk whose URL nobody knows yet.
-pub struct Opened {
+pub(crate) struct Opened {
     pub desk: Desk,
     args: args::Desk,
 }
 
 impl Opened {
     /// Gets xterm.js if necessary, and starts listening.
-    pub fn new(args: args::Desk) -> Result<Self, Error> {
+    pub(crate) fn new(args: args::Desk) -> Result<Self, Error> {
         let files = match Files::with_replaced_xterm() {
             Some(files) => files,
             None => Files::new(obtain_xterm(args.download)?),
@@ -51,7 +51,7 @@ impl Opened {
     }
 
     /// Shows the way to the home page or to `run`, and serves until a signal arrives.
-    pub fn serve(self, run: Option<RunId>) -> Result<u8, Error> {
+    pub(crate) fn serve(self, run: Option<RunId>) -> Result<u8, Error> {
         let mut signals = interrupt::ending_signals()?;
         let url = self.desk.url(run.as_ref());
         match self.args.format {

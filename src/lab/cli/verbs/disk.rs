@@ -8,7 +8,7 @@ use crate::{
     render,
 };
 
-pub fn run(args: &Disk) -> Result<u8, Error> {
+pub(crate) fn run(args: &Disk) -> Result<u8, Error> {
     let session = super::saved_session(&args.lab)?;
     let name = &session.name;
     if let Some(file) = &args.delete {

@@ -23,7 +23,7 @@ enum CheckResult {
     Missing,
 }
 
-pub fn run() -> Result<u8, Error> {
+pub(crate) fn run() -> Result<u8, Error> {
     let mut all_run = true;
     let mut say = |mark: CheckResult, what: &str, words: &str| {
         let word = match mark {

@@ -38,7 +38,7 @@ struct DrillResult {
     is_solved: bool,
 }
 
-pub fn run(args: &Drill) -> Result<u8, Error> {
+pub(crate) fn run(args: &Drill) -> Result<u8, Error> {
     let mut next = Some(first_drill(args.domain)?);
     if !io::stdin().is_terminal() {
         let message =

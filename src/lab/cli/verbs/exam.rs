@@ -33,7 +33,7 @@ use crate::{
     streams,
 };
 
-pub fn run(args: &Exam) -> Result<u8, Error> {
+pub(crate) fn run(args: &Exam) -> Result<u8, Error> {
     if let Some(task) = &args.report {
         return show_report(args, args.reported.as_ref().unwrap_or(task));
     }

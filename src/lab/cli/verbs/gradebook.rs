@@ -13,7 +13,7 @@ use crate::{
     print::printable,
 };
 
-pub fn run(args: &Report) -> Result<u8, Error> {
+pub(crate) fn run(args: &Report) -> Result<u8, Error> {
     let mut book = report::merge(report::read(&args.dirs)?);
     if let Some(name) = &args.student {
         book = only(book, name)?;

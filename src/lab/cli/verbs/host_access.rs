@@ -18,7 +18,7 @@ use crate::{
     error::{self, Error, status},
 };
 
-pub fn run(command: &HostAccess) -> Result<u8, Error> {
+pub(crate) fn run(command: &HostAccess) -> Result<u8, Error> {
     match command {
         HostAccess::Kubeconfig { lab, port } => {
             let session = running(lab.as_deref())?;

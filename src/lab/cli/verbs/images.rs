@@ -12,7 +12,7 @@ use crate::{args, page::Page};
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_PASSWORD_BYTES: u64 = 64 << 10;
 
-pub fn run(command: args::Image) -> Result<u8, Error> {
+pub(crate) fn run(command: args::Image) -> Result<u8, Error> {
     let home = engine::host::home()?;
     let store = engine::state::private::create_image_store(&home);
     let store = store

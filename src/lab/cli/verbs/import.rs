@@ -9,7 +9,7 @@ use crate::{
     render,
 };
 
-pub fn run(Import::Killercoda(args): &Import) -> Result<u8, Error> {
+pub(crate) fn run(Import::Killercoda(args): &Import) -> Result<u8, Error> {
     let imported =
         import::killercoda(&args.dir, args.output.as_deref()).map_err(|error| match error {
             import::Error::Write { .. } => Error::Failed(error.to_string()),

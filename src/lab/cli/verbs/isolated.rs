@@ -15,7 +15,7 @@ use lab_format::Name;
 use super::start::run_script;
 use crate::{args::Format, error::Error, events::print_event, interrupt, render};
 
-pub fn run() -> Result<u8, Error> {
+pub(crate) fn run() -> Result<u8, Error> {
     if std::env::var_os(host::PARENT).is_none() {
         return Err(Error::Usage(
             "this is an internal command of kubedrill".into(),

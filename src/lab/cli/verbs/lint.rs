@@ -54,7 +54,7 @@ struct Finding {
     message: String,
 }
 
-pub fn run(args: &Lint) -> Result<u8, Error> {
+pub(crate) fn run(args: &Lint) -> Result<u8, Error> {
     let mut findings = Vec::new();
     let (mut labs, mut pack_count) = (0, 0);
     for wanted in &args.labs {

@@ -21,7 +21,7 @@ use crate::{
 /// A longer name pushes only its own line aside.
 const MAX_NAME_COLUMNS: usize = 30;
 
-pub fn run(args: &List) -> Result<u8, Error> {
+pub(crate) fn run(args: &List) -> Result<u8, Error> {
     let mut catalog = find::catalog()?;
     // List the labs even if an `order.toml` is invalid.
     for error in catalog.order_errors.drain(..) {
@@ -141,7 +141,7 @@ fn capitalize(text: &str) -> String {
 }
 
 /// Formats a result as `solved` or `4.4 of 10`; empty for zero points.
-pub fn result(best: &Best) -> String {
+pub(crate) fn result(best: &Best) -> String {
     match (best.solved, best.earned_hundredths) {
         (true, _) => "solved".into(),
         (false, 0) => String::new(),

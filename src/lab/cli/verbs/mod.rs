@@ -43,14 +43,14 @@ use crate::{
     find,
 };
 
-pub use isolated::run as run_isolated;
-pub use overview::run as overview;
+pub(crate) use isolated::run as run_isolated;
+pub(crate) use overview::run as overview;
 
 /// Runs a command and returns its exit status.
 ///
 /// # Errors
 /// The command failed. An unsolved lab is a status, not an error.
-pub fn run(verb: Verb) -> Result<u8, Error> {
+pub(crate) fn run(verb: Verb) -> Result<u8, Error> {
     match verb {
         Verb::Learner(verb) => match verb {
             LearnerVerb::List(args) => list::run(&args),

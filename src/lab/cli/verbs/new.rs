@@ -93,7 +93,7 @@ const OTHER_NAMESPACE: &str = "# Forgets the namespace.
 kubectl create configmap owner --from-literal=name=$owner
 ";
 
-pub fn run(args: &New) -> Result<u8, Error> {
+pub(crate) fn run(args: &New) -> Result<u8, Error> {
     let dir = &args.dir;
     let id = Name::from_dir(dir)?;
     let (entries, what) = match &args.from {
@@ -120,7 +120,7 @@ pub fn run(args: &New) -> Result<u8, Error> {
 }
 
 /// The files of a small working lab.
-pub fn starter(id: &str) -> Vec<(PathBuf, Entry)> {
+pub(crate) fn starter(id: &str) -> Vec<(PathBuf, Entry)> {
     let files = [
         ("lab.toml", &*LAB.replace("@ID@", id)),
         ("solutions/create.sh", SOLUTION),
@@ -134,7 +134,7 @@ pub fn starter(id: &str) -> Vec<(PathBuf, Entry)> {
 ///
 /// # Errors
 /// It exists, or can't be written.
-pub fn create(dir: &Path, entries: &[(PathBuf, Entry)]) -> Result<(), Error> {
+pub(crate) fn create(dir: &Path, entries: &[(PathBuf, Entry)]) -> Result<(), Error> {
     if dir.symlink_metadata().is_ok() {
         return Err(Error::Usage(format!("{} already exists", dir.display())));
     }

@@ -54,7 +54,7 @@ const FILES: [(&str, &str); 10] = [
     ("submissions/homework-1/linus/configmap.yaml", WRONG),
 ];
 
-pub fn run(dir: &Path) -> Result<u8, Error> {
+pub(crate) fn run(dir: &Path) -> Result<u8, Error> {
     let lab_dir = Path::new("labs").join(LAB);
     let lab = new::starter(LAB).into_iter();
     let lab = lab.map(|(path, entry)| (lab_dir.join(path), entry));

@@ -45,7 +45,7 @@ struct Overview<'a> {
     interrupted: Vec<&'a str>,
 }
 
-pub fn run(format: Format) -> Result<u8, Error> {
+pub(crate) fn run(format: Format) -> Result<u8, Error> {
     // Ignore an invalid `order.toml`; `list` reports it.
     let catalog = find::catalog()?;
     let now = Timestamp::now();

@@ -34,7 +34,7 @@ use crate::{
 /// Marks the end of a command's output. Commands don't print this byte.
 const END_MARKER: u8 = 0x1e;
 
-pub fn run(args: &Play) -> Result<u8, Error> {
+pub(crate) fn run(args: &Play) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
     let seed = seed_or_random(args.seed)?;
     let lab = grade::load(&dir, seed)?;

@@ -8,7 +8,7 @@ use crate::{
     error::{Error, status},
 };
 
-pub fn run(args: &Schema) -> Result<u8, Error> {
+pub(crate) fn run(args: &Schema) -> Result<u8, Error> {
     let schema = match args.what {
         SchemaKind::Lab => grade::FORMAT.schema().clone(),
         SchemaKind::Pack => lab_format::pack::schema(),

@@ -18,7 +18,7 @@ use crate::{
 /// The exit status of a shell that was killed because its node stopped.
 const KILLED: u8 = 137;
 
-pub fn run(args: &Shell) -> Result<u8, Error> {
+pub(crate) fn run(args: &Shell) -> Result<u8, Error> {
     // A lab's name alone means its first node.
     let (wanted, wanted_node) = match &args.lab {
         Some(lab) => (Some(lab.as_str()), args.node.clone()),

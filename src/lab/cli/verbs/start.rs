@@ -37,7 +37,7 @@ use crate::{
     terminal::Terminal,
 };
 
-pub fn run(args: Start) -> Result<u8, Error> {
+pub(crate) fn run(args: Start) -> Result<u8, Error> {
     let request = LabRequest {
         dir: find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab)?.ok_or(error))?,
         seed: args.seed,

@@ -23,7 +23,7 @@ use crate::{
 /// How long to wait for the lab's process to release the session.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub fn run(args: &LabSelector) -> Result<u8, Error> {
+pub(crate) fn run(args: &LabSelector) -> Result<u8, Error> {
     let session = match &args.lab {
         Some(name) => super::saved_session(name)?,
         None => super::session(None, |_| true, ("was started", "were started; name one of"))?,
@@ -78,7 +78,7 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
 }
 
 /// Reports that the lab of this process was deleted.
-pub fn print_discarded(running_lab: &RunningLab) -> Result<(), Error> {
+pub(crate) fn print_discarded(running_lab: &RunningLab) -> Result<(), Error> {
     let (lab, session) = (&running_lab.lab, &running_lab.session);
     print_deleted(session, (lab.id == session.name).then_some(&lab.dir))
 }

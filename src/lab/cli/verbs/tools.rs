@@ -9,7 +9,7 @@ use crate::{
     prompt,
 };
 
-pub fn run(command: Option<Tools>) -> Result<u8, Error> {
+pub(crate) fn run(command: Option<Tools>) -> Result<u8, Error> {
     if let Some(Tools::Fetch { names }) = command {
         let wanted = if names.is_empty() {
             &Tool::ALL[..]
@@ -36,7 +36,7 @@ fn fetch(tool: Tool) -> Result<(), Error> {
 
 /// At a terminal, offers to download those of `tools` that are missing. Whatever needs them reports
 /// it later if they still are.
-pub fn offer<'a>(tools: impl IntoIterator<Item = &'a Tool>) {
+pub(crate) fn offer<'a>(tools: impl IntoIterator<Item = &'a Tool>) {
     if !prompt::can_ask() {
         return;
     }

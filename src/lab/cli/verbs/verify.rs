@@ -13,7 +13,7 @@ use crate::{
     find, render,
 };
 
-pub fn run(args: &Verify) -> Result<u8, Error> {
+pub(crate) fn run(args: &Verify) -> Result<u8, Error> {
     let request = request(args)?;
     let on_event = |event: ProofEvent<'_>| match event {
         ProofEvent::Planned { cases, jobs } => {

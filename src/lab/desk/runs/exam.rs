@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Resumes or begins the exam of the run's name.
-pub fn prepare(run: &Run, start: Start) -> Result<Exam, Error> {
+pub(crate) fn prepare(run: &Run, start: Start) -> Result<Exam, Error> {
     if start.download {
         run.download_missing_tools()?;
     }
@@ -41,7 +41,7 @@ pub fn prepare(run: &Run, start: Start) -> Result<Exam, Error> {
 }
 
 /// The report of the last finished attempt at the exam `name`.
-pub fn report(home: &Path, name: &Name) -> Result<ExamReport, Error> {
+pub(crate) fn report(home: &Path, name: &Name) -> Result<ExamReport, Error> {
     let mut report = last_report(home, name)?;
     let texts = report.tasks.iter_mut().map(|task| {
         task.docs.retain(|url| text::is_web_link(url));
@@ -77,7 +77,7 @@ fn phase_after(event: Event) -> Option<Phase> {
 
 impl Runs {
     /// Runs the exam that `prepare` returns, unless the exam `name` is running.
-    pub fn start_exam(
+    pub(crate) fn start_exam(
         &self,
         name: &Name,
         prepare: impl FnOnce(&Run) -> Result<Exam, Error> + Send + 'static,
@@ -90,13 +90,13 @@ impl Runs {
     }
 
     /// Runs an exam whose session this process has locked.
-    pub fn adopt_exam(&self, exam: Exam) -> Result<(), Error> {
+    pub(crate) fn adopt_exam(&self, exam: Exam) -> Result<(), Error> {
         let run = self.get(Kind::Exam, &exam.session().name);
         run.own(|run| run.run_exam(exam))
     }
 
     /// Starts a task of the last finished attempt at `exam` as a lab, and returns its name.
-    pub fn retry(self: &Arc<Self>, exam: &Name, task: usize) -> Result<Name, Error> {
+    pub(crate) fn retry(self: &Arc<Self>, exam: &Name, task: usize) -> Result<Name, Error> {
         let report = last_report(&self.home, exam)?;
         let retry = &report.find(&task.to_string())?.0.retry;
         let request = retry.request()?;
@@ -131,7 +131,7 @@ impl Run {
     }
 
     /// Sends a request to the exam, wherever it runs.
-    pub fn ask_exam(&self, request: Request) -> Result<(), Error> {
+    pub(crate) fn ask_exam(&self, request: Request) -> Result<(), Error> {
         exam::send(&self.session, request)?;
         self.refresh();
         Ok(())

@@ -17,10 +17,10 @@ use super::{POLL_INTERVAL, Run, RunEnd, Runs, state::steps, warn};
 use crate::protocol::{Kind, Phase, Solution, Start};
 
 /// Decides on a plan. It is called on the lab's own thread, since it may take a while.
-pub type Planner = Box<dyn FnOnce(&Run) -> Result<Plan, Error> + Send>;
+pub(crate) type Planner = Box<dyn FnOnce(&Run) -> Result<Plan, Error> + Send>;
 
 /// What `start` means for the lab in `dir`, or else for the one of the run's name.
-pub fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<Plan, Error> {
+pub(crate) fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<Plan, Error> {
     if start.download {
         run.download_missing_tools()?;
     }
@@ -51,7 +51,7 @@ fn print_warning(event: Event) {
 
 impl Runs {
     /// Starts the lab `name` as `plan` says, unless it is running.
-    pub fn start_lab(self: &Arc<Self>, name: &Name, plan: Planner) -> Result<(), Error> {
+    pub(crate) fn start_lab(self: &Arc<Self>, name: &Name, plan: Planner) -> Result<(), Error> {
         let (run, runs) = (self.get(Kind::Lab, name), self.clone());
         if run.is_elsewhere() {
             return Ok(());
@@ -150,13 +150,13 @@ impl Run {
     }
 
     /// Sends a request that may change what the page shows.
-    pub fn ask(&self, request: &Request) -> Result<Response, Error> {
+    pub(crate) fn ask(&self, request: &Request) -> Result<Response, Error> {
         let response = self.send(request, &print_warning);
         self.refresh();
         response
     }
 
-    pub fn check(&self) -> Result<(), Error> {
+    pub(crate) fn check(&self) -> Result<(), Error> {
         let show = |name| self.update(|known| known.checking = name);
         show(Some(String::new()));
         let response = self.send(&Request::Check(None), &|event| match event {
@@ -174,7 +174,11 @@ impl Run {
         }
     }
 
-    pub fn solution(&self, task: Option<String>, is_confirmed: bool) -> Result<Solution, Error> {
+    pub(crate) fn solution(
+        &self,
+        task: Option<String>,
+        is_confirmed: bool,
+    ) -> Result<Solution, Error> {
         let can_ask = !is_confirmed;
         match self.ask(&Request::Solution { task, can_ask })? {
             Response::Confirm(question) => Ok(Solution::Confirm { question }),

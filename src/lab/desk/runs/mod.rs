@@ -33,7 +33,7 @@ use parking_lot::Mutex;
 use sandbox::Sandbox;
 use tokio::sync::watch;
 
-pub use self::exam::report;
+pub(crate) use self::exam::report;
 use self::state::Seen;
 use crate::{
     protocol::{Kind, Phase, RunId, Start},
@@ -44,7 +44,7 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Every run that has been asked about.
-pub struct Runs {
+pub(crate) struct Runs {
     pub home: PathBuf,
     /// What `next` chooses from when it is typed in a drill.
     pub drills: Mutex<DrillSeries>,
@@ -54,7 +54,7 @@ pub struct Runs {
 }
 
 /// A lab or an exam, in any phase.
-pub struct Run {
+pub(crate) struct Run {
     pub id: RunId,
     pub session: Session,
     /// Signals that what is known of it may have changed.
@@ -86,7 +86,7 @@ enum RunEnd {
 }
 
 impl Runs {
-    pub fn new(home: PathBuf) -> Self {
+    pub(crate) fn new(home: PathBuf) -> Self {
         Self {
             home,
             drills: Mutex::default(),
@@ -96,7 +96,7 @@ impl Runs {
         }
     }
 
-    pub fn get(&self, kind: Kind, name: &Name) -> Arc<Run> {
+    pub(crate) fn get(&self, kind: Kind, name: &Name) -> Arc<Run> {
         let name = name.clone();
         let mut all = self.all.lock();
         let run = all.entry(RunId { kind, name }).or_insert_with_key(|id| {
@@ -120,7 +120,7 @@ impl Runs {
     }
 
     /// Starts the lab or exam of this name on the search path, or resumes it.
-    pub fn start(self: &Arc<Self>, id: &RunId, start: Start) -> Result<(), Error> {
+    pub(crate) fn start(self: &Arc<Self>, id: &RunId, start: Start) -> Result<(), Error> {
         match id.kind {
             Kind::Lab => self.start_lab(&id.name, Box::new(move |run| lab::plan(run, None, start))),
             Kind::Exam => self.start_exam(&id.name, move |run| exam::prepare(run, start)),
@@ -128,7 +128,7 @@ impl Runs {
     }
 
     /// Ends all terminals and all runs that the desk owns. Returns those that can be resumed.
-    pub fn close(&self) -> Vec<RunId> {
+    pub(crate) fn close(&self) -> Vec<RunId> {
         self.is_closing.store(true, Ordering::SeqCst);
         let mut owned = self.list();
         owned.retain(|run| run.is_owned());
@@ -194,7 +194,7 @@ impl Run {
     }
 
     /// Whether another process runs it.
-    pub fn is_elsewhere(&self) -> bool {
+    pub(crate) fn is_elsewhere(&self) -> bool {
         // Looking takes the session's lock for a moment, which must not keep an owner from it.
         let known = self.known.lock();
         known.phase.is_none() && self.session.is_running()
@@ -228,7 +228,7 @@ impl Run {
     }
 
     /// Switches the nodes off, and keeps their files.
-    pub fn leave(&self) -> Result<(), Error> {
+    pub(crate) fn leave(&self) -> Result<(), Error> {
         if self.is_elsewhere() {
             let name = &self.id.name;
             let message = format!("`{name}` was started in a terminal; leave it there");
@@ -239,7 +239,7 @@ impl Run {
     }
 
     /// Deletes the run.
-    pub fn stop(&self) -> Result<(), Error> {
+    pub(crate) fn stop(&self) -> Result<(), Error> {
         if self.id.kind == Kind::Exam && (self.is_owned() || self.is_elsewhere()) {
             let message = "the exam is running; finish it or leave it first";
             return Err(Error::Usage(message.into()));
@@ -260,7 +260,7 @@ impl Run {
     }
 
     /// Forgets how the run has ended, once the page has shown it.
-    pub fn forget_outcome(&self) {
+    pub(crate) fn forget_outcome(&self) {
         self.known.lock().outcome = None;
     }
 
@@ -275,7 +275,7 @@ impl Run {
     }
 
     /// Finds out which programs the run needs and this machine lacks.
-    pub fn note_missing_tools(&self) {
+    pub(crate) fn note_missing_tools(&self) {
         let needed = || -> Result<Vec<Tool>, Error> {
             Ok(match self.id.kind {
                 Kind::Lab => grade::load(&self.source()?, 0)?.tools,

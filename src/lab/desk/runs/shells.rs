@@ -19,7 +19,7 @@ const MAX_TERMINALS: usize = 16;
 
 impl Runs {
     /// Opens a shell on `node`, or on the run's first.
-    pub fn open_terminal(
+    pub(crate) fn open_terminal(
         &self,
         id: &RunId,
         node: Option<String>,
@@ -57,7 +57,7 @@ impl Runs {
     }
 
     /// The open terminal with this id.
-    pub fn terminal(&self, id: u64) -> Option<Arc<Terminal>> {
+    pub(crate) fn terminal(&self, id: u64) -> Option<Arc<Terminal>> {
         let runs = self.list().into_iter();
         let mut terminals = runs.flat_map(|run| run.known.lock().terminals.clone());
         terminals.find(|terminal| terminal.info.id == id)

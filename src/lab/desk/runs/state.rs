@@ -18,7 +18,7 @@ use crate::{
 
 /// What the run's files and its socket said last.
 #[derive(Debug, Clone, Default)]
-pub enum Seen {
+pub(crate) enum Seen {
     #[default]
     Absent,
     Saved {
@@ -62,7 +62,7 @@ impl Run {
     }
 
     /// Looks at the run again. That takes as long as a check that it is busy with.
-    pub fn refresh(&self) {
+    pub(crate) fn refresh(&self) {
         let _refreshing = self.refreshing.lock();
         let phase = self.known.lock().phase.clone();
         let seen = match phase {
@@ -89,7 +89,7 @@ impl Run {
         nodes(&self.phase_in(&known), &known.seen)
     }
 
-    pub fn phase(&self) -> Phase {
+    pub(crate) fn phase(&self) -> Phase {
         self.phase_in(&self.known.lock())
     }
 
@@ -132,7 +132,7 @@ impl Run {
     }
 
     /// The run as of the last [`Self::refresh`].
-    pub fn state(&self) -> RunState {
+    pub(crate) fn state(&self) -> RunState {
         let known = self.known.lock();
         let phase = self.phase_in(&known);
         let seen = Some(&known.seen).filter(|_| matches!(phase, Phase::Running { .. }));
@@ -213,7 +213,7 @@ fn exam_state(view: &ExamView) -> ExamState {
 }
 
 /// The steps of a solution, with their reasons as trees.
-pub fn steps(walkthrough: &Walkthrough) -> Vec<Step> {
+pub(crate) fn steps(walkthrough: &Walkthrough) -> Vec<Step> {
     let steps = walkthrough.steps.iter().map(|step| Step {
         starts: step.starts.clone(),
         reason: text::parse(&step.reason),

@@ -19,7 +19,7 @@ use crate::{
 /// Output that is waiting is sent as one message, up to this size.
 const BATCH_BYTES: usize = 32 << 10;
 
-pub async fn serve(runs: Arc<Runs>, stream: Stream, attach: Attach) {
+pub(crate) async fn serve(runs: Arc<Runs>, stream: Stream, attach: Attach) {
     let terminal = runs.terminal(attach.terminal);
     let attached = terminal.and_then(|one| Some((one.attach(attach.size)?, one)));
     let Some(((viewer, output), terminal)) = attached else {

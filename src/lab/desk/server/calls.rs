@@ -38,7 +38,7 @@ struct Connection {
     watched: Option<(Arc<Run>, JoinSet<()>)>,
 }
 
-pub async fn serve(runs: Arc<Runs>, mut stream: Stream) {
+pub(crate) async fn serve(runs: Arc<Runs>, mut stream: Stream) {
     let (outgoing, mut to_send) = mpsc::channel(1);
     let mut connection = Connection {
         runs,

@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use self::socket::Socket;
-pub use self::strangers::Strangers;
+pub(crate) use self::strangers::Strangers;
 use crate::{
     access::{self, Access},
     files::Files,
@@ -28,7 +28,7 @@ use crate::{
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// What all connections share.
-pub struct Server {
+pub(crate) struct Server {
     pub access: Access,
     pub files: Files,
     pub runs: Arc<Runs>,
@@ -44,7 +44,7 @@ enum Endpoint {
 
 impl Server {
     /// Never returns.
-    pub async fn serve(self: Arc<Self>, listener: TcpListener) {
+    pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener) {
         let server = self.clone();
         let handler: net::http::Handler = Arc::new(move |request| {
             let mut response = server.respond(request);

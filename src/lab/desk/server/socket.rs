@@ -24,13 +24,13 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_MESSAGE_BYTES: usize = 64 << 10;
 
 /// A connection that has been admitted.
-pub type Stream = WebSocketStream<net::Stream>;
+pub(crate) type Stream = WebSocketStream<net::Stream>;
 
 /// A connection that has not.
-pub struct Socket(Stream);
+pub(crate) struct Socket(Stream);
 
 impl Socket {
-    pub async fn accept(stream: net::Stream) -> Self {
+    pub(crate) async fn accept(stream: net::Stream) -> Self {
         let config = WebSocketConfig::default()
             // tungstenite clears this much memory for every read.
             .read_buffer_size(4096)
@@ -40,7 +40,7 @@ impl Socket {
     }
 
     /// The connection and its first message, if that is a `T` with the right token.
-    pub async fn admit<T: DeserializeOwned>(self, access: &Access) -> Option<(Stream, T)> {
+    pub(crate) async fn admit<T: DeserializeOwned>(self, access: &Access) -> Option<(Stream, T)> {
         let Self(mut stream) = self;
         let first = timeout(CLIENT_TIMEOUT, stream.next()).await;
         if let Ok(Some(Ok(Message::Text(first)))) = first
@@ -56,7 +56,7 @@ impl Socket {
 
 /// Closes with `code`, and waits for the client's answer: unread input would reset the connection
 /// before the client has seen the code.
-pub async fn hang_up(mut stream: Stream, code: u16) {
+pub(crate) async fn hang_up(mut stream: Stream, code: u16) {
     let frame = CloseFrame {
         code: code.into(),
         reason: "".into(),

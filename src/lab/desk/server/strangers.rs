@@ -13,11 +13,11 @@ const MAX_STRANGERS: usize = 128;
 
 /// The tasks that serve such connections, oldest first.
 #[derive(Default)]
-pub struct Strangers(Mutex<VecDeque<AbortHandle>>);
+pub(crate) struct Strangers(Mutex<VecDeque<AbortHandle>>);
 
 impl Strangers {
     /// Runs `serve`, until it is the oldest of too many.
-    pub fn spawn(&self, serve: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, serve: impl Future<Output = ()> + Send + 'static) {
         let mut tasks = self.0.lock();
         tasks.retain(|task| !task.is_finished());
         if tasks.len() >= MAX_STRANGERS

@@ -27,7 +27,7 @@ use nix::{
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::mpsc;
 
-pub use self::viewer::Output;
+pub(crate) use self::viewer::Output;
 use self::{screen::Screen, viewer::Viewer};
 use crate::protocol::{Size, TerminalInfo};
 
@@ -37,10 +37,10 @@ const HANGUP_TIMEOUT: Duration = Duration::from_secs(2);
 const INPUT_QUEUE_LENGTH: usize = 16;
 
 /// Called when a shell has ended, with a function that shows a line. It may return another shell.
-pub type Reopen = Box<dyn FnMut(&(dyn Fn(&str) + Sync)) -> Option<Command> + Send>;
+pub(crate) type Reopen = Box<dyn FnMut(&(dyn Fn(&str) + Sync)) -> Option<Command> + Send>;
 
 /// A terminal. It ends with its last shell.
-pub struct Terminal {
+pub(crate) struct Terminal {
     pub info: TerminalInfo,
     pub input: mpsc::Sender<Bytes>,
     state: Mutex<State>,
@@ -67,7 +67,7 @@ fn limited(size: Size) -> Size {
 
 impl Terminal {
     /// Runs `shell`, and then whatever `reopen` returns. Calls `on_end` after the last.
-    pub fn open(
+    pub(crate) fn open(
         info: TerminalInfo,
         size: Size,
         shell: Command,
@@ -154,7 +154,7 @@ impl Terminal {
 
     /// Makes the caller the only viewer. Returns its number and its output; `None` if the terminal
     /// has ended.
-    pub fn attach(&self, size: Size) -> Option<(u64, mpsc::UnboundedReceiver<Output>)> {
+    pub(crate) fn attach(&self, size: Size) -> Option<(u64, mpsc::UnboundedReceiver<Output>)> {
         self.resize(size);
         let mut state = self.state.lock();
         if state.is_closed {
@@ -169,14 +169,14 @@ impl Terminal {
     }
 
     /// Notes that the viewer with this number has written `bytes` more.
-    pub fn written(&self, number: u64, bytes: usize) {
+    pub(crate) fn written(&self, number: u64, bytes: usize) {
         let State { viewer, screen, .. } = &mut *self.state.lock();
         if let Some(viewer) = viewer.as_mut().filter(|viewer| viewer.number == number) {
             viewer.written(bytes, screen);
         }
     }
 
-    pub fn resize(&self, size: Size) {
+    pub(crate) fn resize(&self, size: Size) {
         let (mut state, size) = (self.state.lock(), limited(size));
         if std::mem::replace(&mut state.size, size) == size {
             return;
@@ -190,12 +190,12 @@ impl Terminal {
     }
 
     /// Whether it has ended, or is about to.
-    pub fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.state.lock().is_closed
     }
 
     /// Hangs up, and waits for the shell to end.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         let mut state = self.state.lock();
         (state.is_closed, state.viewer) = (true, None);
         for signal in [Signal::SIGHUP, Signal::SIGKILL] {

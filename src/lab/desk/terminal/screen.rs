@@ -18,7 +18,7 @@ const CURSOR_REPORT: (&str, char) = ("\u{90}1$t", '\u{9c}');
 const INPUT_MODES: [u16; 5] = [1000, 1002, 1003, 1004, 1006];
 
 /// The contents and modes of a terminal.
-pub struct Screen {
+pub(crate) struct Screen {
     terminal: avt::Terminal,
     /// The start of a character whose end has not arrived.
     incomplete: Vec<u8>,
@@ -27,7 +27,7 @@ pub struct Screen {
 
 impl Screen {
     /// An empty screen. `size` must not be zero.
-    pub fn new(size: Size) -> Self {
+    pub(crate) fn new(size: Size) -> Self {
         let (columns, rows) = (size.columns.into(), size.rows.into());
         let terminal = avt::Terminal::with_scrollback(columns, rows, Some(SCROLLBACK_ROWS));
         Self {
@@ -37,12 +37,12 @@ impl Screen {
         }
     }
 
-    pub fn resize(&mut self, size: Size) {
+    pub(crate) fn resize(&mut self, size: Size) {
         self.terminal.resize(size.columns.into(), size.rows.into());
     }
 
     /// Applies output, and returns it as whole characters.
-    pub fn feed(&mut self, bytes: &[u8]) -> String {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> String {
         self.incomplete.extend_from_slice(bytes);
         let tail = self.incomplete.utf8_chunks().last();
         let kept = tail.map_or(0, |chunk| chunk.invalid().len());
@@ -76,7 +76,7 @@ impl Screen {
     }
 
     /// Output that brings any terminal of this size to the same state.
-    pub fn restore(&self) -> String {
+    pub(crate) fn restore(&self) -> String {
         let mut output = String::from(RESET);
         let (screen, (_, rows)) = (self.terminal.primary_screen(), self.terminal.size());
         let scrollback = screen.all_rows().count() - rows;

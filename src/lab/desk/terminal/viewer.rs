@@ -12,14 +12,14 @@ const WINDOW_BYTES: usize = 256 << 10;
 
 /// What a page is sent. The channel closes when the terminal ends.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Output {
+pub(crate) enum Output {
     Text(String),
     /// Another page has attached.
     TakenOver,
 }
 
 /// The sending side of a page's output.
-pub struct Viewer {
+pub(crate) struct Viewer {
     pub number: u64,
     output: mpsc::UnboundedSender<Output>,
     unwritten_bytes: usize,
@@ -28,7 +28,7 @@ pub struct Viewer {
 
 impl Viewer {
     /// A viewer whose output begins with `screen`.
-    pub fn new(number: u64, screen: &Screen) -> (Self, mpsc::UnboundedReceiver<Output>) {
+    pub(crate) fn new(number: u64, screen: &Screen) -> (Self, mpsc::UnboundedReceiver<Output>) {
         let (output, receiver) = mpsc::unbounded_channel();
         let mut viewer = Self {
             number,
@@ -40,7 +40,7 @@ impl Viewer {
         (viewer, receiver)
     }
 
-    pub fn show(&mut self, text: String) {
+    pub(crate) fn show(&mut self, text: String) {
         self.has_missed |= self.unwritten_bytes > WINDOW_BYTES;
         if !self.has_missed && !text.is_empty() {
             self.unwritten_bytes += text.len();
@@ -49,7 +49,7 @@ impl Viewer {
     }
 
     /// Notes that the page has written `bytes` more.
-    pub fn written(&mut self, bytes: usize, screen: &Screen) {
+    pub(crate) fn written(&mut self, bytes: usize, screen: &Screen) {
         self.unwritten_bytes = self.unwritten_bytes.saturating_sub(bytes);
         if self.has_missed && self.unwritten_bytes == 0 {
             self.has_missed = false;
@@ -57,7 +57,7 @@ impl Viewer {
         }
     }
 
-    pub fn dismiss(self) {
+    pub(crate) fn dismiss(self) {
         let _ = self.output.send(Output::TakenOver);
     }
 }

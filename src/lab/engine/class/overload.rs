@@ -18,14 +18,14 @@ const MAX_BUSY_THREADS_PER_PROCESSOR: usize = 4;
 const MIN_BUSY_THREADS: usize = 12;
 
 /// Shared by the runs of a batch.
-pub struct Monitor {
+pub(crate) struct Monitor {
     max_busy_threads: usize,
     /// How often any run was found to overload the machine.
     alarms: AtomicU64,
 }
 
 impl Monitor {
-    pub fn new(processors: usize) -> Self {
+    pub(crate) fn new(processors: usize) -> Self {
         Self {
             max_busy_threads: MIN_BUSY_THREADS.max(MAX_BUSY_THREADS_PER_PROCESSOR * processors),
             alarms: AtomicU64::new(0),
@@ -34,7 +34,7 @@ impl Monitor {
 
     /// Calls `run`, and watches the processes that it starts from this thread. Also returns whether
     /// another run overloaded the machine meanwhile.
-    pub fn watch<T>(&self, run: impl FnOnce() -> T) -> (T, bool) {
+    pub(crate) fn watch<T>(&self, run: impl FnOnce() -> T) -> (T, bool) {
         let task = PathBuf::from(format!("/proc/self/task/{}", nix::unistd::gettid()));
         let before = self.alarms.load(Ordering::SeqCst);
         let (running, ended) = mpsc::channel::<()>();

@@ -37,7 +37,7 @@ pub fn default_results_dir(assignment: &str, class: &Path) -> Result<PathBuf, Er
 
 /// The name of a result's file: `LAB.STUDENT.json`, with the student percent-encoded. Different
 /// names never collide, so nobody can replace another student's grade or a manifest.
-pub fn file_name(lab: &Name, student: &str) -> String {
+pub(crate) fn file_name(lab: &Name, student: &str) -> String {
     let mut name = String::new();
     for byte in student.bytes() {
         match byte.is_ascii_alphanumeric() || b".-_".contains(&byte) {
@@ -54,7 +54,7 @@ pub fn file_name(lab: &Name, student: &str) -> String {
 
 /// Saves `manifest` in `dir`, with the students who were graded there before and are not in the
 /// request. Removes the manifests of an earlier split into another number of shards.
-pub fn save_manifest(
+pub(crate) fn save_manifest(
     dir: &Path,
     mut manifest: Manifest,
     request: &BatchRequest,
@@ -183,7 +183,11 @@ fn obstacle(earlier: &Manifest, new: &Manifest, listed: usize) -> Option<&'stati
 
 /// Why `saved` doesn't hold for `wanted` with these tasks; `None` if it can be reused. Directories
 /// don't matter.
-pub fn difference(saved: &Graded, wanted: &Graded, tasks: &[String]) -> Option<&'static str> {
+pub(crate) fn difference(
+    saved: &Graded,
+    wanted: &Graded,
+    tasks: &[String],
+) -> Option<&'static str> {
     let (then, now) = (&saved.provenance, &wanted.provenance);
     let is_same_file = saved.student == wanted.student
         && saved.submission_sha256 == wanted.submission_sha256

@@ -5,16 +5,16 @@ use std::path::Path;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 /// The extensions of the files in a student's folder: a script's, then those of manifests.
-pub const EXTENSIONS: [&str; 4] = ["sh", "yaml", "yml", "json"];
+pub(crate) const EXTENSIONS: [&str; 4] = ["sh", "yaml", "yml", "json"];
 
-pub fn is_manifest(file: &Path) -> bool {
+pub(crate) fn is_manifest(file: &Path) -> bool {
     let extension = file.extension().unwrap_or_default();
     let mut known = EXTENSIONS[1..].iter();
     known.any(|known| extension.eq_ignore_ascii_case(known))
 }
 
 /// The script for the submitted `file` with the contents `bytes`.
-pub fn for_file(file: &Path, bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn for_file(file: &Path, bytes: &[u8]) -> Vec<u8> {
     let text = without_byte_order_mark(bytes);
     if !is_manifest(file) {
         return text;

@@ -28,7 +28,7 @@ pub(super) struct Host {
 }
 
 impl Host {
-    pub fn new(
+    pub(crate) fn new(
         index: usize,
         lab: Lab,
         exam: &Session,
@@ -43,12 +43,12 @@ impl Host {
         })
     }
 
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.session.name
     }
 
     /// The lab's introduction and its tasks, without their titles and ids.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let view = LabView::new(&self.lab);
         let mut parts = vec![view.intro.trim().to_owned()];
         for task in &view.tasks {
@@ -62,7 +62,7 @@ impl Host {
     }
 
     /// The links of all its tasks, each once.
-    pub fn docs(&self) -> Vec<String> {
+    pub(crate) fn docs(&self) -> Vec<String> {
         let mut docs: Vec<String> = Vec::new();
         for url in self.lab.tasks.iter().flat_map(|task| &task.docs) {
             if !docs.contains(url) {
@@ -73,19 +73,19 @@ impl Host {
     }
 
     /// The lab, if it is running. Hold the lock while its nodes boot, so that others wait.
-    pub fn lock(&self) -> MutexGuard<'_, Option<Arc<RunningLab>>> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Option<Arc<RunningLab>>> {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts the lab, or resumes it if it was started before a break.
-    pub fn boot(&self) -> Result<RunningLab, Error> {
+    pub(crate) fn boot(&self) -> Result<RunningLab, Error> {
         let (session, overrides) = (self.session.clone(), self.overrides.clone());
         let prepare = || RunningLab::prepare(None, self.lab.clone(), session, overrides, &|_| ());
         self.resume()?.map_or_else(prepare, Ok)
     }
 
     /// Resumes the lab; `None` if it has no saved run.
-    pub fn resume(&self) -> Result<Option<RunningLab>, Error> {
+    pub(crate) fn resume(&self) -> Result<Option<RunningLab>, Error> {
         let Some(mut saved) = recovery::lab_to_resume(&self.session)? else {
             return Ok(None);
         };
@@ -98,7 +98,7 @@ impl Host {
     }
 
     /// Lets the candidate log in on the nodes of the running `lab`.
-    pub fn add_accounts(&self, lab: &RunningLab, has_users: bool) -> Result<(), Error> {
+    pub(crate) fn add_accounts(&self, lab: &RunningLab, has_users: bool) -> Result<(), Error> {
         let mut key = [0; 16];
         getrandom::fill(&mut key).map_err(|error| session::Error::Random(error.to_string()))?;
         let membership = Membership {

@@ -43,7 +43,7 @@ pub(super) struct Server<'scope, 'env> {
 
 impl<'scope, 'env> Server<'scope, 'env> {
     /// Listens for front ends and for the commands on `base`, including its `ssh`.
-    pub fn serve_base(self) -> Result<(), Error> {
+    pub(crate) fn serve_base(self) -> Result<(), Error> {
         let session = &self.exam.session;
         self.serve_commands(&session.socket(), None)?;
         let name = Path::new(node_tools::gateway::SOCKET).file_name();
@@ -57,7 +57,11 @@ impl<'scope, 'env> Server<'scope, 'env> {
     }
 
     /// Listens for the commands that are typed on `host`, or with `None` on `base`.
-    pub fn serve_commands(self, socket: &Path, host: Option<&'env Host>) -> Result<(), Error> {
+    pub(crate) fn serve_commands(
+        self,
+        socket: &Path,
+        host: Option<&'env Host>,
+    ) -> Result<(), Error> {
         self.listen(socket, move |stream| {
             let request = socket::read_request(stream)?;
             control::write_reply(stream, self.exam.respond(request, host))

@@ -17,19 +17,19 @@ use nix::{
 const CACHE_PARENTS: [&str; 2] = ["/var/tmp", "/tmp"];
 
 /// The places to try.
-pub fn caches() -> impl Iterator<Item = PathBuf> {
+pub(crate) fn caches() -> impl Iterator<Item = PathBuf> {
     let name = format!("kubedrill.{}", Uid::effective());
     let parents = CACHE_PARENTS.into_iter();
     parents.map(move |parent| Path::new(parent).join(&name))
 }
 
 /// The cache's directory, which only this user can enter; `None` if there can be none.
-pub fn private_cache() -> Option<PathBuf> {
+pub(crate) fn private_cache() -> Option<PathBuf> {
     caches().find(|cache| open_private(cache).is_ok())
 }
 
 /// Opens a directory that only this user can enter, creating it if necessary.
-pub fn open_private(path: &Path) -> io::Result<File> {
+pub(crate) fn open_private(path: &Path) -> io::Result<File> {
     match fs::DirBuilder::new().mode(0o700).create(path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}

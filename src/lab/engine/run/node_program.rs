@@ -32,7 +32,7 @@ const UNFINISHED: &str = "kubedrill.new";
 ///
 /// # Errors
 /// The copy can't be made.
-pub fn substitute(spec: &SandboxSpec, session: &Session) -> Result<SandboxSpec, Error> {
+pub(crate) fn substitute(spec: &SandboxSpec, session: &Session) -> Result<SandboxSpec, Error> {
     static SHARED: OnceLock<Option<(PathBuf, File)>> = OnceLock::new();
     let shared = SHARED.get_or_init(|| {
         caches().find_map(|cache| {

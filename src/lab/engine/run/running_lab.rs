@@ -386,7 +386,7 @@ impl Drop for RunningLab {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn record_attempt(
+pub(crate) fn record_attempt(
     kind: Kind,
     source: &Path,
     attempt: Attempt,

@@ -18,7 +18,7 @@ use serde::{Serialize, de::DeserializeOwned};
 /// A client that stalls must not keep others waiting for long. On a busy host, an honest one takes seconds.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub fn listen(socket: &Path) -> io::Result<UnixListener> {
+pub(crate) fn listen(socket: &Path) -> io::Result<UnixListener> {
     // A killed kubedrill may have left a stale socket.
     let _ = fs::remove_file(socket);
     let listener = with_short_path(socket, UnixListener::bind)?;
@@ -28,7 +28,7 @@ pub fn listen(socket: &Path) -> io::Result<UnixListener> {
 
 /// Serves the connections of `peers` until the other end of `done` is closed. An error ends only its
 /// own connection.
-pub fn serve(
+pub(crate) fn serve(
     listener: &UnixListener,
     peers: Peers,
     done: &io::PipeReader,
@@ -49,13 +49,13 @@ pub fn serve(
 }
 
 /// Waits for a connection. Returns false once the other end of `done` is closed.
-pub fn await_client(listener: &impl AsFd, done: &io::PipeReader) -> bool {
+pub(crate) fn await_client(listener: &impl AsFd, done: &io::PipeReader) -> bool {
     let mut ends = [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
     poll(&mut ends, PollTimeout::NONE).is_err() || ends[0].any() != Some(true)
 }
 
 /// Reads the request of a new connection, and limits the time of all later writes.
-pub fn read_request<T: DeserializeOwned>(stream: &UnixStream) -> io::Result<T> {
+pub(crate) fn read_request<T: DeserializeOwned>(stream: &UnixStream) -> io::Result<T> {
     stream.set_nonblocking(false)?;
     stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
     stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
@@ -64,7 +64,7 @@ pub fn read_request<T: DeserializeOwned>(stream: &UnixStream) -> io::Result<T> {
     Ok(serde_json::from_str(&line)?)
 }
 
-pub fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
+pub(crate) fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
     stream.write_all(&line)
@@ -72,7 +72,10 @@ pub fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result
 
 /// Calls `open` with a path to `socket` through `/proc/self/fd`, which always fits the length limit
 /// for socket paths.
-pub fn with_short_path<T>(socket: &Path, open: fn(PathBuf) -> io::Result<T>) -> io::Result<T> {
+pub(crate) fn with_short_path<T>(
+    socket: &Path,
+    open: fn(PathBuf) -> io::Result<T>,
+) -> io::Result<T> {
     let dir = fs::File::open(socket.parent().unwrap_or(Path::new("/")))?;
     let short = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd()));
     open(short.join(socket.file_name().unwrap_or_default()))

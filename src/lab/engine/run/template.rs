@@ -58,7 +58,7 @@ pub(crate) struct Template {
 
 impl Template {
     /// Starts preparing `lab` in the background; `None` if the lab doesn't allow copies.
-    pub fn spawn(lab: &Lab, overrides: &BinaryOverrides) -> Option<Self> {
+    pub(crate) fn spawn(lab: &Lab, overrides: &BinaryOverrides) -> Option<Self> {
         if !lab.reuse_setup {
             return None;
         }
@@ -77,7 +77,7 @@ impl Template {
     }
 
     /// Waits for the template. `None` if this machine can't keep one.
-    pub fn session(&self) -> Result<Option<&Session>, Error> {
+    pub(crate) fn session(&self) -> Result<Option<&Session>, Error> {
         match self.outcome.wait() {
             Ok(session) => Ok(session.as_ref()),
             Err(message) => Err(Error::Failed(message.clone())),
@@ -85,7 +85,7 @@ impl Template {
     }
 
     /// `None` while it is being prepared, or if that failed.
-    pub fn session_if_ready(&self) -> Option<&Session> {
+    pub(crate) fn session_if_ready(&self) -> Option<&Session> {
         self.outcome.get()?.as_ref().ok()?.as_ref()
     }
 }

@@ -3,19 +3,19 @@
 const NAME: &str = "eventually";
 
 /// The environment variable that defines the function in bash.
-pub fn definition() -> (String, String) {
+pub(crate) fn definition() -> (String, String) {
     let body = include_str!("eventually.sh").trim_end();
     (format!("BASH_FUNC_{NAME}%%"), body.to_owned())
 }
 
 /// The command that is repeated, if `command` is one call of the function and nothing else.
-pub fn repeated(command: &str) -> Option<String> {
+pub(crate) fn repeated(command: &str) -> Option<String> {
     let (inner, rest) = call(command.trim())?;
     rest.is_empty().then_some(inner)
 }
 
 /// `command` with a plain loop in place of each call, for shells that don't have the function.
-pub fn as_loops(command: &str) -> String {
+pub(crate) fn as_loops(command: &str) -> String {
     let (mut text, mut rest) = (String::new(), command);
     while let Some(at) = rest.find(NAME) {
         text += &rest[..at];
@@ -36,7 +36,7 @@ pub fn as_loops(command: &str) -> String {
 }
 
 /// Whether a command can start after `before`.
-pub fn starts_command(before: &str) -> bool {
+pub(crate) fn starts_command(before: &str) -> bool {
     let before = before.trim_end_matches([' ', '\t']);
     before.is_empty()
         || before.ends_with(['\n', ';', '&', '|', '(', '{', '!'])

@@ -110,7 +110,7 @@ pub(crate) struct Scan {
 }
 
 impl Scan {
-    pub fn feed(&mut self, line: &str) {
+    pub(crate) fn feed(&mut self, line: &str) {
         match self.documents().first().filter(|_| !self.continued) {
             None => self.line(line),
             Some((delimiter, tabs)) => {
@@ -121,21 +121,21 @@ impl Scan {
     }
 
     /// Whether bash would ask for another line.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.is_incomplete() || !self.documents().is_empty()
     }
 
     /// Like [`Self::is_open`], apart from here-documents.
-    pub fn is_incomplete(&self) -> bool {
+    pub(crate) fn is_incomplete(&self) -> bool {
         self.continued || self.joined || self.quote.is_some() || self.depth + self.parentheses > 0
     }
 
-    pub fn is_continued(&self) -> bool {
+    pub(crate) fn is_continued(&self) -> bool {
         self.continued
     }
 
     /// The here-documents that haven't ended.
-    pub fn documents(&self) -> &[(String, bool)] {
+    pub(crate) fn documents(&self) -> &[(String, bool)] {
         &self.documents[self.ended_documents..]
     }
 

@@ -72,7 +72,7 @@ struct Member {
 
 impl WrittenItem {
     /// The item's lab, or all labs of its pool. Those with errors are reported and left out.
-    pub fn resolve(self, table: &Table<'_>, labs: &mut Labs<'_>) -> Vec<Item> {
+    pub(crate) fn resolve(self, table: &Table<'_>, labs: &mut Labs<'_>) -> Vec<Item> {
         self.validate(table);
         let mut items = Vec::new();
         if let Some(lab) = self.lab {
@@ -208,7 +208,7 @@ pub(super) struct Labs<'a> {
 }
 
 impl<'a> Labs<'a> {
-    pub fn new(format: &'a Format, file: &'a Path) -> Self {
+    pub(crate) fn new(format: &'a Format, file: &'a Path) -> Self {
         Self {
             format,
             file,

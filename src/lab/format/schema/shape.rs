@@ -8,7 +8,7 @@ use crate::{diagnostic::list, name};
 
 /// The types of value in the format.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Type {
+pub(crate) enum Type {
     Boolean,
     Integer,
     String,
@@ -25,14 +25,14 @@ pub enum Type {
 
 /// The schema of one value.
 #[derive(Clone, Copy)]
-pub struct Shape<'a>(pub &'a Value);
+pub(crate) struct Shape<'a>(pub &'a Value);
 
 impl<'a> Shape<'a> {
     fn array(self, key: &str) -> &'a [Value] {
         self.0[key].as_array().map_or(&[], Vec::as_slice)
     }
 
-    pub fn kind(self) -> Type {
+    pub(crate) fn kind(self) -> Type {
         let name = self.array("type").first().unwrap_or(&self.0["type"]);
         match name.as_str().unwrap_or_default() {
             "boolean" => Type::Boolean,
@@ -46,40 +46,40 @@ impl<'a> Shape<'a> {
         }
     }
 
-    pub fn is_table(self) -> bool {
+    pub(crate) fn is_table(self) -> bool {
         matches!(self.kind(), Type::Table | Type::Variants | Type::Map)
     }
 
-    pub fn is_table_list(self) -> bool {
+    pub(crate) fn is_table_list(self) -> bool {
         self.kind() == Type::List && self.item().is_table()
     }
 
     /// Whether a list, a table or an integer can also be written as a string.
-    pub fn accepts_string(self) -> bool {
+    pub(crate) fn accepts_string(self) -> bool {
         self.array("type").iter().any(|name| name == "string")
     }
 
-    pub fn range(self) -> RangeInclusive<i64> {
+    pub(crate) fn range(self) -> RangeInclusive<i64> {
         let bound = |key: &str| self.0[key].as_i64();
         bound("minimum").unwrap_or(i64::MIN)..=bound("maximum").unwrap_or(i64::MAX)
     }
 
     /// The schema of a list's items.
-    pub fn item(self) -> Self {
+    pub(crate) fn item(self) -> Self {
         Self(&self.0["items"])
     }
 
     /// The length limit of a string, in characters.
-    pub fn max_chars(self) -> Option<u64> {
+    pub(crate) fn max_chars(self) -> Option<u64> {
         self.0["maxLength"].as_u64()
     }
 
     /// Whether a string is a [`crate::Name`]. Names are not templates.
-    pub fn is_name(self) -> bool {
+    pub(crate) fn is_name(self) -> bool {
         self.rule() == Some(name::RULE)
     }
 
-    pub fn requires_items(self) -> bool {
+    pub(crate) fn requires_items(self) -> bool {
         self.0["minItems"].as_u64() > Some(0)
     }
 
@@ -87,12 +87,12 @@ impl<'a> Shape<'a> {
         self.array("required").iter().filter_map(Value::as_str)
     }
 
-    pub fn requires(self, key: &str) -> bool {
+    pub(crate) fn requires(self, key: &str) -> bool {
         self.required().any(|required| required == key)
     }
 
     /// A table's keys: the required ones as declared, then the others alphabetically.
-    pub fn keys(self) -> Vec<&'a str> {
+    pub(crate) fn keys(self) -> Vec<&'a str> {
         let all = self.0["properties"].as_object().into_iter().flatten();
         let optional = all
             .map(|(key, _)| key.as_str())
@@ -100,18 +100,18 @@ impl<'a> Shape<'a> {
         self.required().chain(optional).collect()
     }
 
-    pub fn field(self, key: &str) -> Self {
+    pub(crate) fn field(self, key: &str) -> Self {
         Self(&self.0["properties"][key])
     }
 
     /// The values of a [`Type::Choice`].
-    pub fn choices(self) -> impl Iterator<Item = (&'a str, Self)> {
+    pub(crate) fn choices(self) -> impl Iterator<Item = (&'a str, Self)> {
         let all = self.array("anyOf").iter();
         all.filter_map(|choice| Some((choice["const"].as_str()?, Self(choice))))
     }
 
     /// The variants of a [`Type::Variants`], each with the key that selects it.
-    pub fn variants(self) -> impl Iterator<Item = (&'a str, Self)> {
+    pub(crate) fn variants(self) -> impl Iterator<Item = (&'a str, Self)> {
         self.array("oneOf").iter().filter_map(|variant| {
             let key = variant.get("title").unwrap_or(&variant["required"][0]);
             Some((key.as_str()?, Self(variant)))
@@ -119,26 +119,26 @@ impl<'a> Shape<'a> {
     }
 
     /// The struct field that receives the variant. `None` if the type itself is the enum.
-    pub fn variant_field(self) -> Option<&'a str> {
+    pub(crate) fn variant_field(self) -> Option<&'a str> {
         self.0["x-variant-field"].as_str()
     }
 
-    pub fn rule(self) -> Option<&'a str> {
+    pub(crate) fn rule(self) -> Option<&'a str> {
         self.0["x-rule"].as_str()
     }
 
-    pub fn example(self) -> Option<&'a str> {
+    pub(crate) fn example(self) -> Option<&'a str> {
         self.0["x-example"].as_str()
     }
 
     /// The doc comment, on one line.
-    pub fn doc(self) -> Option<String> {
+    pub(crate) fn doc(self) -> Option<String> {
         let words = self.0["description"].as_str()?.split_whitespace();
         Some(words.collect::<Vec<_>>().join(" "))
     }
 
     /// Completes "expected …" in an error message.
-    pub fn expected(self) -> String {
+    pub(crate) fn expected(self) -> String {
         if let Some(example) = self.example() {
             return example.to_owned();
         }
@@ -167,7 +167,7 @@ impl<'a> Shape<'a> {
     }
 
     /// A value that deserializes, to stand in for a missing or invalid one.
-    pub fn placeholder(self) -> Value {
+    pub(crate) fn placeholder(self) -> Value {
         match self.kind() {
             Type::Boolean => false.into(),
             Type::Integer => (*self.range().start()).max(0).into(),

@@ -9,11 +9,11 @@ use serde_json::Value;
 const STATUSES: [&str; 2] = ["initContainerStatuses", "containerStatuses"];
 
 /// How many of something are ready, by a key that stays the same across a break.
-pub type Counts = BTreeMap<String, u64>;
+pub(crate) type Counts = BTreeMap<String, u64>;
 
 /// A container's status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Container {
+pub(crate) struct Container {
     pub id: String,
     pub restarts: u64,
     pub is_running: bool,
@@ -21,7 +21,7 @@ pub struct Container {
     pub started_seconds: Option<i64>,
 }
 
-pub fn container_key(pod_uid: &str, status: &Value) -> String {
+pub(crate) fn container_key(pod_uid: &str, status: &Value) -> String {
     format!("{pod_uid}/{}", text(status, "name"))
 }
 
@@ -43,20 +43,20 @@ fn pod_containers(pod: &Value) -> impl Iterator<Item = (String, Container)> {
 }
 
 /// When the newest of a Pod's running containers started, in seconds since the epoch.
-pub fn last_start_seconds(pod: &Value) -> Option<i64> {
+pub(crate) fn last_start_seconds(pod: &Value) -> Option<i64> {
     pod_containers(pod)
         .filter_map(|(_, container)| container.started_seconds)
         .max()
 }
 
 /// The containers of all `pods`, by [`container_key`].
-pub fn containers(pods: &[Value]) -> BTreeMap<String, Container> {
+pub(crate) fn containers(pods: &[Value]) -> BTreeMap<String, Container> {
     pods.iter().flat_map(pod_containers).collect()
 }
 
 /// The restarts of each container since `before`. One that was running must restart once, even if it
 /// hasn't yet.
-pub fn restarts_since(
+pub(crate) fn restarts_since(
     before: &BTreeMap<String, Container>,
     now: &BTreeMap<String, Container>,
 ) -> Counts {
@@ -68,7 +68,7 @@ pub fn restarts_since(
     since.filter(|(_, restarts)| *restarts > 0).collect()
 }
 
-pub fn discount_restarts(pod: &mut Value, restarts: &Counts) {
+pub(crate) fn discount_restarts(pod: &mut Value, restarts: &Counts) {
     let uid = text(pod, "metadata.uid").to_owned();
     for key in STATUSES {
         let statuses = pod.pointer_mut(&format!("/status/{key}"));
@@ -84,7 +84,7 @@ pub fn discount_restarts(pod: &mut Value, restarts: &Counts) {
 /// The running containers, the ready Pods and their listening ports on `nodes`, leaving out the
 /// containers in `stale`. They are counted by owner, because a break may replace a Pod, or make another
 /// replica the ready one.
-pub fn count_pods(
+pub(crate) fn count_pods(
     pods: &[Value],
     nodes: &BTreeSet<String>,
     stale: &BTreeSet<&str>,
@@ -118,7 +118,7 @@ pub fn count_pods(
 }
 
 /// The ports of the listening sockets in the text of `/proc/net/tcp`, in hexadecimal.
-pub fn listening_ports(table: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn listening_ports(table: &str) -> impl Iterator<Item = &str> {
     table.lines().filter_map(|line| {
         let mut fields = line.split_whitespace();
         let (address, state) = (fields.nth(1)?, fields.nth(1)?);
@@ -128,7 +128,7 @@ pub fn listening_ports(table: &str) -> impl Iterator<Item = &str> {
 
 /// What controllers derive from `pods`: the available replicas of a workload, or the ready endpoints
 /// of an EndpointSlice that have their Pod's current address.
-pub fn count_derived(object: &Value, pods: &[Value]) -> u64 {
+pub(crate) fn count_derived(object: &Value, pods: &[Value]) -> u64 {
     let is_current = |endpoint: &&Value| {
         let is_target = |pod: &&Value| pod["metadata"]["uid"] == endpoint["targetRef"]["uid"];
         let pod = pods.iter().find(is_target);

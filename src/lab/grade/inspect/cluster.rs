@@ -30,7 +30,7 @@ const MAX_OBJECTS: i64 = 500;
 type Reports<'a> = BTreeMap<&'a str, Result<&'a Report, &'a String>>;
 
 /// Looks at the lab once.
-pub async fn read(lab: &Lab<'_>, api: &Api, programs: &ByMachine) -> Cluster {
+pub(crate) async fn read(lab: &Lab<'_>, api: &Api, programs: &ByMachine) -> Cluster {
     let machine = |(name, address): (&String, &Ipv4Addr)| Node {
         name: name.clone(),
         address: *address,

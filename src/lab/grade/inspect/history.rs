@@ -33,7 +33,7 @@ enum Replay {
 }
 
 /// Reads all that `member` still knows of a key.
-pub async fn read(member: &Reader, query: &HistoryQuery) -> Result<History, String> {
+pub(crate) async fn read(member: &Reader, query: &HistoryQuery) -> Result<History, String> {
     let key = unescape(&query.key);
     let at = async |revision| {
         let request = RangeRequest {

@@ -14,7 +14,7 @@ const PAGE_ENTRIES: usize = 200;
 const BATCH_KEYS: i64 = 1000;
 
 /// Reads one page, all of it at the same revision.
-pub async fn read(member: &Reader, query: &KeysQuery) -> Result<Keys, String> {
+pub(crate) async fn read(member: &Reader, query: &KeysQuery) -> Result<Keys, String> {
     let revision = member.revision(query.revision)?;
     let request = |prefix: &[u8], from: &[u8]| RangeRequest {
         // No key is empty, and etcd refuses that as the start of a range.

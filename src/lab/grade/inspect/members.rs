@@ -20,23 +20,23 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The size limit for responses. A student may have replaced etcd with anything.
-pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
+pub(crate) const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// Gives up on `work` after [`TIMEOUT`].
-pub async fn within<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+pub(crate) async fn within<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let result = tokio::time::timeout(TIMEOUT, work).await;
     result.unwrap_or_else(|_| Err(format!("no answer within {} s", TIMEOUT.as_secs())))
 }
 
 /// What is looked at.
-pub struct Lab<'a> {
+pub(crate) struct Lab<'a> {
     pub sandbox: &'a Sandbox,
     pub topology: &'a Topology,
     pub etcd: Etcd,
 }
 
 /// What a member says about itself and its cluster.
-pub struct Report {
+pub(crate) struct Report {
     pub status: StatusResponse,
     /// Empty for a learner, which doesn't tell.
     pub listed: Vec<etcdserverpb::Member>,
@@ -44,22 +44,22 @@ pub struct Report {
 
 /// A member that answers.
 #[derive(Clone)]
-pub struct Reader {
+pub(crate) struct Reader {
     pub source: Source,
     pub connection: Connection,
 }
 
 /// For each machine, its member's answer or why there is none.
-pub type Answers<'a> = BTreeMap<&'a str, Result<(Report, Reader), String>>;
+pub(crate) type Answers<'a> = BTreeMap<&'a str, Result<(Report, Reader), String>>;
 
 impl<'a> Lab<'a> {
     /// Whether the machine is switched on.
-    pub fn is_up(&self, node: &str) -> bool {
+    pub(crate) fn is_up(&self, node: &str) -> bool {
         (self.sandbox.node_state(node)).is_ok_and(|state| state == NodeState::Up)
     }
 
     /// Asks all machines at once, because a student may start a member on any.
-    pub async fn ask_all(&self) -> Answers<'a> {
+    pub(crate) async fn ask_all(&self) -> Answers<'a> {
         let names = || self.topology.addresses.keys().map(String::as_str);
         let answers = join_all(names().map(|node| within(self.ask(node)))).await;
         names().zip(answers).collect()
@@ -89,7 +89,7 @@ impl<'a> Lab<'a> {
     }
 
     /// The member on `node`, or else the one that [`Self::choose`] prefers.
-    pub async fn member(&self, node: Option<&str>) -> Result<Reader, String> {
+    pub(crate) async fn member(&self, node: Option<&str>) -> Result<Reader, String> {
         match node {
             Some(node) => Ok(within(self.ask(node)).await?.1),
             None => self.choose(&self.ask_all().await),
@@ -98,7 +98,7 @@ impl<'a> Lab<'a> {
 
     /// The member whose data kubectl most likely shows. The choice doesn't depend on revisions, so
     /// it is the same from one query to the next.
-    pub fn choose(&self, answers: &Answers<'_>) -> Result<Reader, String> {
+    pub(crate) fn choose(&self, answers: &Answers<'_>) -> Result<Reader, String> {
         let answering = answers.values().flatten();
         let best = answering.min_by_key(|(Report { status, .. }, reader)| {
             let is_control_plane = self.topology.control_planes.contains(&reader.source.node);
@@ -118,7 +118,7 @@ impl<'a> Lab<'a> {
 
 impl Reader {
     /// Reads this member's own data, which needs no quorum.
-    pub async fn range(&self, mut request: RangeRequest) -> Result<RangeResponse, String> {
+    pub(crate) async fn range(&self, mut request: RangeRequest) -> Result<RangeResponse, String> {
         request.serializable = true;
         let client = KvClient::new(self.connection.clone());
         let mut client = client.max_decoding_message_size(MAX_RESPONSE_BYTES);
@@ -127,7 +127,7 @@ impl Reader {
     }
 
     /// The revision to read at: `wanted`, or else the current one.
-    pub fn revision(&self, wanted: Option<i64>) -> Result<i64, String> {
+    pub(crate) fn revision(&self, wanted: Option<i64>) -> Result<i64, String> {
         match wanted {
             Some(..1) => Err("revisions start at 1".into()),
             wanted => Ok(wanted.unwrap_or(self.source.revision)),

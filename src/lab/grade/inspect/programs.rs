@@ -11,8 +11,8 @@ use std::{
 
 use sandbox::Sandbox;
 
-pub const ETCD: &str = "etcd";
-pub const API_SERVER: &str = "kube-apiserver";
+pub(crate) const ETCD: &str = "etcd";
+pub(crate) const API_SERVER: &str = "kube-apiserver";
 const PROGRAMS: [&str; 6] = [
     ETCD,
     API_SERVER,
@@ -29,11 +29,11 @@ const LOOKS: u8 = 3;
 const MAX_AGE: Duration = Duration::from_secs(20);
 
 /// The programs that run, by machine.
-pub type ByMachine = BTreeMap<String, Vec<String>>;
+pub(crate) type ByMachine = BTreeMap<String, Vec<String>>;
 
 /// What is remembered from one query to the next.
 #[derive(Default)]
-pub struct Programs {
+pub(crate) struct Programs {
     /// For each other process of the host, how often it has been looked at.
     others: BTreeMap<u32, u8>,
     others_since: Option<Instant>,
@@ -44,7 +44,7 @@ pub struct Programs {
 
 impl Programs {
     /// The programs that run now.
-    pub fn read(&mut self, sandbox: &Sandbox) -> &ByMachine {
+    pub(crate) fn read(&mut self, sandbox: &Sandbox) -> &ByMachine {
         let candidates = self.find_candidates();
         if candidates != self.candidates {
             let on = |node: String| {

@@ -11,7 +11,7 @@ const MAX_TEXT_BYTES: usize = 256 << 10;
 const ENCRYPTED: &[u8] = b"k8s:enc:";
 
 /// Writes a backslash as `\\`, and the bytes of anything but printable text as `\xNN`.
-pub fn escape(key: &[u8]) -> String {
+pub(crate) fn escape(key: &[u8]) -> String {
     let hex = |bytes: &[u8]| String::from_iter(bytes.iter().map(|byte| format!("\\x{byte:02x}")));
     let mut text = String::new();
     for chunk in key.utf8_chunks() {
@@ -28,7 +28,7 @@ pub fn escape(key: &[u8]) -> String {
 }
 
 /// Undoes [`escape`]. Any other backslash stands for itself.
-pub fn unescape(text: &str) -> Vec<u8> {
+pub(crate) fn unescape(text: &str) -> Vec<u8> {
     let digit = |byte: &u8| char::from(*byte).to_digit(16).map(|digit| digit as u8);
     let (mut key, mut rest) = (Vec::new(), text.as_bytes());
     while let [first, after @ ..] = rest {
@@ -47,7 +47,7 @@ pub fn unescape(text: &str) -> Vec<u8> {
 }
 
 /// A stored value as people want to read it.
-pub fn value(stored: &KeyValue) -> Value {
+pub(crate) fn value(stored: &KeyValue) -> Value {
     let (encoding, mut text) = decode(&stored.value);
     let is_truncated = text.len() > MAX_TEXT_BYTES;
     let mut ends = (0..=MAX_TEXT_BYTES).rev();

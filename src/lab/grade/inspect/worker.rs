@@ -25,7 +25,7 @@ use crate::{
 
 /// The first line of the input.
 #[derive(Serialize, Deserialize)]
-pub struct Setup {
+pub(crate) struct Setup {
     pub sandbox_dir: PathBuf,
     pub certificates: Certificates,
     pub topology: Topology,
@@ -33,14 +33,14 @@ pub struct Setup {
 
 /// Any further line. Its answer is a `Result` with a message as the error.
 #[derive(Serialize, Deserialize)]
-pub enum Query {
+pub(crate) enum Query {
     Cluster,
     Keys(KeysQuery),
     History(HistoryQuery),
 }
 
 /// Answers the queries on standard input until it ends.
-pub fn run() -> ExitCode {
+pub(crate) fn run() -> ExitCode {
     serve().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 

@@ -17,7 +17,7 @@ use crate::{request::Certificates, substitutes::Substitutes};
 
 /// What a GET found.
 #[derive(Debug, Clone)]
-pub enum Found {
+pub(crate) enum Found {
     Object(Box<Value>),
     Missing,
 }
@@ -30,7 +30,7 @@ const MAX_ERROR_CHARS: usize = 500;
 
 /// A client of one of the lab's API servers.
 #[derive(Clone)]
-pub struct Api {
+pub(crate) struct Api {
     config: ClientConfig,
     address: Ipv4Addr,
     pub substitutes: Substitutes,
@@ -39,7 +39,7 @@ pub struct Api {
 impl Api {
     /// # Errors
     /// The grader's certificates are missing.
-    pub fn new(certificates: &Certificates, address: Ipv4Addr) -> Result<Self, String> {
+    pub(crate) fn new(certificates: &Certificates, address: Ipv4Addr) -> Result<Self, String> {
         Ok(Self {
             config: tls::config(certificates, "api")?,
             address,
@@ -51,7 +51,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer, or answers with anything but the object or 404.
-    pub async fn get(&self, path: &str) -> Result<Found, String> {
+    pub(crate) async fn get(&self, path: &str) -> Result<Found, String> {
         let (status, body) = self.send_request(Method::GET, path, Bytes::new()).await?;
         match status {
             StatusCode::OK => Ok(match self.substitutes.apply(parse(&body)?) {
@@ -67,7 +67,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer, or not with a list.
-    pub async fn list(&self, path: &str) -> Result<Vec<Value>, String> {
+    pub(crate) async fn list(&self, path: &str) -> Result<Vec<Value>, String> {
         if let Found::Object(mut list) = self.get(path).await?
             && let Some(Value::Array(items)) = list.get_mut("items")
         {
@@ -80,7 +80,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer, or refuses.
-    pub async fn text(&self, path: &str) -> Result<String, String> {
+    pub(crate) async fn text(&self, path: &str) -> Result<String, String> {
         match self.send_request(Method::GET, path, Bytes::new()).await? {
             (StatusCode::OK, body) => Ok(String::from_utf8_lossy(&body).into_owned()),
             (other, body) => Err(error_response(other, &body)),
@@ -91,7 +91,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer or refuses, or the command doesn't end in time.
-    pub async fn exec(&self, path: &str) -> Result<ExecOutput, String> {
+    pub(crate) async fn exec(&self, path: &str) -> Result<ExecOutput, String> {
         let dialer = tls::dialer(&self.config, self.address, 6443);
         let client = Client::new(Config::new(dialer, "kubedrill"));
         tokio::time::timeout(TIMEOUT, exec::run(&client, path))
@@ -100,12 +100,12 @@ impl Api {
     }
 
     /// The address of the API server.
-    pub fn address(&self) -> Ipv4Addr {
+    pub(crate) fn address(&self) -> Ipv4Addr {
         self.address
     }
 
     /// The client of the API server at another address.
-    pub fn with_address(&self, address: Ipv4Addr) -> Self {
+    pub(crate) fn with_address(&self, address: Ipv4Addr) -> Self {
         Self {
             address,
             ..self.clone()
@@ -116,7 +116,7 @@ impl Api {
     ///
     /// # Errors
     /// It does not answer, or says that it is not.
-    pub async fn ready(&self) -> Result<(), String> {
+    pub(crate) async fn ready(&self) -> Result<(), String> {
         match self
             .send_request(Method::GET, "/readyz", Bytes::new())
             .await?
@@ -132,7 +132,7 @@ impl Api {
     ///
     /// # Errors
     /// The API does not answer, or not with the object.
-    pub async fn review(&self, path: &str, review: &Value) -> Result<Value, String> {
+    pub(crate) async fn review(&self, path: &str, review: &Value) -> Result<Value, String> {
         let body = Bytes::from(review.to_string());
         match self.send_request(Method::POST, path, body).await? {
             (StatusCode::OK | StatusCode::CREATED, body) => parse(&body),

@@ -19,7 +19,7 @@ use crate::request::Certificates;
 
 /// A member's identity and its view of the cluster.
 #[derive(Debug, Clone)]
-pub struct Identity {
+pub(crate) struct Identity {
     pub cluster_id: u64,
     pub member_id: u64,
     /// The member that leads, as this one sees it; 0 if none does.
@@ -31,7 +31,7 @@ pub struct Identity {
 
 impl Identity {
     /// Whether this member is in the same cluster as `other`, and ahead of it.
-    pub fn is_ahead_of(&self, other: &Self) -> bool {
+    pub(crate) fn is_ahead_of(&self, other: &Self) -> bool {
         self.cluster_id == other.cluster_id
             && (self.raft_term, self.revision) > (other.raft_term, other.revision)
     }
@@ -41,7 +41,7 @@ impl Identity {
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// A client of the lab's etcd.
-pub struct Etcd {
+pub(crate) struct Etcd {
     config: ClientConfig,
     /// Trusts the same authority and shows no certificate.
     anonymous: ClientConfig,
@@ -50,7 +50,7 @@ pub struct Etcd {
 impl Etcd {
     /// # Errors
     /// The grader's certificates are missing.
-    pub fn new(certificates: &Certificates) -> Result<Self, String> {
+    pub(crate) fn new(certificates: &Certificates) -> Result<Self, String> {
         Ok(Self {
             config: tls::config(certificates, "etcd")?,
             anonymous: tls::anonymous(certificates, "etcd")?,
@@ -74,7 +74,7 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer.
-    pub async fn identity(&self, address: Ipv4Addr) -> Result<Identity, String> {
+    pub(crate) async fn identity(&self, address: Ipv4Addr) -> Result<Identity, String> {
         let channel = self.channel(address).await?;
         let status = MaintenanceClient::new(channel.clone())
             .status(StatusRequest {})
@@ -104,7 +104,7 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer.
-    pub async fn status(&self, address: Ipv4Addr) -> Result<StatusResponse, String> {
+    pub(crate) async fn status(&self, address: Ipv4Addr) -> Result<StatusResponse, String> {
         let mut client = MaintenanceClient::new(self.channel(address).await?);
         let answer = client.status(StatusRequest {}).await;
         let answer = answer.map_err(error_message)?;
@@ -115,7 +115,11 @@ impl Etcd {
     ///
     /// # Errors
     /// It does not answer, or is not the leader.
-    pub async fn move_leader(&self, address: Ipv4Addr, target_id: u64) -> Result<(), String> {
+    pub(crate) async fn move_leader(
+        &self,
+        address: Ipv4Addr,
+        target_id: u64,
+    ) -> Result<(), String> {
         let mut client = MaintenanceClient::new(self.channel(address).await?);
         let answer = client.move_leader(MoveLeaderRequest { target_id }).await;
         answer.map(drop).map_err(error_message)
@@ -132,7 +136,11 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer, or has no leader.
-    pub async fn get(&self, address: Ipv4Addr, key: &str) -> Result<Option<KeyValue>, String> {
+    pub(crate) async fn get(
+        &self,
+        address: Ipv4Addr,
+        key: &str,
+    ) -> Result<Option<KeyValue>, String> {
         self.get_at(address, key, 0).await
     }
 
@@ -140,7 +148,7 @@ impl Etcd {
     ///
     /// # Errors
     /// As for [`Self::get`], or the revision was compacted.
-    pub async fn get_at(
+    pub(crate) async fn get_at(
         &self,
         address: Ipv4Addr,
         key: &str,
@@ -159,7 +167,7 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer, or has no leader.
-    pub async fn with_prefix(
+    pub(crate) async fn with_prefix(
         &self,
         address: Ipv4Addr,
         prefix: &str,
@@ -183,7 +191,7 @@ impl Etcd {
     ///
     /// # Errors
     /// The member neither served nor refused the client: it timed out, or the connection broke.
-    pub async fn allows_anonymous_reads(&self, address: Ipv4Addr) -> Result<bool, String> {
+    pub(crate) async fn allows_anonymous_reads(&self, address: Ipv4Addr) -> Result<bool, String> {
         let request = RangeRequest {
             key: b"/".to_vec().into(),
             range_end: b"0".to_vec().into(),

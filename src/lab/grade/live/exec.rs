@@ -10,7 +10,7 @@ use streaming::{Link, Role};
 const MAX_OUTPUT_BYTES: usize = 1 << 16;
 
 /// The result of a command.
-pub struct ExecOutput {
+pub(crate) struct ExecOutput {
     /// The start of standard output and standard error, interleaved.
     pub output: String,
     /// Why it failed; `None` if it exited with 0.

@@ -13,7 +13,11 @@ impl Etcd {
     ///
     /// # Errors
     /// The member does not answer, or has not reached that revision.
-    pub async fn hash_kv(&self, address: Ipv4Addr, revision: i64) -> Result<(u32, i64), String> {
+    pub(crate) async fn hash_kv(
+        &self,
+        address: Ipv4Addr,
+        revision: i64,
+    ) -> Result<(u32, i64), String> {
         let channel = self.channel(address).await?;
         let answer = MaintenanceClient::new(channel)
             .hash_kv(HashKvRequest { revision })
@@ -26,7 +30,7 @@ impl Etcd {
 
 /// Whether connections to `port` are refused. Unlike a timeout, this proves that nothing is
 /// listening.
-pub async fn refuses_connections(address: Ipv4Addr, port: u16) -> bool {
+pub(crate) async fn refuses_connections(address: Ipv4Addr, port: u16) -> bool {
     let mut dialer = Dialer::tcp(&format!("{address}:{port}"), None);
     dialer.timeout = TIMEOUT;
     matches!(dialer.dial().await, Err(error) if error.kind == ErrorKind::Refused)

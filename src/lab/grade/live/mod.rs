@@ -8,10 +8,10 @@ mod tls;
 
 use std::time::Duration;
 
-pub use api::{Api, Found};
+pub(crate) use api::{Api, Found};
 pub(crate) use etcd::error_message;
-pub use etcd::{Etcd, Identity};
-pub use hash::refuses_connections;
+pub(crate) use etcd::{Etcd, Identity};
+pub(crate) use hash::refuses_connections;
 
 /// The time limit for a request. A slower server counts as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -26,18 +26,18 @@ fn trust(certificates: &Certificates, prefix: &str) -> Result<Trust, String> {
 }
 
 /// Trusts `<prefix>-ca.crt` and sends no certificate. Fails if the file is missing or damaged.
-pub fn anonymous(certificates: &Certificates, prefix: &str) -> Result<ClientConfig, String> {
+pub(crate) fn anonymous(certificates: &Certificates, prefix: &str) -> Result<ClientConfig, String> {
     Ok(tls::client(trust(certificates, prefix)?, None))
 }
 
 /// Like [`anonymous`], but sends `<prefix>-client.crt`.
-pub fn config(certificates: &Certificates, prefix: &str) -> Result<ClientConfig, String> {
+pub(crate) fn config(certificates: &Certificates, prefix: &str) -> Result<ClientConfig, String> {
     let file = |extension| pem(certificates, &format!("{prefix}-client.{extension}"));
     let pair = tls::key_pair(file("crt")?, file("key")?).map_err(|error| error.to_string())?;
     Ok(tls::client(trust(certificates, prefix)?, Some(pair)))
 }
 
-pub fn dialer(config: &ClientConfig, address: Ipv4Addr, port: u16) -> Dialer {
+pub(crate) fn dialer(config: &ClientConfig, address: Ipv4Addr, port: u16) -> Dialer {
     Dialer {
         timeout: TIMEOUT,
         ..Dialer::tcp(&format!("{address}:{port}"), Some(config.clone()))
@@ -46,7 +46,7 @@ pub fn dialer(config: &ClientConfig, address: Ipv4Addr, port: u16) -> Dialer {
 
 /// Whether the server answers the handshake with an alert. In TLS 1.3 that arrives after the client
 /// has finished, so this only reads: a write could fail first, and hide the reason.
-pub async fn is_rejected(dialer: &Dialer) -> bool {
+pub(crate) async fn is_rejected(dialer: &Dialer) -> bool {
     let mut stream = match dialer.dial().await {
         Ok(stream) => stream,
         Err(error) => return error.to_string().starts_with("remote error: tls:"),
@@ -60,7 +60,7 @@ pub async fn is_rejected(dialer: &Dialer) -> bool {
 }
 
 /// Explains a failed connection to a student.
-pub fn explain(dialer: &Dialer, error: &net::Error) -> String {
+pub(crate) fn explain(dialer: &Dialer, error: &net::Error) -> String {
     match error.kind {
         ErrorKind::Refused => format!("nothing listens on {} (connection refused)", dialer.address),
         _ => error.to_string(),

@@ -17,7 +17,7 @@ use crate::{
 
 /// Checks whether the API server authorizes a request.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct AccessProbe {
+pub(crate) struct AccessProbe {
     /// The user who makes the request.
     #[serde(rename = "access")]
     user: String,
@@ -159,7 +159,7 @@ const VERBS: [&str; 15] = [
 ];
 
 /// Splits `deployments.apps/scale` or `deployments/scale.apps` into `deployments/scale` and `apps`.
-pub fn split_group(resource: &str) -> (String, &str) {
+pub(crate) fn split_group(resource: &str) -> (String, &str) {
     let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
     match group.split_once('/') {
         Some((group, subresource)) => (format!("{name}/{subresource}"), group),
@@ -168,7 +168,7 @@ pub fn split_group(resource: &str) -> (String, &str) {
 }
 
 /// Reports misspelt verbs in the value of `key`.
-pub fn validate_verbs(table: &Table<'_>, key: &str, verbs: &[String]) {
+pub(crate) fn validate_verbs(table: &Table<'_>, key: &str, verbs: &[String]) {
     // Controllers can define their own verbs, so report only likely typos.
     for verb in verbs.iter().filter(|verb| !VERBS.contains(&verb.as_str())) {
         if let Some(near) = nearest(verb, &VERBS) {
@@ -183,7 +183,7 @@ pub fn validate_verbs(table: &Table<'_>, key: &str, verbs: &[String]) {
 }
 
 /// Reports misspelt resources in the value of `key`.
-pub fn validate_resources(table: &Table<'_>, key: &str, resources: &[String]) {
+pub(crate) fn validate_resources(table: &Table<'_>, key: &str, resources: &[String]) {
     for resource in resources {
         validate_resource(table, key, resource);
     }
@@ -241,7 +241,7 @@ fn validate_resource(table: &Table<'_>, key: &str, resource: &str) {
 
 /// The `given` groups, and those that a service account is in by its name
 /// (apiserver 1.32 `authentication/serviceaccount/util.go`).
-pub fn groups(user: &str, given: &[String]) -> Vec<String> {
+pub(crate) fn groups(user: &str, given: &[String]) -> Vec<String> {
     let mut groups = given.to_vec();
     let account = user.strip_prefix("system:serviceaccount:");
     if let Some((namespace, _)) = account.and_then(|rest| rest.split_once(':')) {

@@ -16,7 +16,7 @@ use crate::{
 
 /// Checks that a file is a certificate that is valid now.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct CertificateProbe {
+pub(crate) struct CertificateProbe {
     /// The path of the certificate.
     #[serde(rename = "certificate")]
     path: String,

@@ -14,7 +14,7 @@ use crate::{
 /// Checks the answer to a multiple-choice question, whose options are the task's `choices`. The
 /// student writes their letters or their text, in any case and order.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ChoiceProbe {
+pub(crate) struct ChoiceProbe {
     /// The path of the file that the student writes.
     #[serde(rename = "choice")]
     path: String,

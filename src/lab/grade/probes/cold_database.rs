@@ -16,7 +16,7 @@ const EXPECTED: &str = "the database of a stopped member (member/snap/db)";
 
 /// Checks that a file is a copy of a stopped member's database. A snapshot doesn't count.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ColdDatabaseProbe {
+pub(crate) struct ColdDatabaseProbe {
     /// The path of the copy.
     #[serde(rename = "cold_database")]
     path: String,

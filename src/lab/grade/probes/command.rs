@@ -17,7 +17,7 @@ use crate::{
 /// needs a `name`. Reports never show the script, only the last line that it printed, so make that a
 /// sentence for the student.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct CommandProbe {
+pub(crate) struct CommandProbe {
     /// A bash script.
     #[serde(rename = "command")]
     script: String,
@@ -134,7 +134,7 @@ pub fn script_of(check: &Check) -> Option<&str> {
 }
 
 /// The last non-blank line, truncated.
-pub fn last_line(text: &str) -> Option<String> {
+pub(crate) fn last_line(text: &str) -> Option<String> {
     let line = text.lines().rfind(|line| !line.trim().is_empty())?.trim();
     Some(line.chars().take(200).collect())
 }

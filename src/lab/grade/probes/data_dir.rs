@@ -23,7 +23,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(30);
 
 /// Checks an etcd data directory by reading its files. The member doesn't have to be running.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct DataDirProbe {
+pub(crate) struct DataDirProbe {
     /// The path of the directory.
     #[serde(rename = "data_dir")]
     path: String,
@@ -146,7 +146,7 @@ impl Probe for DataDirProbe {
 ///
 /// # Errors
 /// An outcome that says why it can't be read.
-pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> {
+pub(crate) fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> {
     let db_path = database(path);
     let mut last_error = String::new();
     let mut changed = Vec::new();

@@ -14,7 +14,7 @@ use crate::{
 
 /// Checks a file.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct FileProbe {
+pub(crate) struct FileProbe {
     /// The path of the file.
     #[serde(rename = "file")]
     path: String,

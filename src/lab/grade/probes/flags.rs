@@ -2,7 +2,7 @@
 
 /// The last value of `flag`, in any form that the program accepts: etcd uses Go's `flag`
 /// package, which also takes `-name`, and Kubernetes' programs use pflag, which doesn't.
-pub fn value_of<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
+pub(crate) fn value_of<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
     let (name, _) = go::flag::split(flag)?;
     let is_etcd = words.first()?.rsplit('/').next() == Some("etcd");
     if is_etcd || !flag.starts_with("--") {
@@ -14,7 +14,7 @@ pub fn value_of<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
 
 /// Whether the arguments contain `flag`: `--name=value` in either form, unless a later argument
 /// overrides it, or any other argument verbatim.
-pub fn has(words: &[&str], flag: &str) -> bool {
+pub(crate) fn has(words: &[&str], flag: &str) -> bool {
     match flag.split_once('=') {
         Some((name, value)) if name.starts_with('-') => value_of(words, name) == Some(value),
         _ => words.contains(&flag),

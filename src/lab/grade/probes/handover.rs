@@ -14,7 +14,7 @@ use crate::{
 /// Checks that etcd's original leader transferred its leadership directly to a member, instead of
 /// losing it in an election.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct HandoverProbe {
+pub(crate) struct HandoverProbe {
     /// The member that must have taken over first, and must be the leader now.
     #[serde(rename = "handover")]
     to: String,
@@ -69,7 +69,7 @@ impl Probe for HandoverProbe {
 }
 
 /// The terms that began with a handover, each with the ID of the member that took over.
-pub fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<(u64, u64)>> {
+pub(crate) fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<(u64, u64)>> {
     let mut terms = context.baseline.breaks.handovers.clone();
     for node in context.nodes() {
         for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {

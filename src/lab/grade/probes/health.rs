@@ -11,7 +11,7 @@ use crate::{
 
 /// Checks that a component on the node is healthy.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct HealthProbe {
+pub(crate) struct HealthProbe {
     /// The component.
     #[serde(rename = "health")]
     component: Component,

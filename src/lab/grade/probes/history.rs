@@ -16,7 +16,7 @@ use crate::{
 /// Checks the order of events, using etcd's revisions. `field`, `fields` and `image` are about the
 /// object of the first `create`, as it was last stored in the first path that shows the order.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct HistoryProbe {
+pub(crate) struct HistoryProbe {
     /// Paths of data directories or snapshots. One of them must show the order.
     #[serde(rename = "history")]
     #[schemars(length(min = 1), extend("x-rule" = "lab::path"))]

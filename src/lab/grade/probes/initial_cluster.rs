@@ -11,7 +11,7 @@ use mvcc::{Member, member_id};
 type Mismatch = (String, String);
 
 /// Checks that the members are exactly those of `initial_cluster`, bootstrapped with `token`.
-pub fn check_members(
+pub(crate) fn check_members(
     members: &BTreeMap<u64, Member>,
     initial_cluster: &str,
     token: &str,

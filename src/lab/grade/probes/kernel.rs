@@ -14,7 +14,7 @@ use crate::{
 
 /// Checks a node's kernel modules, settings and swap. Requires at least one of them.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct KernelProbe {
+pub(crate) struct KernelProbe {
     /// When it must be so.
     #[serde(rename = "kernel")]
     period: Period,

@@ -11,7 +11,7 @@ use crate::{
 
 /// Checks a key in the node's running etcd.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct KeyProbe {
+pub(crate) struct KeyProbe {
     /// The key, or with `below`, a prefix.
     key: String,
     /// If false, the key must not exist.

@@ -13,11 +13,11 @@ use crate::{
 };
 
 /// Where a stacked member's manifest is.
-pub const ETCD_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
+pub(crate) const ETCD_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
 
 /// Checks a static Pod's manifest.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ManifestProbe {
+pub(crate) struct ManifestProbe {
     /// The path of the manifest.
     #[serde(rename = "manifest")]
     path: String,
@@ -92,7 +92,7 @@ impl Probe for ManifestProbe {
 }
 
 /// The node's kubeadm manifests by `node:path`, skipping unreadable ones.
-pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
+pub(crate) fn all(node: &Node<'_>) -> Vec<(String, Value)> {
     const NAMES: [&str; 4] = [
         "etcd",
         "kube-apiserver",
@@ -258,7 +258,7 @@ fn trim(path: &str) -> &str {
 }
 
 /// Where etcd stores its data, according to its manifest.
-pub struct EtcdData {
+pub(crate) struct EtcdData {
     /// The flag's value; `None` if the manifest is not there or has no such flag.
     pub data_dir: Option<String>,
     /// What is mounted there from the host.
@@ -269,7 +269,7 @@ pub struct EtcdData {
 ///
 /// # Errors
 /// The manifest is unreadable or invalid.
-pub fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
+pub(crate) fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
     let pod = read(node, ETCD_MANIFEST)?;
     let data_dir = flags::value_of(&command(&pod), "--data-dir").map(str::to_owned);
     let host_path = data_dir.as_deref().and_then(|dir| mounted_at(&pod, dir));

@@ -21,7 +21,7 @@ const CLIENT_PORT: u16 = 2379;
 
 /// Checks the member list of the node's etcd.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct MembersProbe {
+pub(crate) struct MembersProbe {
     /// The required number of voting members.
     #[serde(rename = "members")]
     #[schemars(range(min = 1, max = 9))]
@@ -379,7 +379,7 @@ fn names(members: &[&Member]) -> String {
 }
 
 /// The IP address of a client URL, resolving node names. `None` if it is unknown or loopback.
-pub fn address(context: &ProbeContext<'_>, url: &str) -> Option<Ipv4Addr> {
+pub(crate) fn address(context: &ProbeContext<'_>, url: &str) -> Option<Ipv4Addr> {
     let rest = url.split("://").nth(1)?;
     let host = rest.rsplit_once(':').map_or(rest, |(host, _)| host);
     let named = || context.addresses.get(host).copied();

@@ -1,35 +1,35 @@
 //! The probes, one per file, each with its keys, their validation and the check itself.
 
-pub mod access;
-pub mod answer;
-pub mod certificate;
-pub mod choice;
-pub mod cold_database;
-pub mod command;
-pub mod connect;
-pub mod connections;
-pub mod data_dir;
-pub mod evidence;
-pub mod field;
-pub mod file;
-pub mod flags;
-pub mod handover;
-pub mod health;
-pub mod history;
-pub mod initial_cluster;
-pub mod kernel;
-pub mod key;
-pub mod manifest;
-pub mod members;
-pub mod moment;
-pub mod object;
-pub mod permissions;
-pub mod pods;
-pub mod process;
-pub mod restore_order;
-pub mod snapshot;
-pub mod unit;
-pub mod verifier;
+pub(crate) mod access;
+pub(crate) mod answer;
+pub(crate) mod certificate;
+pub(crate) mod choice;
+pub(crate) mod cold_database;
+pub(crate) mod command;
+pub(crate) mod connect;
+pub(crate) mod connections;
+pub(crate) mod data_dir;
+pub(crate) mod evidence;
+pub(crate) mod field;
+pub(crate) mod file;
+pub(crate) mod flags;
+pub(crate) mod handover;
+pub(crate) mod health;
+pub(crate) mod history;
+pub(crate) mod initial_cluster;
+pub(crate) mod kernel;
+pub(crate) mod key;
+pub(crate) mod manifest;
+pub(crate) mod members;
+pub(crate) mod moment;
+pub(crate) mod object;
+pub(crate) mod permissions;
+pub(crate) mod pods;
+pub(crate) mod process;
+pub(crate) mod restore_order;
+pub(crate) mod snapshot;
+pub(crate) mod unit;
+pub(crate) mod verifier;
 
 use std::pin::Pin;
 
@@ -113,18 +113,18 @@ fn find(check: &Check) -> Option<(&'static DynProbe, &Value)> {
 }
 
 /// The probes' part of the lab format.
-pub fn syntax() -> Vec<ProbeSyntax> {
+pub(crate) fn syntax() -> Vec<ProbeSyntax> {
     PROBES.iter().map(|kind| kind.syntax).collect()
 }
 
 /// The command to run on the node before `check`, if any, and its time limit in seconds.
-pub fn command_for(check: &Check) -> Option<(Exec, u32)> {
+pub(crate) fn command_for(check: &Check) -> Option<(Exec, u32)> {
     let (kind, keys) = find(check)?;
     (kind.command)(keys)
 }
 
 /// Runs the probe of `check`.
-pub async fn run(check: &Check, context: &ProbeContext<'_>) -> Outcome {
+pub(crate) async fn run(check: &Check, context: &ProbeContext<'_>) -> Outcome {
     let Some((kind, keys)) = find(check) else {
         return Outcome::grader_error(&check.name, "unknown probe");
     };

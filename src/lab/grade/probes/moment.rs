@@ -22,7 +22,7 @@ const MAX_VERSIONS: usize = 5000;
 /// Checks what the cluster was like each time that an object got the given fields. Requires
 /// `keep_history`, and `then` or `drained`.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct MomentProbe {
+pub(crate) struct MomentProbe {
     /// The object, such as `node/node01`.
     #[serde(rename = "moment")]
     reference: String,

@@ -20,7 +20,7 @@ use crate::{
 
 /// Checks a Kubernetes object through the API.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ObjectProbe {
+pub(crate) struct ObjectProbe {
     /// The object, such as `deploy/web`. A custom kind is written as the name of its definition, as
     /// in `gateways.gateway.networking.k8s.io/web`.
     #[serde(rename = "object")]
@@ -152,7 +152,7 @@ impl Probe for ObjectProbe {
 
 /// A built-in kind, or a custom one by the name of its definition. A missing definition fails even
 /// a check that an object is gone, so that a misspelt kind can't pass.
-pub async fn find_kind(
+pub(crate) async fn find_kind(
     context: &ProbeContext<'_>,
     kind: &str,
     location: &str,
@@ -185,7 +185,7 @@ const KINDS_WITH_READY_COUNT: [&str; 6] = [
 ];
 
 /// Reports a malformed `ready`, or one for a kind without a ready count.
-pub fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
+pub(crate) fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
     if ready.is_empty() {
         return;
     }
@@ -248,7 +248,7 @@ fn stale_cache_note(kind: &str, exists: bool, listed: Option<bool>) -> String {
 }
 
 /// Names an object in a report.
-pub fn location(namespace: &str, reference: &str) -> String {
+pub(crate) fn location(namespace: &str, reference: &str) -> String {
     let parts = reference.split_once('/');
     let resource = parts.and_then(|(kind, _)| Registry::builtin().by_name(kind));
     match namespace.is_empty() || resource.is_some_and(|resource| !resource.namespaced) {
@@ -258,7 +258,11 @@ pub fn location(namespace: &str, reference: &str) -> String {
 }
 
 /// Gets `kind/name`. Fails if it doesn't exist.
-pub async fn get(context: &ProbeContext<'_>, namespace: &str, reference: &str) -> Result<Value> {
+pub(crate) async fn get(
+    context: &ProbeContext<'_>,
+    namespace: &str,
+    reference: &str,
+) -> Result<Value> {
     let location = location(namespace, reference);
     let (kind, name) = reference.split_once('/').unwrap_or((reference, ""));
     let resource = find_kind(context, kind, &location).await?;

@@ -28,7 +28,7 @@ const KINDS: [&str; 6] = [
 /// Checks each Pod of a workload. There must be at least one; terminating Pods don't count, nor
 /// do a workload's failed Pods.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct PodsProbe {
+pub(crate) struct PodsProbe {
     /// A workload or a single Pod, such as `deploy/web` or `pod/db-0`.
     #[serde(rename = "pods")]
     reference: String,
@@ -166,7 +166,7 @@ impl PodsProbe {
 }
 
 /// Reports `reference`, the value of `key`, unless [`find`] supports it.
-pub fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
+pub(crate) fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
     require_object(table, key, reference);
     let parts = reference.split_once('/');
     let resource = parts.and_then(|(kind, _)| Registry::builtin().by_name(kind));
@@ -178,7 +178,7 @@ pub fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
 }
 
 /// The Pods of `kind/name` that count for [`PodsProbe`]. Fails if there are none.
-pub async fn find(
+pub(crate) async fn find(
     context: &ProbeContext<'_>,
     namespace: &str,
     reference: &str,
@@ -219,7 +219,7 @@ pub async fn find(
 }
 
 /// The log of a container's latest or previous run. An empty name means the first container.
-pub async fn log(
+pub(crate) async fn log(
     context: &ProbeContext<'_>,
     pod: &Value,
     container: &str,

@@ -13,7 +13,7 @@ use crate::{
 
 /// Checks a process on the node.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ProcessProbe {
+pub(crate) struct ProcessProbe {
     /// The name of the process, as for `ps -C`.
     #[serde(rename = "process")]
     name: String,
@@ -87,19 +87,19 @@ impl Probe for ProcessProbe {
 ///
 /// # Errors
 /// The grader can't see them.
-pub fn all(context: &ProbeContext<'_>, location: &str) -> Result<Vec<NodeProcess>> {
+pub(crate) fn all(context: &ProbeContext<'_>, location: &str) -> Result<Vec<NodeProcess>> {
     let seen = context.node.sandbox.node_processes(context.node.name);
     seen.map_err(|error| Outcome::sandbox_error(location, &error))
 }
 
 /// The process of that name that was started last.
-pub fn newest<'a>(all: &'a [NodeProcess], name: &str) -> Option<&'a NodeProcess> {
+pub(crate) fn newest<'a>(all: &'a [NodeProcess], name: &str) -> Option<&'a NodeProcess> {
     all.iter()
         .filter(|process| process.name() == name)
         .max_by_key(|process| process.started_at)
 }
 
 /// The arguments of a process.
-pub fn arguments(process: &NodeProcess) -> Vec<&str> {
+pub(crate) fn arguments(process: &NodeProcess) -> Vec<&str> {
     process.argv.iter().map(String::as_str).collect()
 }

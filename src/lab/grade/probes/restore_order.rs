@@ -27,7 +27,7 @@ const EXPECTED: &str = "every API server to be stopped before etcd is restored, 
 
 /// Checks that the API servers were stopped while etcd was restored.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct RestoreOrderProbe {
+pub(crate) struct RestoreOrderProbe {
     /// The path of the restored data directory.
     #[serde(rename = "restore_order")]
     restored: String,

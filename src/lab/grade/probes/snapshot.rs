@@ -26,7 +26,7 @@ const EXPECTED: &str = "a snapshot written by `etcdctl snapshot save`";
 
 /// Checks that a file is an intact etcd snapshot.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct SnapshotProbe {
+pub(crate) struct SnapshotProbe {
     /// The path of the snapshot.
     #[serde(rename = "snapshot")]
     path: String,
@@ -101,7 +101,7 @@ impl Probe for SnapshotProbe {
 ///
 /// # Errors
 /// An outcome that says why it is not an intact snapshot.
-pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace> {
+pub(crate) fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace> {
     let tx = open(node, path)?;
     let failed = |found| Outcome::failed(node.location(path), found, EXPECTED);
     keyspace::read(&tx, interest).map_err(failed)
@@ -111,7 +111,7 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace
 ///
 /// # Errors
 /// An outcome that says why it is not an intact snapshot.
-pub fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
+pub(crate) fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
     let tx = open(node, path)?;
     let failed = |found| Outcome::failed(node.location(path), found, EXPECTED);
     let revision = keyspace::read(&tx, &[]).map_err(failed)?.revision;

@@ -13,7 +13,7 @@ use crate::{
 
 /// Checks a systemd unit. Requires `active`, `enabled` or both.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct UnitProbe {
+pub(crate) struct UnitProbe {
     /// The unit's full name, such as `etcd.service`.
     #[serde(rename = "unit")]
     name: String,

@@ -19,7 +19,7 @@ const GRACE_SECONDS: u32 = 10;
 /// while it runs and forge its result, so prefer any other probe. A failure shows the last line that
 /// it printed.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct VerifierProbe {
+pub(crate) struct VerifierProbe {
     /// A bash script, relative to the lab's directory. Neither its path nor its text is a template.
     verifier: String,
     /// The time limit. After that the script is killed and the check fails.

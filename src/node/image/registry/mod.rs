@@ -43,7 +43,7 @@ pub(crate) struct Registry<'a> {
 }
 
 impl<'a> Registry<'a> {
-    pub fn new(
+    pub(crate) fn new(
         reference: &'a Reference,
         mirror: Option<&str>,
         credentials: Option<&(String, String)>,
@@ -66,7 +66,7 @@ impl<'a> Registry<'a> {
     }
 
     /// The index or manifest that the reference points to. The caller verifies its digest.
-    pub fn resolve(&mut self) -> Result<(Descriptor, Vec<u8>)> {
+    pub(crate) fn resolve(&mut self) -> Result<(Descriptor, Vec<u8>)> {
         // Only a registry on this machine may do without TLS.
         if is_loopback(&parse_url(&self.base)?)
             && self

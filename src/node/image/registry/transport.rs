@@ -72,7 +72,7 @@ fn address(uri: &Uri) -> String {
 }
 
 impl Transport {
-    pub fn new(registry: &Uri) -> Result<Self> {
+    pub(crate) fn new(registry: &Uri) -> Result<Self> {
         Ok(Self {
             runtime: Builder::new_current_thread().enable_all().build()?,
             tls: OnceCell::new(),
@@ -81,7 +81,7 @@ impl Transport {
     }
 
     /// `authorization` is sent only to the origin of `url`.
-    pub fn send(
+    pub(crate) fn send(
         &self,
         method: &Method,
         url: &str,
@@ -185,7 +185,7 @@ impl Transport {
 
 impl Response<'_> {
     /// Empty if it is missing.
-    pub fn header(&self, name: &str) -> &str {
+    pub(crate) fn header(&self, name: &str) -> &str {
         let value = self.inner.headers().get(name);
         value
             .and_then(|value| value.to_str().ok())

@@ -6,7 +6,7 @@ use crate::getopt::Options;
 use crate::process::{self, Outcome, strerror, unsupported};
 use crate::web::{self, Request, Response, Server, files};
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("httpd", "f v p= h=", args)?;
     if !options.has("f")
         && let Some(outcome) = process::daemonize()

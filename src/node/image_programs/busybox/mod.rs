@@ -12,7 +12,7 @@ use std::process::Command;
 use crate::process::Outcome;
 
 /// The first argument is the tool. It may be a path: that of a script with us as its interpreter.
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let Some((tool, args)) = args
         .split_first()
         .filter(|(tool, _)| !tool.starts_with('-'))

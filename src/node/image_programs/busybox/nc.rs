@@ -8,7 +8,7 @@ use crate::process::{self, Outcome, strerror};
 
 const USAGE: &str = "Usage: nc [-uvz] [-w SEC] HOST PORT, or nc -l [-ku] -p PORT [-e PROG...]";
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let mut parts = args.splitn(2, |arg| arg == "-e");
     let options = Options::parse(
         "nc",

@@ -26,7 +26,7 @@ struct Answer {
     records: Vec<(TYPE, String, String)>,
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let (options, operands): (Vec<_>, Vec<_>) = args.iter().partition(|arg| arg.starts_with('-'));
     let mut types = Vec::new();
     for option in options {

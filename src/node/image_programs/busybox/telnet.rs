@@ -9,7 +9,7 @@ use crate::getopt::Options;
 use crate::netcat::socket::{self, Relay};
 use crate::process::{self, Outcome, strerror};
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("telnet", "", args)?;
     let (host, port) = match &options.operands[..] {
         [host] => (host, "23"),

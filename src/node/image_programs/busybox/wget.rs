@@ -16,7 +16,7 @@ struct Wget {
     timeout: Duration,
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("wget", OPTIONS, args)?;
     options
         .operands

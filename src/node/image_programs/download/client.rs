@@ -12,7 +12,7 @@ use crate::web::{Headers, Response, Stream};
 /// Stands in for "no limit".
 const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
 
-pub enum Failure {
+pub(crate) enum Failure {
     UnknownHost,
     ResolveTimeout,
     Connect(io::Error),
@@ -21,7 +21,7 @@ pub enum Failure {
 }
 
 /// A step of a request, for verbose output.
-pub enum Step<'a> {
+pub(crate) enum Step<'a> {
     Resolved(&'a [SocketAddr]),
     Connecting(SocketAddr),
     NotConnected(SocketAddr, &'a io::Error),
@@ -30,7 +30,7 @@ pub enum Step<'a> {
     Sending,
 }
 
-pub struct Request {
+pub(crate) struct Request {
     pub url: Url,
     pub method: String,
     pub headers: Headers,
@@ -38,13 +38,13 @@ pub struct Request {
 }
 
 impl Request {
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         format!("{} {} HTTP/1.1", self.method, self.url.target)
     }
 
     /// Applies `Name: value` lines. They replace the default headers; without a value, they only
     /// remove them.
-    pub fn override_headers(&mut self, lines: &[&str]) {
+    pub(crate) fn override_headers(&mut self, lines: &[&str]) {
         let given = lines.iter().filter_map(|line| line.split_once(':'));
         given
             .clone()
@@ -54,7 +54,7 @@ impl Request {
     }
 
     /// Turns it into the request that follows a redirect. Credentials stay with their origin.
-    pub fn redirect(&mut self, status: u16, url: Url) {
+    pub(crate) fn redirect(&mut self, status: u16, url: Url) {
         if (&url.authority, url.is_tls) != (&self.url.authority, self.url.is_tls) {
             self.headers.remove("Authorization Cookie");
         }
@@ -73,7 +73,7 @@ impl Request {
 
 /// A limit of `None` means that there is none.
 #[derive(Default)]
-pub struct Client<'a> {
+pub(crate) struct Client<'a> {
     pub tls: Tls<'a>,
     /// Hosts that aren't looked up if the port matches; `*` is any host.
     pub pinned: Vec<(&'a str, SocketAddr)>,
@@ -84,7 +84,7 @@ pub struct Client<'a> {
 }
 
 impl Client<'_> {
-    pub fn send(
+    pub(crate) fn send(
         &self,
         request: &Request,
         report: &mut dyn FnMut(Step<'_>),
@@ -217,7 +217,7 @@ impl Write for Socket {
 }
 
 /// Reads the next part of a body; empty at its end.
-pub fn read_some(body: &mut dyn Read) -> io::Result<Vec<u8>> {
+pub(crate) fn read_some(body: &mut dyn Read) -> io::Result<Vec<u8>> {
     let mut buffer = vec![0; 1 << 16];
     let size = body.read(&mut buffer)?;
     buffer.truncate(size);

@@ -26,7 +26,7 @@ const OPTIONS: &str = "s|silent S|show-error v|verbose f|fail fail-with-body L|l
     q 4|ipv4 N|no-buffer g|globoff http1.1 compressed noproxy= proto= R|remote-time \
     J|remote-header-name tlsv1|tlsv1.0|tlsv1.1|tlsv1.2";
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = match super::parse("curl", OPTIONS, args).and_then(require_support) {
         Ok(options) => options,
         Err(reason) => return super::defer_to_host("curl", args, &reason),

@@ -11,14 +11,14 @@ use crate::process::{is_timeout, strerror};
 use crate::web::{Headers, client::Url};
 
 /// The exit status (curl(1), "EXIT CODES") and the message.
-pub type Error = (u8, String);
+pub(crate) type Error = (u8, String);
 
-pub const METER_HEADING: &str = concat!(
+pub(crate) const METER_HEADING: &str = concat!(
     "  % Total    % Received % Xferd  Average Speed   Time    Time     Time  Current\n",
     "                                 Dload  Upload   Total   Spent    Left  Speed",
 );
 
-pub fn meter(size_bytes: usize, elapsed: Duration) -> String {
+pub(crate) fn meter(size_bytes: usize, elapsed: Duration) -> String {
     let short = |bytes: usize| match bytes {
         ..100_000 => format!("{bytes:5}"),
         100_000..10_240_000 => format!("{:4}k", bytes >> 10),
@@ -29,7 +29,12 @@ pub fn meter(size_bytes: usize, elapsed: Duration) -> String {
     format!("{done}  {done}    0     0  {speed}      0 --:--:-- --:--:-- --:--:-- {speed}")
 }
 
-pub fn explain(failure: Failure, url: &Url, elapsed: Duration, received_bytes: usize) -> Error {
+pub(crate) fn explain(
+    failure: Failure,
+    url: &Url,
+    elapsed: Duration,
+    received_bytes: usize,
+) -> Error {
     let ((host, port), ms) = (url.host_and_port(), elapsed.as_millis());
     let timed_out = |what| format!("{what} timed out after {ms} milliseconds");
     match failure {
@@ -94,7 +99,7 @@ fn explain_tls(failure: tls::Failure, host: &str) -> Error {
 }
 
 /// A message's first line and headers, with `prefix` before each line.
-pub fn head(prefix: &str, first_line: &str, headers: &Headers) -> String {
+pub(crate) fn head(prefix: &str, first_line: &str, headers: &Headers) -> String {
     let lines = headers
         .0
         .iter()
@@ -106,7 +111,7 @@ pub fn head(prefix: &str, first_line: &str, headers: &Headers) -> String {
 }
 
 /// Prints a step as `-v` does.
-pub fn trace(step: &Step<'_>, request: &Request) {
+pub(crate) fn trace(step: &Step<'_>, request: &Request) {
     let (host, port) = request.url.host_and_port();
     match step {
         Step::Connecting(address) => eprintln!("*   Trying {address}..."),

@@ -1,10 +1,10 @@
 //! `curl` and GNU `wget`, for HTTP/1.1 with or without TLS.
 
 mod client;
-pub mod curl;
+pub(crate) mod curl;
 mod curl_messages;
 mod tls;
-pub mod wget;
+pub(crate) mod wget;
 
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt as _;

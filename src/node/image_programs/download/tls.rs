@@ -11,7 +11,7 @@ use x509_parser::parse_x509_certificate;
 
 use crate::web::Stream;
 
-pub enum Failure {
+pub(crate) enum Failure {
     /// The path of an unusable CA file.
     CaFile(String),
     /// Why the client's certificate or key is unusable.
@@ -25,7 +25,7 @@ pub enum Failure {
 }
 
 #[derive(Default)]
-pub struct Tls<'a> {
+pub(crate) struct Tls<'a> {
     pub is_insecure: bool,
     /// `None` means the system's CAs.
     pub ca_file: Option<&'a str>,
@@ -36,7 +36,7 @@ pub struct Tls<'a> {
 }
 
 impl Tls<'_> {
-    pub fn handshake(
+    pub(crate) fn handshake(
         &self,
         host: &str,
         mut socket: &mut dyn Stream,
@@ -132,7 +132,7 @@ fn has_chain(leaf: &Certificate, intermediates: &[Certificate], ca_pem: &[u8]) -
 }
 
 /// OpenSSL's message; `None` unless it is a TLS error.
-pub fn describe(error: &io::Error) -> Option<String> {
+pub(crate) fn describe(error: &io::Error) -> Option<String> {
     let (code, text) = match error.get_ref()?.downcast_ref()? {
         rustls::Error::AlertReceived(alert) => {
             let number = u8::from(*alert);

@@ -38,7 +38,7 @@ struct Wget<'a> {
     is_brief: bool,
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = match super::parse("wget", OPTIONS, args) {
         Ok(options) => options,
         Err(reason) => return super::defer_to_host("wget", args, &reason),

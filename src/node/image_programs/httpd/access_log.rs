@@ -6,7 +6,7 @@ use crate::web::Request;
 /// A field's letter and `{argument}`, and the text after it. The first field has no letter.
 type Field<'a> = (&'a str, &'a str, &'a str);
 
-pub fn parse(format: &str) -> Result<Vec<Field<'_>>, String> {
+pub(crate) fn parse(format: &str) -> Result<Vec<Field<'_>>, String> {
     let mut parts = format.split('%');
     let mut fields = vec![("", "", parts.next().unwrap_or_default())];
     for part in parts {
@@ -32,7 +32,7 @@ pub fn parse(format: &str) -> Result<Vec<Field<'_>>, String> {
 }
 
 /// A log line, cut at the places for the size of the body.
-pub fn render(format: &str, request: &Request, status: u16) -> Vec<String> {
+pub(crate) fn render(format: &str, request: &Request, status: u16) -> Vec<String> {
     let (mut pieces, mut piece) = (Vec::new(), String::new());
     for (letter, argument, text) in parse(format).unwrap_or_default() {
         let value = match letter {

@@ -55,14 +55,14 @@ const MAX_DEPTH: usize = 32;
 
 /// A directive or a section. Names are in lower case, and those of sections start with `<`.
 #[derive(Default)]
-pub struct Directive {
+pub(crate) struct Directive {
     pub name: String,
     pub args: Vec<String>,
     pub children: Vec<Directive>,
 }
 
 impl Directive {
-    pub fn all(&self, name: &str) -> Vec<&Self> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&Self> {
         self.children
             .iter()
             .filter(|child| child.name == name)
@@ -71,10 +71,10 @@ impl Directive {
 }
 
 /// The main server and the sections that apply, in the order in which they override each other.
-pub struct Scope<'a>(pub Vec<&'a Directive>);
+pub(crate) struct Scope<'a>(pub Vec<&'a Directive>);
 
 impl<'a> Scope<'a> {
-    pub fn all(&self, name: &str) -> Vec<&'a [String]> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&'a [String]> {
         self.0
             .iter()
             .flat_map(|section| section.all(name))
@@ -82,17 +82,17 @@ impl<'a> Scope<'a> {
             .collect()
     }
 
-    pub fn value(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn value(&self, name: &str) -> Option<&'a str> {
         Some(&self.all(name).pop()?[0])
     }
 
-    pub fn is_on(&self, name: &str) -> bool {
+    pub(crate) fn is_on(&self, name: &str) -> bool {
         self.value(name)
             .is_some_and(|value| value.eq_ignore_ascii_case("on"))
     }
 
     /// Evaluates lists such as `all -TLSv1.2` for one member; `None` if they leave the default.
-    pub fn includes(&self, name: &str, member: &str) -> Option<bool> {
+    pub(crate) fn includes(&self, name: &str, member: &str) -> Option<bool> {
         let mut included = None;
         for words in self.all(name) {
             if !words[0].starts_with(['+', '-']) {
@@ -112,7 +112,7 @@ impl<'a> Scope<'a> {
 }
 
 #[derive(Default)]
-pub struct Config {
+pub(crate) struct Config {
     pub main: Directive,
     pub root: PathBuf,
     pub addresses: Vec<SocketAddr>,
@@ -127,7 +127,7 @@ pub struct Config {
 type Lines<'a> = dyn Iterator<Item = (usize, &'a str)> + 'a;
 
 impl Config {
-    pub fn read(root: &str, file: &str) -> Result<Self, String> {
+    pub(crate) fn read(root: &str, file: &str) -> Result<Self, String> {
         let mut config = Self {
             root: root.into(),
             ..Self::default()
@@ -137,7 +137,7 @@ impl Config {
     }
 
     /// The main server, and then the virtual hosts.
-    pub fn hosts(&self) -> Vec<Scope<'_>> {
+    pub(crate) fn hosts(&self) -> Vec<Scope<'_>> {
         let others = self
             .main
             .all("<virtualhost")
@@ -315,7 +315,7 @@ impl Config {
     }
 
     /// Opens the logs and loads the certificates.
-    pub fn open_files(&mut self) -> Result<(), String> {
+    pub(crate) fn open_files(&mut self) -> Result<(), String> {
         let (mut logs, mut tls) = (BTreeMap::new(), Vec::new());
         for host in self.hosts() {
             for (name, code, kind) in [
@@ -357,7 +357,7 @@ impl Config {
     }
 
     /// `source` is a module and a level, such as `core:notice`.
-    pub fn log(&self, scope: &Scope<'_>, source: &str, message: &str) {
+    pub(crate) fn log(&self, scope: &Scope<'_>, source: &str, message: &str) {
         let (time, pid) = (process::now("%a %b %d %T.%6f %Y"), std::process::id());
         let line = format!(
             "[{time}] [{source}] [pid {pid}:tid {}] {message}",
@@ -371,7 +371,7 @@ impl Config {
 }
 
 /// The status, path and URL of a `Redirect`.
-pub fn redirect(args: &[String]) -> Option<(u16, &str, &str)> {
+pub(crate) fn redirect(args: &[String]) -> Option<(u16, &str, &str)> {
     let [status @ .., path, url] = args else {
         return None;
     };

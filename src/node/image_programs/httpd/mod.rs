@@ -25,7 +25,7 @@ fn errno(error: &io::Error) -> String {
     format!("({}){}", error.raw_os_error().unwrap_or(0), strerror(error))
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("httpd", "v t d= f= k= D=", args)?;
     if options.has("v") {
         println!("Server version: {}", signature());

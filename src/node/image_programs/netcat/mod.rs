@@ -1,6 +1,6 @@
 //! OpenBSD's `nc`, as Debian and Ubuntu ship it. Reference: netcat-openbsd 1.219.
 
-pub mod socket;
+pub(crate) mod socket;
 
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
@@ -13,7 +13,7 @@ use crate::process::{self, Outcome, strerror, unsupported};
 const USAGE: &str =
     "usage: nc [-4dklNnuvz] [-p port] [-q seconds] [-w timeout] [destination] [port]";
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("nc", "4 d h k l N n u v z p= q= w=", args)?;
     let linger_secs = options
         .get("q")

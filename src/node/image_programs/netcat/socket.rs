@@ -10,7 +10,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{Shutdown, shutdown};
 
 /// A timeout of 0 means none.
-pub fn connect(address: SocketAddr, is_udp: bool, timeout_secs: u16) -> io::Result<File> {
+pub(crate) fn connect(address: SocketAddr, is_udp: bool, timeout_secs: u16) -> io::Result<File> {
     let socket: OwnedFd = if is_udp {
         let socket = UdpSocket::bind(if address.is_ipv4() {
             "0.0.0.0:0"
@@ -28,7 +28,7 @@ pub fn connect(address: SocketAddr, is_udp: bool, timeout_secs: u16) -> io::Resu
 }
 
 /// Fails if a UDP port is known to be closed. Silence counts as open.
-pub fn probe(mut socket: &File) -> io::Result<()> {
+pub(crate) fn probe(mut socket: &File) -> io::Result<()> {
     socket.write_all(b"X")?;
     poll(
         &mut [PollFd::new(socket.as_fd(), PollFlags::POLLIN)],
@@ -37,13 +37,13 @@ pub fn probe(mut socket: &File) -> io::Result<()> {
     socket.write_all(b"X")
 }
 
-pub enum Listener {
+pub(crate) enum Listener {
     Tcp(TcpListener),
     Udp(UdpSocket),
 }
 
 impl Listener {
-    pub fn bind(address: SocketAddr, is_udp: bool) -> io::Result<Self> {
+    pub(crate) fn bind(address: SocketAddr, is_udp: bool) -> io::Result<Self> {
         match is_udp {
             true => UdpSocket::bind(address).map(Self::Udp),
             false => TcpListener::bind(address).map(Self::Tcp),
@@ -51,7 +51,7 @@ impl Listener {
     }
 
     /// A UDP listener stays with its first peer.
-    pub fn accept(&self) -> io::Result<(File, SocketAddr)> {
+    pub(crate) fn accept(&self) -> io::Result<(File, SocketAddr)> {
         let (socket, peer): (OwnedFd, _) = match self {
             Self::Tcp(listener) => listener
                 .accept()
@@ -67,7 +67,7 @@ impl Listener {
 }
 
 /// How to copy between a socket and the standard streams.
-pub struct Relay {
+pub(crate) struct Relay {
     pub reads_input: bool,
     /// Whether the end of the input is passed on to the peer.
     pub shuts_down: bool,
@@ -81,7 +81,7 @@ pub struct Relay {
 
 impl Relay {
     /// Like the real programs, this treats an error as the end of the connection.
-    pub fn run(&self, socket: &File) {
+    pub(crate) fn run(&self, socket: &File) {
         let _ = self.copy(socket);
     }
 

@@ -18,17 +18,17 @@ const LEVELS: [&str; 8] = [
     "emerg", "alert", "crit", "error", "warn", "notice", "info", "debug",
 ];
 const PROTOCOLS: [&str; 6] = ["SSLv2", "SSLv3", "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
-pub const ACCESS_LOG: &str = "/var/log/nginx/access.log";
+pub(crate) const ACCESS_LOG: &str = "/var/log/nginx/access.log";
 const COMBINED: &str = r#"$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" "$http_user_agent""#;
 
 /// Servers that take turns.
-pub struct Upstream {
+pub(crate) struct Upstream {
     pub addresses: Vec<SocketAddr>,
     pub turn: AtomicUsize,
 }
 
 #[derive(Default)]
-pub struct Config {
+pub(crate) struct Config {
     pub main: Arc<Directive>,
     /// What relative paths start from, except for certificates.
     pub prefix: PathBuf,
@@ -43,7 +43,7 @@ pub struct Config {
 }
 
 /// A location's modifier, which may be empty, and its pattern.
-pub fn location(directive: &Directive) -> (&str, &str) {
+pub(crate) fn location(directive: &Directive) -> (&str, &str) {
     let first = directive.arg(0);
     if directive.args.len() == 2 {
         return (first, directive.arg(1));
@@ -57,7 +57,7 @@ pub fn location(directive: &Directive) -> (&str, &str) {
 }
 
 /// Whether `all`, an address or a CIDR range includes `ip`; `None` if the rule is malformed.
-pub fn covers(rule: &str, ip: IpAddr) -> Option<bool> {
+pub(crate) fn covers(rule: &str, ip: IpAddr) -> Option<bool> {
     if rule == "all" {
         return Some(true);
     }
@@ -65,14 +65,14 @@ pub fn covers(rule: &str, ip: IpAddr) -> Option<bool> {
     Some(network.or_else(|_| rule.parse()).ok()?.contains(&ip))
 }
 
-pub fn duration(text: &str) -> Option<Duration> {
+pub(crate) fn duration(text: &str) -> Option<Duration> {
     let nanos = go::parse_duration(text).or_else(|_| go::parse_duration(&format!("{text}s")));
     Some(Duration::from_nanos(nanos.ok()?.try_into().ok()?))
 }
 
 impl Config {
     /// `dir` is that of the main file.
-    pub fn new(main: Directive, prefix: &Path, dir: &Path) -> Result<Self, String> {
+    pub(crate) fn new(main: Directive, prefix: &Path, dir: &Path) -> Result<Self, String> {
         let main = Arc::new(main);
         let mut config = Self {
             main: main.clone(),
@@ -97,7 +97,7 @@ impl Config {
         Ok(config)
     }
 
-    pub fn top(&self) -> Scope<'_> {
+    pub(crate) fn top(&self) -> Scope<'_> {
         Scope(vec![&self.main])
     }
 
@@ -162,7 +162,7 @@ impl Config {
         Ok(())
     }
 
-    pub fn ignore(&mut self, directive: &Directive, what: &str) {
+    pub(crate) fn ignore(&mut self, directive: &Directive, what: &str) {
         self.warnings
             .push(directive.error(&format!("kubedrill's built-in nginx ignores \"{what}\"")));
     }
@@ -189,7 +189,7 @@ impl Config {
 
     /// Creates the temporary directories and opens the logs. This is where nginx fails on a
     /// read-only root or as another user.
-    pub fn open_files(&mut self) -> Result<(), String> {
+    pub(crate) fn open_files(&mut self) -> Result<(), String> {
         let main = self.main.clone();
         main.child("events")
             .ok_or("no \"events\" section in configuration")?;
@@ -235,7 +235,7 @@ impl Config {
     }
 
     /// Writes to the error logs of a scope.
-    pub fn log(&self, scope: &Scope<'_>, level: &str, message: &str) {
+    pub(crate) fn log(&self, scope: &Scope<'_>, level: &str, message: &str) {
         let rank = |level| LEVELS.iter().position(|known| *known == level).unwrap_or(3);
         let (line, logs) = (log_line(level, message), scope.all("error_log"));
         if logs.is_empty() && rank(level) <= rank("error") {
@@ -247,7 +247,7 @@ impl Config {
     }
 }
 
-pub fn log_line(level: &str, message: &str) -> String {
+pub(crate) fn log_line(level: &str, message: &str) -> String {
     let pid = std::process::id();
     format!(
         "{} [{level}] {pid}#{pid}: {message}",

@@ -14,7 +14,7 @@ use crate::process;
 use crate::web::{self, Headers, Response, client::Url, files};
 
 impl Exchange<'_> {
-    pub fn content(&mut self) -> Step {
+    pub(crate) fn content(&mut self) -> Step {
         let block = self.scope.block();
         if let Some([choices @ .., fallback]) = block
             .child("try_files")
@@ -56,7 +56,7 @@ impl Exchange<'_> {
         base.join(format!("html{uri}"))
     }
 
-    pub fn content_type(&self) -> &str {
+    pub(crate) fn content_type(&self) -> &str {
         let (extension, tables) = (files::extension(&self.uri), self.scope.all("types"));
         let listed = tables
             .iter()

@@ -16,7 +16,7 @@ const CLOSE: u16 = 444;
 const NOT_TLS: u16 = 497;
 
 /// How a phase ends.
-pub enum Step {
+pub(crate) enum Step {
     Send(Response),
     /// Sends the error page for a status.
     Fail(u16),
@@ -26,7 +26,7 @@ pub enum Step {
     Relocate,
 }
 
-pub struct Exchange<'a> {
+pub(crate) struct Exchange<'a> {
     pub config: &'a Config,
     pub request: &'a Request,
     pub server_name: &'a str,
@@ -288,7 +288,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    pub fn absolute(&self, url: &str) -> String {
+    pub(crate) fn absolute(&self, url: &str) -> String {
         if !url.starts_with('/') || self.scope.value("absolute_redirect") == Some("off") {
             return url.into();
         }
@@ -311,7 +311,7 @@ impl<'a> Exchange<'a> {
         Step::Send(self.page(status).with("Location", &self.absolute(url)))
     }
 
-    pub fn add_slash(&self) -> Step {
+    pub(crate) fn add_slash(&self) -> Step {
         self.redirect(
             301,
             &(web::escape_path(&self.uri) + &self.expand("/$is_args$args")),
@@ -444,11 +444,11 @@ impl<'a> Exchange<'a> {
         response
     }
 
-    pub fn log(&self, message: &str) {
+    pub(crate) fn log(&self, message: &str) {
         self.log_with(message, "");
     }
 
-    pub fn log_with(&self, message: &str, detail: &str) {
+    pub(crate) fn log_with(&self, message: &str, detail: &str) {
         let context =
             self.expand("client: $remote_addr, server: $server_name, request: \"$request\"");
         let host = match self.request.headers.get("Host") {

@@ -9,13 +9,13 @@ use super::config::Config;
 use super::syntax::{Directive, Scope};
 use crate::{process, web};
 
-pub struct Listen {
+pub(crate) struct Listen {
     pub address: SocketAddr,
     is_tls: bool,
     is_default: bool,
 }
 
-pub struct Host {
+pub(crate) struct Host {
     /// Its position among the server blocks.
     index: usize,
     pub listens: Vec<Listen>,
@@ -24,7 +24,7 @@ pub struct Host {
 }
 
 impl Config {
-    pub fn add_host(&mut self, scope: &Scope<'_>, dir: &Path) -> Result<(), String> {
+    pub(crate) fn add_host(&mut self, scope: &Scope<'_>, dir: &Path) -> Result<(), String> {
         let mut listens = Vec::new();
         for directive in scope.all("listen") {
             listens.push(self.listen(directive)?);
@@ -97,7 +97,7 @@ impl Config {
         })
     }
 
-    pub fn check_certificates(&self) -> Result<(), String> {
+    pub(crate) fn check_certificates(&self) -> Result<(), String> {
         for address in self
             .addresses()
             .into_iter()
@@ -112,7 +112,7 @@ impl Config {
         Ok(())
     }
 
-    pub fn addresses(&self) -> Vec<SocketAddr> {
+    pub(crate) fn addresses(&self) -> Vec<SocketAddr> {
         self.hosts
             .iter()
             .flat_map(|host| &host.listens)
@@ -120,7 +120,7 @@ impl Config {
             .collect()
     }
 
-    pub fn scope(&self, host: &Host) -> Scope<'_> {
+    pub(crate) fn scope(&self, host: &Host) -> Scope<'_> {
         let http = self.main.all("http")[0];
         self.top().with(http).with(http.all("server")[host.index])
     }
@@ -145,14 +145,14 @@ impl Config {
         self.listening_on(local)
     }
 
-    pub fn is_tls(&self, local: SocketAddr) -> bool {
+    pub(crate) fn is_tls(&self, local: SocketAddr) -> bool {
         self.candidates(local)
             .iter()
             .any(|(_, listen)| listen.is_tls)
     }
 
     /// The server for a name; `None` if a reload has removed the address.
-    pub fn host(&self, local: SocketAddr, name: &str) -> Option<&Host> {
+    pub(crate) fn host(&self, local: SocketAddr, name: &str) -> Option<&Host> {
         let best = self
             .candidates(local)
             .into_iter()

@@ -28,7 +28,7 @@ struct Nginx {
     file: PathBuf,
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse("nginx", "v|V t T q s= p= c= g= e=", args)?;
     if let Some(operand) = options.operands.first() {
         return Err(format!("nginx: invalid option: \"{operand}\""));

@@ -9,7 +9,7 @@ use crate::web::files;
 const MAX_DEPTH: usize = 32;
 
 #[derive(Default)]
-pub struct Directive {
+pub(crate) struct Directive {
     pub name: String,
     pub args: Vec<String>,
     pub children: Vec<Directive>,
@@ -18,28 +18,28 @@ pub struct Directive {
 }
 
 impl Directive {
-    pub fn all(&self, name: &str) -> Vec<&Self> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&Self> {
         self.children
             .iter()
             .filter(|child| child.name == name)
             .collect()
     }
 
-    pub fn child(&self, name: &str) -> Option<&Self> {
+    pub(crate) fn child(&self, name: &str) -> Option<&Self> {
         self.children.iter().find(|child| child.name == name)
     }
 
     /// Empty if there is no such argument.
-    pub fn arg(&self, index: usize) -> &str {
+    pub(crate) fn arg(&self, index: usize) -> &str {
         self.args.get(index).map_or("", String::as_str)
     }
 
-    pub fn has(&self, arg: &str) -> bool {
+    pub(crate) fn has(&self, arg: &str) -> bool {
         self.args.iter().any(|given| given == arg)
     }
 
     /// The files that this block's directives come from, in order.
-    pub fn files(&self) -> Vec<&str> {
+    pub(crate) fn files(&self) -> Vec<&str> {
         let mut files: Vec<_> = self
             .location
             .rsplit_once(':')
@@ -54,30 +54,30 @@ impl Directive {
         files
     }
 
-    pub fn error(&self, message: &str) -> String {
+    pub(crate) fn error(&self, message: &str) -> String {
         format!("{message} in {}", self.location)
     }
 
-    pub fn unsupported(&self, what: &str) -> String {
+    pub(crate) fn unsupported(&self, what: &str) -> String {
         self.error(&unsupported("nginx", what))
     }
 }
 
 /// Nested blocks, outermost first.
 #[derive(Clone)]
-pub struct Scope<'a>(pub Vec<&'a Directive>);
+pub(crate) struct Scope<'a>(pub Vec<&'a Directive>);
 
 impl<'a> Scope<'a> {
-    pub fn with(&self, block: &'a Directive) -> Self {
+    pub(crate) fn with(&self, block: &'a Directive) -> Self {
         Self([&self.0[..], &[block]].concat())
     }
 
-    pub fn block(&self) -> &'a Directive {
+    pub(crate) fn block(&self) -> &'a Directive {
         self.0[self.0.len() - 1]
     }
 
     /// The directives of the innermost block that has any of this name.
-    pub fn all(&self, name: &str) -> Vec<&'a Directive> {
+    pub(crate) fn all(&self, name: &str) -> Vec<&'a Directive> {
         self.0
             .iter()
             .rev()
@@ -86,11 +86,11 @@ impl<'a> Scope<'a> {
             .unwrap_or_default()
     }
 
-    pub fn value(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn value(&self, name: &str) -> Option<&'a str> {
         Some(self.all(name).first()?.arg(0))
     }
 
-    pub fn values(&self, name: &str) -> Vec<String> {
+    pub(crate) fn values(&self, name: &str) -> Vec<String> {
         self.all(name)
             .iter()
             .flat_map(|directive| directive.args.clone())
@@ -99,7 +99,7 @@ impl<'a> Scope<'a> {
 }
 
 /// `(2: No such file or directory)`.
-pub fn errno(error: &io::Error) -> String {
+pub(crate) fn errno(error: &io::Error) -> String {
     format!(
         "({}: {})",
         error.raw_os_error().unwrap_or(0),
@@ -107,12 +107,12 @@ pub fn errno(error: &io::Error) -> String {
     )
 }
 
-pub fn failed(call: &str, path: &Path, error: &io::Error) -> String {
+pub(crate) fn failed(call: &str, path: &Path, error: &io::Error) -> String {
     format!("{call}() {path:?} failed {}", errno(error))
 }
 
 /// Reads the directives of `-g`, and then the main file.
-pub fn read(file: &Path, globals: &str) -> Result<Directive, String> {
+pub(crate) fn read(file: &Path, globals: &str) -> Result<Directive, String> {
     let (mut main, dir) = (
         Directive {
             name: "main".into(),

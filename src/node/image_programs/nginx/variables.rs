@@ -8,7 +8,7 @@ type Getter = fn(&Exchange<'_>) -> String;
 
 /// Stands for the size of the body in a log line until it is known. Values are escaped, so they
 /// can't contain it.
-pub const BODY_SIZE: &str = "\0";
+pub(crate) const BODY_SIZE: &str = "\0";
 const FAMILIES: [&str; 3] = ["http_", "arg_", "cookie_"];
 /// Prefixes of variables that the real nginx has and we lack.
 const UNSUPPORTED: &str = "binary_remote_addr bytes_sent connection fastcgi_ gzip_ratio limit_ pipe proxy_port \
@@ -81,7 +81,7 @@ fn substitute(text: &str, value: &mut dyn FnMut(&str) -> String) -> String {
 }
 
 /// Checks that every variable exists.
-pub fn check(main: &Directive) -> Result<(), String> {
+pub(crate) fn check(main: &Directive) -> Result<(), String> {
     let (mut pending, mut used, mut defined) = (vec![main], Vec::new(), Vec::new());
     while let Some(directive) = pending.pop() {
         pending.extend(&directive.children);
@@ -143,11 +143,11 @@ impl Exchange<'_> {
         }
     }
 
-    pub fn expand(&self, text: &str) -> String {
+    pub(crate) fn expand(&self, text: &str) -> String {
         substitute(text, &mut |name| self.variable(name))
     }
 
-    pub fn expand_for_log(&self, format: &str) -> String {
+    pub(crate) fn expand_for_log(&self, format: &str) -> String {
         let escape = |byte: u8| match byte {
             b'"' | b'\\' | ..b' ' | 127.. => format!("\\x{byte:02X}"),
             _ => char::from(byte).into(),

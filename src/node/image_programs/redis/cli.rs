@@ -7,7 +7,7 @@ use super::resp::{Frame, text};
 use crate::getopt::{Options, split_words};
 use crate::process::{self, Outcome, strerror};
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     if args == ["--version"] || args == ["-v"] {
         println!("redis-cli {} (built into kubedrill)", super::version());
         return Ok(0);

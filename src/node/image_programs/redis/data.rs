@@ -6,7 +6,7 @@ use super::resp::{Bytes, Frame, text};
 use crate::process::unsupported;
 
 /// The error is the text of an error reply.
-pub type Reply = Result<Frame, String>;
+pub(crate) type Reply = Result<Frame, String>;
 
 const COMMANDS: &str = "append auth config dbsize decr decrby del echo exists expire get hdel hget hgetall hset \
     incr incrby keys llen lpush lrange mget mset persist pexpireat ping rpush set setex strlen ttl type";
@@ -21,7 +21,7 @@ struct Entry {
 }
 
 #[derive(Clone, Default, PartialEq)]
-pub struct Data(BTreeMap<Bytes, Entry>);
+pub(crate) struct Data(BTreeMap<Bytes, Entry>);
 
 fn now_ms() -> i64 {
     jiff::Timestamp::now().as_millisecond()
@@ -47,12 +47,12 @@ fn optional(value: Option<&Bytes>) -> Frame {
 
 impl Data {
     /// The number of keys.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.0.len()
     }
 
     /// The commands that recreate the data.
-    pub fn dump(&self) -> Bytes {
+    pub(crate) fn dump(&self) -> Bytes {
         let mut dump = Vec::new();
         for (key, entry) in &self.0 {
             let command = match entry.kind {
@@ -78,7 +78,7 @@ impl Data {
     }
 
     /// `name` is in lower case.
-    pub fn execute(&mut self, name: &str, args: &[Bytes]) -> Reply {
+    pub(crate) fn execute(&mut self, name: &str, args: &[Bytes]) -> Reply {
         let now = now_ms();
         self.0
             .retain(|_, entry| entry.expiry_unix_ms.is_none_or(|time| time > now));

@@ -1,6 +1,6 @@
 //! `redis-server`, for the handful of keys that an exercise stores. Reference: Redis 7.0.
 
-pub mod cli;
+pub(crate) mod cli;
 mod data;
 mod resp;
 
@@ -52,7 +52,7 @@ fn version() -> String {
     env::var("REDIS_VERSION").unwrap_or("7.0.15".into())
 }
 
-pub fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Outcome {
     if args == ["--version"] || args == ["-v"] {
         println!("Redis server v={} (built into kubedrill)", version());
         return Ok(0);

@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead, Read as _};
 
-pub type Bytes = Vec<u8>;
+pub(crate) type Bytes = Vec<u8>;
 
-pub enum Frame {
+pub(crate) enum Frame {
     Status(String),
     Error(String),
     Integer(i64),
@@ -13,29 +13,29 @@ pub enum Frame {
     Nil,
 }
 
-pub fn text(bytes: &[u8]) -> String {
+pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into()
 }
 
 impl Frame {
-    pub fn ok() -> Self {
+    pub(crate) fn ok() -> Self {
         Self::Status("OK".into())
     }
 
-    pub fn count(count: usize) -> Self {
+    pub(crate) fn count(count: usize) -> Self {
         Self::Integer(count as i64)
     }
 
-    pub fn list(items: Vec<Bytes>) -> Self {
+    pub(crate) fn list(items: Vec<Bytes>) -> Self {
         Self::Array(items.into_iter().map(Self::Bulk).collect())
     }
 
-    pub fn command(words: &[String]) -> Self {
+    pub(crate) fn command(words: &[String]) -> Self {
         Self::list(words.iter().map(|word| word.clone().into()).collect())
     }
 
     /// The words of a command; empty for anything else.
-    pub fn into_words(self) -> Vec<Bytes> {
+    pub(crate) fn into_words(self) -> Vec<Bytes> {
         let Self::Array(items) = self else {
             return Vec::new();
         };
@@ -51,7 +51,7 @@ impl Frame {
             .collect()
     }
 
-    pub fn encode(&self) -> Bytes {
+    pub(crate) fn encode(&self) -> Bytes {
         let (line, rest) = match self {
             Self::Status(text) => (format!("+{text}"), Vec::new()),
             Self::Error(text) => (format!("-{}", text.replace(['\r', '\n'], " ")), Vec::new()),
@@ -67,7 +67,7 @@ impl Frame {
     }
 
     /// A line without a type is an inline command.
-    pub fn read(from: &mut dyn BufRead) -> io::Result<Self> {
+    pub(crate) fn read(from: &mut dyn BufRead) -> io::Result<Self> {
         Self::read_nested(from, 8)
     }
 

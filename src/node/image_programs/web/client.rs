@@ -10,7 +10,7 @@ use super::message::read_line;
 use super::server::Stream;
 use super::{Headers, Response};
 
-pub struct Url {
+pub(crate) struct Url {
     pub is_tls: bool,
     /// The host, with the port if one was given.
     pub authority: String,
@@ -20,7 +20,7 @@ pub struct Url {
 
 impl Url {
     /// `None` unless it starts with `http://` or `https://` and has a host.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let rest = text
             .strip_prefix("http://")
             .or(text.strip_prefix("https://"))?;
@@ -32,12 +32,12 @@ impl Url {
         })
     }
 
-    pub fn scheme(&self) -> &'static str {
+    pub(crate) fn scheme(&self) -> &'static str {
         if self.is_tls { "https" } else { "http" }
     }
 
     /// The port is 0 if it is invalid.
-    pub fn host_and_port(&self) -> (&str, u16) {
+    pub(crate) fn host_and_port(&self) -> (&str, u16) {
         let address = self.authority.rsplit('@').next().unwrap_or_default();
         let (host, port) = match address.rsplit_once(':').filter(|_| !address.ends_with(']')) {
             Some((host, port)) => (host, port.parse().unwrap_or(0)),
@@ -46,13 +46,13 @@ impl Url {
         (host.trim_matches(['[', ']']), port)
     }
 
-    pub fn resolve(&self) -> Option<SocketAddr> {
+    pub(crate) fn resolve(&self) -> Option<SocketAddr> {
         crate::process::resolve(&self.authority, if self.is_tls { 443 } else { 80 })
     }
 
     /// Sends a request whose first line is `line`. Like BusyBox, and like nginx by default, it
     /// doesn't verify certificates.
-    pub fn send(
+    pub(crate) fn send(
         &self,
         tcp: TcpStream,
         line: &str,
@@ -81,7 +81,7 @@ impl fmt::Display for Url {
 }
 
 /// Sends a request whose first line is `line`, and reads the head of the response.
-pub fn exchange(
+pub(crate) fn exchange(
     mut stream: Box<dyn Stream>,
     line: &str,
     mut headers: Headers,

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use super::{Headers, Response, http_date};
 
 /// nginx's and BusyBox's entity tag.
-pub fn etag(file: &Metadata) -> String {
+pub(crate) fn etag(file: &Metadata) -> String {
     format!("\"{:x}-{:x}\"", file.mtime(), file.len())
 }
 
 /// Serves a file, honouring the conditions and a single range in the request's headers.
-pub fn serve(
+pub(crate) fn serve(
     path: &Path,
     request: &Headers,
     content_type: &str,
@@ -66,7 +66,7 @@ fn range(header: &str, size: u64) -> Option<(u64, u64)> {
 }
 
 /// In lower case; empty if there is none.
-pub fn extension(path: &str) -> String {
+pub(crate) fn extension(path: &str) -> String {
     Path::new(path)
         .extension()
         .unwrap_or_default()
@@ -75,7 +75,7 @@ pub fn extension(path: &str) -> String {
 }
 
 /// A directory's sorted entries, without hidden ones. Names of directories end in `/`.
-pub fn list(dir: &Path) -> io::Result<Vec<(String, Metadata)>> {
+pub(crate) fn list(dir: &Path) -> io::Result<Vec<(String, Metadata)>> {
     let mut entries = std::collections::BTreeMap::new();
     for entry in fs::read_dir(dir)?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -87,7 +87,7 @@ pub fn list(dir: &Path) -> io::Result<Vec<(String, Metadata)>> {
 }
 
 /// Expands wildcards in the file name. A path without any is returned even if it doesn't exist.
-pub fn glob(pattern: &Path) -> Vec<PathBuf> {
+pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
     let name = pattern.file_name().unwrap_or_default().to_string_lossy();
     let Some(dir) = pattern.parent().filter(|_| name.contains(['*', '?'])) else {
         return vec![pattern.into()];
@@ -99,7 +99,7 @@ pub fn glob(pattern: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-pub fn escape_html(text: &str) -> String {
+pub(crate) fn escape_html(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")

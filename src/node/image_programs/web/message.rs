@@ -12,11 +12,11 @@ const MAX_BODY_BYTES: u64 = 64 << 20;
 
 /// Header lines in their original order and spelling.
 #[derive(Clone, Default)]
-pub struct Headers(pub Vec<(String, String)>);
+pub(crate) struct Headers(pub Vec<(String, String)>);
 
 impl Headers {
     /// Empty if it is missing.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         self.0
             .iter()
             .find(|(key, _)| key.eq_ignore_ascii_case(name))
@@ -24,26 +24,26 @@ impl Headers {
     }
 
     /// Appends a header, unless its value is empty.
-    pub fn add(&mut self, name: &str, value: &str) {
+    pub(crate) fn add(&mut self, name: &str, value: &str) {
         if !value.is_empty() {
             self.0.push((name.into(), value.replace(['\r', '\n'], " ")));
         }
     }
 
     /// Removes the headers in a space-separated list.
-    pub fn remove(&mut self, names: &str) {
+    pub(crate) fn remove(&mut self, names: &str) {
         self.0
             .retain(|(key, _)| !names.split(' ').any(|name| name.eq_ignore_ascii_case(key)));
     }
 
     /// Without those that concern only one connection.
-    pub fn end_to_end(mut self) -> Self {
+    pub(crate) fn end_to_end(mut self) -> Self {
         self.remove("Connection Keep-Alive Transfer-Encoding TE Upgrade Expect");
         self
     }
 
     /// Moves the headers in a space-separated list to the front.
-    pub fn sort(&mut self, order: &str) {
+    pub(crate) fn sort(&mut self, order: &str) {
         self.0.sort_by_key(|(key, _)| {
             order
                 .split(' ')
@@ -145,7 +145,7 @@ impl Read for Framed<'_> {
     }
 }
 
-pub struct Request {
+pub(crate) struct Request {
     /// The first line, and then its three parts.
     pub line: String,
     pub method: String,
@@ -210,12 +210,12 @@ impl Request {
     }
 
     /// Without the `?`.
-    pub fn query(&self) -> &str {
+    pub(crate) fn query(&self) -> &str {
         self.target.split_once('?').unwrap_or_default().1
     }
 
     /// In lower case and without the port.
-    pub fn host(&self) -> String {
+    pub(crate) fn host(&self) -> String {
         let host = self.headers.get("Host");
         host.rsplit_once(':')
             .filter(|_| !host.ends_with(']'))
@@ -223,7 +223,7 @@ impl Request {
             .to_lowercase()
     }
 
-    pub fn scheme(&self) -> &'static str {
+    pub(crate) fn scheme(&self) -> &'static str {
         if self.tls_version.is_empty() {
             "http"
         } else {
@@ -231,14 +231,14 @@ impl Request {
         }
     }
 
-    pub fn keeps_alive(&self) -> bool {
+    pub(crate) fn keeps_alive(&self) -> bool {
         self.fault.is_none()
             && self.version == "HTTP/1.1"
             && !self.headers.get("Connection").eq_ignore_ascii_case("close")
     }
 }
 
-pub struct Response {
+pub(crate) struct Response {
     pub status: u16,
     pub reason: String,
     /// If there are none, the connection is closed without a response.
@@ -249,7 +249,7 @@ pub struct Response {
 }
 
 impl Response {
-    pub fn empty(status: u16) -> Self {
+    pub(crate) fn empty(status: u16) -> Self {
         Self {
             status,
             reason: reason(status).into(),
@@ -259,7 +259,7 @@ impl Response {
         }
     }
 
-    pub fn text(status: u16, content_type: &str, text: String) -> Self {
+    pub(crate) fn text(status: u16, content_type: &str, text: String) -> Self {
         let response = Self::empty(status)
             .with("Content-Type", content_type)
             .with("Content-Length", &text.len().to_string());
@@ -269,28 +269,28 @@ impl Response {
         }
     }
 
-    pub fn with(mut self, name: &str, value: &str) -> Self {
+    pub(crate) fn with(mut self, name: &str, value: &str) -> Self {
         self.headers.add(name, value);
         self
     }
 
-    pub fn dated(self) -> Self {
+    pub(crate) fn dated(self) -> Self {
         self.with("Date", &http_date(jiff::Timestamp::now().as_second()))
     }
 
-    pub fn set_status(&mut self, status: u16) {
+    pub(crate) fn set_status(&mut self, status: u16) {
         (self.status, self.reason) = (status, reason(status).into());
     }
 }
 
-pub fn reason(status: u16) -> &'static str {
+pub(crate) fn reason(status: u16) -> &'static str {
     http::StatusCode::from_u16(status)
         .ok()
         .and_then(|status| status.canonical_reason())
         .unwrap_or_default()
 }
 
-pub fn http_date(unix_seconds: i64) -> String {
+pub(crate) fn http_date(unix_seconds: i64) -> String {
     jiff::Timestamp::from_second(unix_seconds)
         .unwrap_or_default()
         .strftime("%a, %d %b %Y %T GMT")
@@ -304,7 +304,7 @@ fn decode(text: &str) -> Option<String> {
 }
 
 /// Resolves `.`, `..` and `//`; `None` if the path is relative or leaves the root.
-pub fn normalize(path: &str) -> Option<String> {
+pub(crate) fn normalize(path: &str) -> Option<String> {
     let mut names = Vec::new();
     for name in path.strip_prefix('/')?.split('/') {
         match name {
@@ -319,7 +319,7 @@ pub fn normalize(path: &str) -> Option<String> {
     Some(format!("/{}", names.join("/")))
 }
 
-pub fn escape_path(path: &str) -> String {
+pub(crate) fn escape_path(path: &str) -> String {
     #[rustfmt::skip]
     const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'%').add(b'<').add(b'>').add(b'?');
     utf8_percent_encode(path, ESCAPED).to_string()

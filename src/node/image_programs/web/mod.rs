@@ -3,10 +3,10 @@
 //! `net::http` answers as Go does. These programs need their own spelling and order of headers,
 //! their own error pages for bad requests, and a thread of their own to change users in.
 
-pub mod client;
-pub mod files;
+pub(crate) mod client;
+pub(crate) mod files;
 mod message;
 mod server;
 
-pub use message::{Headers, Request, Response, escape_path, http_date, normalize, reason};
-pub use server::{Server, Site, Stream, tls_config};
+pub(crate) use message::{Headers, Request, Response, escape_path, http_date, normalize, reason};
+pub(crate) use server::{Server, Site, Stream, tls_config};

@@ -20,11 +20,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(65);
 /// The first byte of a TLS connection.
 const HANDSHAKE: u8 = 0x16;
 
-pub trait Stream: Read + Write {}
+pub(crate) trait Stream: Read + Write {}
 impl<T: Read + Write> Stream for T {}
 
 /// What a server serves.
-pub trait Site: Send + Sync {
+pub(crate) trait Site: Send + Sync {
     fn respond(&self, request: &Request) -> Response;
 
     /// The TLS settings for an address and a server name, which may be empty.
@@ -52,7 +52,7 @@ impl<F: Fn(&Request) -> Response + Send + Sync> Site for F {
 }
 
 /// `None` unless `protocols` includes `TLSv1.2` or `TLSv1.3`; rustls has no older ones.
-pub fn tls_config(identity: KeyPair, protocols: &[String]) -> Option<ServerConfig> {
+pub(crate) fn tls_config(identity: KeyPair, protocols: &[String]) -> Option<ServerConfig> {
     let known = [
         ("TLSv1.2", &rustls::version::TLS12),
         ("TLSv1.3", &rustls::version::TLS13),
@@ -73,7 +73,7 @@ pub fn tls_config(identity: KeyPair, protocols: &[String]) -> Option<ServerConfi
 }
 
 #[derive(Default)]
-pub struct Server {
+pub(crate) struct Server {
     listeners: Vec<(SocketAddr, TcpListener)>,
     shared: Arc<Shared>,
 }
@@ -87,7 +87,7 @@ struct Shared {
 
 impl Server {
     /// Serves `site` on exactly these addresses from now on. If one can't be bound, nothing changes.
-    pub fn serve(
+    pub(crate) fn serve(
         &mut self,
         addresses: &[SocketAddr],
         site: Arc<dyn Site>,
@@ -123,7 +123,7 @@ impl Server {
     }
 
     /// Stops listening, and waits for the requests in flight.
-    pub fn drain(&mut self) {
+    pub(crate) fn drain(&mut self) {
         self.close_except(&[]);
         drop(self.shared.busy.write());
     }

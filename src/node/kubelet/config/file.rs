@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use super::schema;
 
-pub const API_VERSION: &str = "kubelet.config.k8s.io/v1beta1";
-pub const KIND: &str = "KubeletConfiguration";
+pub(crate) const API_VERSION: &str = "kubelet.config.k8s.io/v1beta1";
+pub(crate) const KIND: &str = "KubeletConfiguration";
 
 /// The fields in which a relative path starts at the file's directory.
 const PATHS: &str = "staticPodPath authentication.x509.clientCAFile tlsCertFile tlsPrivateKeyFile \
@@ -29,7 +29,7 @@ const DEFAULT_HARD_THRESHOLDS: [(&str, &str); 5] = [
 ];
 
 /// The configuration of a kubelet without a file, which keeps the open defaults of old releases.
-pub fn without_file() -> Value {
+pub(crate) fn without_file() -> Value {
     let mut config = json!({
         "authentication": {"anonymous": {"enabled": true}, "webhook": {"enabled": false}},
         "authorization": {"mode": "AlwaysAllow"},
@@ -102,7 +102,7 @@ pub(super) fn decode(source: &str) -> Result<(Value, Option<String>), String> {
 }
 
 /// Reads the file of `--config`, and fills in the defaults.
-pub fn load(name: &str) -> Result<Value, String> {
+pub(crate) fn load(name: &str) -> Result<Value, String> {
     let path = std::path::absolute(name).unwrap_or_else(|_| name.into());
     let decoded = read(&path, "kubelet config file")
         .and_then(|source| decode(&source).map_err(|why| format!("failed to decode: {why}")));
@@ -168,7 +168,7 @@ fn load_drop_in(path: &Path) -> Result<Value, String> {
 }
 
 /// Applies the files of `--config-dir` as merge patches.
-pub fn merge_drop_ins(mut config: Value, dir: &str) -> Result<Value, String> {
+pub(crate) fn merge_drop_ins(mut config: Value, dir: &str) -> Result<Value, String> {
     let failed = |why| format!("failed to merge kubelet configs: {why}");
     let patches: Result<Vec<Value>, String> = drop_ins(Path::new(dir))
         .and_then(|files| files.iter().map(|file| load_drop_in(file)).collect());

@@ -24,7 +24,7 @@ const LABELS: &str = "beta.kubernetes.io/arch, beta.kubernetes.io/instance-type,
     kubernetes.io/os, node.kubernetes.io/instance-type, topology.kubernetes.io/region, \
     topology.kubernetes.io/zone";
 
-pub const TAINT_EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
+pub(crate) const TAINT_EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 const HELP: &str = "\
 The kubelet is the node agent. It runs the static Pods in its manifest directory
@@ -86,7 +86,7 @@ fn rows() -> Vec<Row> {
 }
 
 /// What `kubelet --help` prints.
-pub fn help() -> String {
+pub(crate) fn help() -> String {
     let mut text = HELP.to_owned();
     for Row { name, kind, target } in rows() {
         let usage = format!("--{name} {}", if kind == "bool" { "" } else { kind });
@@ -102,7 +102,7 @@ pub fn help() -> String {
 }
 
 /// A parsed command line.
-pub struct Flags {
+pub(crate) struct Flags {
     set: FlagSet,
     /// Each use of a flag, with its value as the configuration would have it.
     uses: Vec<(Row, Value)>,
@@ -113,7 +113,7 @@ impl Flags {
     ///
     /// # Errors
     /// The real kubelet's message for an invalid flag or an argument.
-    pub fn parse(args: &[String]) -> Result<Self, String> {
+    pub(crate) fn parse(args: &[String]) -> Result<Self, String> {
         let failed = |why| format!("failed to parse kubelet flag: {why}");
         let rows = rows();
         let flags = rows.iter().map(|row| match row.kind {
@@ -147,22 +147,22 @@ impl Flags {
     }
 
     /// The last value of a flag; `None` if it is not set or empty.
-    pub fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         Some(self.set.text(name)).filter(|value| !value.is_empty())
     }
 
     /// Whether a boolean flag is set.
-    pub fn is_on(&self, name: &str) -> bool {
+    pub(crate) fn is_on(&self, name: &str) -> bool {
         self.set.boolean(name)
     }
 
     /// Each flag and its value, as typed.
-    pub fn typed(&self) -> &[(&'static str, String)] {
+    pub(crate) fn typed(&self) -> &[(&'static str, String)] {
         self.set.uses()
     }
 
     /// What pflag prints about the flags that belong in the configuration file.
-    pub fn deprecation_notices(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn deprecation_notices(&self) -> impl Iterator<Item = String> {
         let rows = self.uses.iter().map(|(row, _)| row);
         rows.filter(|row| matches!(row.target, Target::Field(_)))
             .filter(|row| !CURRENT.split(' ').any(|name| name == row.name))
@@ -170,7 +170,7 @@ impl Flags {
     }
 
     /// A warning for each flag that has no effect and sets no field.
-    pub fn warnings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         let rows = self.uses.iter().map(|(row, _)| row);
         rows.filter(|row| row.target == Target::Ignored)
             .filter_map(|row| kube_api::ignored::flag_warning("kubelet", row.name))
@@ -178,7 +178,7 @@ impl Flags {
 
     /// Overrides fields. A list or a map replaces that of the file, except for feature gates, and
     /// further uses of its flag add to it.
-    pub fn apply(&self, config: &mut Value) {
+    pub(crate) fn apply(&self, config: &mut Value) {
         let mut replaced = BTreeSet::from(["featureGates"]);
         for (row, value) in &self.uses {
             let Target::Field(path) = row.target else {
@@ -201,7 +201,7 @@ impl Flags {
     ///
     /// # Errors
     /// One is invalid, or a kubelet may not give it to its Node.
-    pub fn node_labels(&self) -> Result<BTreeMap<String, String>, String> {
+    pub(crate) fn node_labels(&self) -> Result<BTreeMap<String, String>, String> {
         let lists = self.typed().iter().filter(|flag| flag.0 == "node-labels");
         let items = lists.flat_map(|flag| flag.1.split(','));
         let labels: BTreeMap<String, String> = (items.filter(|item| !item.is_empty()))

@@ -2,11 +2,11 @@
 
 mod file;
 mod flags;
-pub mod resources;
+pub(crate) mod resources;
 mod schema;
 #[cfg(test)]
 mod tests;
-pub mod thresholds;
+pub(crate) mod thresholds;
 mod validate;
 
 use std::{
@@ -21,13 +21,13 @@ use kube_api::flags::gates;
 use kube_api::object::{self, flag, strings, text};
 use serde_json::{Value, json};
 
-pub use flags::{Flags, help};
+pub(crate) use flags::{Flags, help};
 use resources::Reservations;
 use schema::quantity;
 
 /// The settings in the form in which the kubelet uses them.
 #[derive(Debug, Clone)]
-pub struct Config {
+pub(crate) struct Config {
     /// The whole `KubeletConfiguration`, with its defaults.
     pub settings: Value,
     pub node: String,
@@ -70,7 +70,7 @@ fn duration(settings: &Value, path: &str) -> Duration {
 
 /// Who may use the kubelet's server.
 #[derive(Debug, Clone)]
-pub struct Access {
+pub(crate) struct Access {
     pub anonymous: bool,
     /// Whether bearer tokens are sent to the API server for review. Otherwise they are ignored.
     pub tokens: bool,
@@ -96,7 +96,7 @@ impl Access {
 
 /// Where the kubelet listens; `None` for what is turned off.
 #[derive(Debug, Clone)]
-pub struct Listeners {
+pub(crate) struct Listeners {
     /// The port that the Node's status names.
     pub port: u16,
     pub secure: Option<SocketAddr>,
@@ -124,7 +124,7 @@ impl Listeners {
 
 /// When a container's log is rotated.
 #[derive(Debug, Clone, Copy)]
-pub struct Rotation {
+pub(crate) struct Rotation {
     pub max_size_bytes: u64,
     /// Including the current file; at least 2.
     pub max_files: usize,
@@ -149,7 +149,7 @@ impl Rotation {
 
 /// How the kubelet creates its Node and keeps it alive.
 #[derive(Debug, Clone)]
-pub struct Registration {
+pub(crate) struct Registration {
     pub is_enabled: bool,
     pub labels: BTreeMap<String, String>,
     pub taints: Vec<Value>,
@@ -220,7 +220,7 @@ impl Config {
     ///
     /// # Errors
     /// The real kubelet's message for an invalid flag or file.
-    pub fn from_flags(flags: &Flags, hostname: &str) -> Result<Self, String> {
+    pub(crate) fn from_flags(flags: &Flags, hostname: &str) -> Result<Self, String> {
         let labels = (flags.node_labels())
             .map_err(|why| format!("failed to validate kubelet flags: {why}"))?;
         let settings = effective_settings(flags)?;
@@ -269,7 +269,7 @@ impl Config {
     }
 
     /// The settings as a `KubeletConfiguration` object.
-    pub fn document(&self) -> Value {
+    pub(crate) fn document(&self) -> Value {
         let mut document = self.settings.clone();
         document["apiVersion"] = file::API_VERSION.into();
         document["kind"] = file::KIND.into();

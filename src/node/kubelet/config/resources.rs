@@ -10,22 +10,22 @@ use serde_json::Value;
 use super::thresholds::{self, Signal};
 use super::{quantity, validate::cpu_ranges};
 
-pub const MEMORY: &str = "memory";
-pub const STORAGE: &str = "ephemeral-storage";
+pub(crate) const MEMORY: &str = "memory";
+pub(crate) const STORAGE: &str = "ephemeral-storage";
 
 /// A number of bytes, which is shown with a binary suffix if it has one.
-pub fn bytes(number: u64) -> Quantity {
+pub(crate) fn bytes(number: u64) -> Quantity {
     let units = Quantity::from_units(number.try_into().unwrap_or(i64::MAX));
     Quantity::parse("1Ki").map_or(units, |binary| units.to_format_of(binary))
 }
 
 /// An amount in whole units; 0 if it is missing or negative.
-pub fn units(amounts: &Amounts, name: &str) -> u64 {
+pub(crate) fn units(amounts: &Amounts, name: &str) -> u64 {
     (amounts.get(name)).map_or(0, |amount| amount.value().try_into().unwrap_or(0))
 }
 
 /// A line of `/proc/meminfo`, such as `MemTotal`.
-pub fn meminfo_bytes(name: &str) -> u64 {
+pub(crate) fn meminfo_bytes(name: &str) -> u64 {
     let text = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let kib = text.lines().find_map(|line| {
         let rest = line.strip_prefix(name)?.strip_prefix(':')?;
@@ -36,7 +36,7 @@ pub fn meminfo_bytes(name: &str) -> u64 {
 
 /// What the configuration keeps from Pods.
 #[derive(Debug, Clone)]
-pub struct Reservations {
+pub(crate) struct Reservations {
     /// `kubeReserved` and `systemReserved` together.
     pub reserved: Amounts,
     ignores_eviction: bool,
@@ -48,7 +48,7 @@ pub struct Reservations {
 impl Reservations {
     /// # Errors
     /// The real kubelet's message for an invalid amount.
-    pub fn new(settings: &Value, ignores_eviction: bool) -> Result<Self, String> {
+    pub(crate) fn new(settings: &Value, ignores_eviction: bool) -> Result<Self, String> {
         let mut reserved = Amounts::new();
         for (field, flag) in [("kubeReserved", "kube"), ("systemReserved", "system")] {
             let amounts = parse(settings, field)
@@ -99,7 +99,7 @@ fn cpu_count() -> i64 {
 }
 
 /// What the machine has.
-pub struct Machine {
+pub(crate) struct Machine {
     pub cpus: i64,
     pub memory_bytes: u64,
     pub disk_bytes: u64,
@@ -107,7 +107,7 @@ pub struct Machine {
 
 impl Machine {
     /// This machine, with a disk of that size.
-    pub fn with_disk(disk_bytes: u64) -> Self {
+    pub(crate) fn with_disk(disk_bytes: u64) -> Self {
         Self {
             cpus: cpu_count(),
             memory_bytes: meminfo_bytes("MemTotal"),
@@ -117,7 +117,7 @@ impl Machine {
 }
 
 /// The resources in the Node's status.
-pub struct Resources {
+pub(crate) struct Resources {
     pub capacity: Amounts,
     pub allocatable: Amounts,
 }
@@ -125,7 +125,7 @@ pub struct Resources {
 impl Resources {
     /// # Errors
     /// More is reserved than the machine has.
-    pub fn new(
+    pub(crate) fn new(
         machine: &Machine,
         reservations: &Reservations,
         eviction: &thresholds::Settings,

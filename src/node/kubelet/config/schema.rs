@@ -7,11 +7,11 @@ const FIELDS: &str = include_str!("fields.txt");
 const DEFAULTS: &str = include_str!("defaults.txt");
 
 /// Go's message for a text that is not a quantity.
-pub const NOT_A_QUANTITY: &str =
+pub(crate) const NOT_A_QUANTITY: &str =
     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
 /// Parses a quantity, with Go's messages.
-pub fn quantity(text: &str) -> Result<Quantity, String> {
+pub(crate) fn quantity(text: &str) -> Result<Quantity, String> {
     let rest = text.trim_start_matches(['+', '-']);
     let rest = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let has_suffix = !rest.is_empty() && rest.chars().all(|c| "eEinumkKMGTP".contains(c));
@@ -26,7 +26,7 @@ pub fn quantity(text: &str) -> Result<Quantity, String> {
 ///
 /// # Errors
 /// Go's message for the first value of a wrong type.
-pub fn conform(config: &mut Value) -> Result<Vec<String>, String> {
+pub(crate) fn conform(config: &mut Value) -> Result<Vec<String>, String> {
     let mut unknown = Vec::new();
     let root = Place::default();
     check(config, "v1beta1.KubeletConfiguration", &root, &mut unknown)?;
@@ -154,7 +154,7 @@ fn is_zero(value: &Value) -> bool {
 }
 
 /// Fills in what is not set.
-pub fn set_defaults(config: &mut Value) {
+pub(crate) fn set_defaults(config: &mut Value) {
     let update = config["nodeStatusUpdateFrequency"].clone();
     if is_zero(&config["nodeStatusReportFrequency"]) {
         config["nodeStatusReportFrequency"] = update;
@@ -174,7 +174,7 @@ pub fn set_defaults(config: &mut Value) {
 }
 
 /// The top-level fields that ask for something else than their defaults.
-pub fn changed(config: &Value) -> Value {
+pub(crate) fn changed(config: &Value) -> Value {
     let mut defaults = json!({});
     set_defaults(&mut defaults);
     let mut changed = config.clone();

@@ -13,17 +13,17 @@ use super::{duration, quantity};
 
 /// A condition of the Node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Pressure {
+pub(crate) enum Pressure {
     Memory,
     Disk,
     Pid,
 }
 
 impl Pressure {
-    pub const ALL: [Self; 3] = [Self::Memory, Self::Disk, Self::Pid];
+    pub(crate) const ALL: [Self; 3] = [Self::Memory, Self::Disk, Self::Pid];
 
     /// The condition's type.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Memory => "MemoryPressure",
             Self::Disk => "DiskPressure",
@@ -32,7 +32,7 @@ impl Pressure {
     }
 
     /// The end of the reasons of the condition and of its event, and the condition's message.
-    pub fn wording(self, holds: bool) -> (&'static str, &'static str) {
+    pub(crate) fn wording(self, holds: bool) -> (&'static str, &'static str) {
         match (self, holds) {
             (Self::Memory, true) => (
                 "HasInsufficientMemory",
@@ -55,7 +55,7 @@ impl Pressure {
 
 /// What a threshold is about. Memory is reclaimed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Signal {
+pub(crate) enum Signal {
     Memory,
     /// What is left of the memory that isn't reserved.
     PodMemory,
@@ -82,7 +82,7 @@ impl Signal {
         }))
     }
 
-    pub fn pressure(self) -> Pressure {
+    pub(crate) fn pressure(self) -> Pressure {
         match self {
             Self::Memory | Self::PodMemory => Pressure::Memory,
             Self::Pids => Pressure::Pid,
@@ -91,7 +91,7 @@ impl Signal {
     }
 
     /// The resource that is running out.
-    pub fn resource(self) -> &'static str {
+    pub(crate) fn resource(self) -> &'static str {
         match self {
             Self::Memory | Self::PodMemory => MEMORY,
             Self::NodeBytes | Self::ImageBytes => STORAGE,
@@ -102,7 +102,7 @@ impl Signal {
 }
 
 /// The measurements of one moment.
-pub type Observations = BTreeMap<Signal, Amount>;
+pub(crate) type Observations = BTreeMap<Signal, Amount>;
 
 #[derive(Debug, Clone, Copy)]
 enum Limit {
@@ -131,7 +131,7 @@ impl Limit {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub struct Threshold {
+pub(crate) struct Threshold {
     pub signal: Signal,
     limit: Limit,
     /// How long it must be met before Pods are evicted; zero for a hard threshold.
@@ -141,12 +141,12 @@ pub struct Threshold {
 }
 
 impl Threshold {
-    pub fn limit(&self, observed: Amount) -> Quantity {
+    pub(crate) fn limit(&self, observed: Amount) -> Quantity {
         self.limit.of(observed.total)
     }
 
     /// Whether too little is available. `is_reclaiming` adds the minimum reclaim.
-    pub fn is_met(&self, observations: &Observations, is_reclaiming: bool) -> bool {
+    pub(crate) fn is_met(&self, observations: &Observations, is_reclaiming: bool) -> bool {
         observations.get(&self.signal).is_some_and(|observed| {
             let mut limit = self.limit(*observed);
             if is_reclaiming {
@@ -159,7 +159,7 @@ impl Threshold {
 
 /// The eviction settings of the kubelet's configuration.
 #[derive(Debug, Clone)]
-pub struct Settings {
+pub(crate) struct Settings {
     pub thresholds: Vec<Threshold>,
     /// How long a condition outlasts its cause.
     transition: Duration,
@@ -217,7 +217,7 @@ fn parse_reclaim(signal: &str, text: &str) -> Result<Option<Limit>, String> {
 impl Settings {
     /// # Errors
     /// The real kubelet's message for an invalid threshold.
-    pub fn new(settings: &Value) -> Result<Self, String> {
+    pub(crate) fn new(settings: &Value) -> Result<Self, String> {
         let late = |why| format!("failed to create kubelet: {why}");
         let hard = by_signal(settings, "evictionHard", parse_limit)?;
         let soft = by_signal(settings, "evictionSoft", parse_limit).map_err(late)?;
@@ -258,7 +258,7 @@ impl Settings {
     }
 
     /// The hard threshold of a signal; zero if it has none.
-    pub fn hard_limit(&self, signal: Signal, capacity: u64) -> Quantity {
+    pub(crate) fn hard_limit(&self, signal: Signal, capacity: u64) -> Quantity {
         let mut thresholds = self.thresholds.iter();
         let found = thresholds.find(|one| one.signal == signal && one.grace.is_zero());
         found.map_or(Quantity::ZERO, |threshold| threshold.limit.of(capacity))
@@ -267,7 +267,7 @@ impl Settings {
 
 /// What the earlier measurements have shown.
 #[derive(Default)]
-pub struct History {
+pub(crate) struct History {
     /// Since when each threshold has been met, by its index.
     met_since: BTreeMap<usize, Instant>,
     /// The thresholds for which Pods are being evicted.
@@ -277,7 +277,7 @@ pub struct History {
 
 impl History {
     /// Takes in a measurement. Returns the threshold for which a Pod is to be evicted.
-    pub fn update(
+    pub(crate) fn update(
         &mut self,
         settings: &Settings,
         observations: &Observations,
@@ -299,7 +299,7 @@ impl History {
     }
 
     /// The Node's conditions after the last measurement.
-    pub fn conditions(&self) -> Vec<Pressure> {
+    pub(crate) fn conditions(&self) -> Vec<Pressure> {
         self.last_seen.keys().copied().collect()
     }
 }

@@ -31,19 +31,19 @@ const CIPHER_SUITES: &str = "AES_128_GCM_SHA256 AES_256_GCM_SHA384 CHACHA20_POLY
     RSA_WITH_AES_256_CBC_SHA RSA_WITH_AES_256_GCM_SHA384 RSA_WITH_RC4_128_SHA";
 
 /// The feature gates that a configuration sets.
-pub fn feature_gates(config: &Value) -> gates::Settings {
+pub(crate) fn feature_gates(config: &Value) -> gates::Settings {
     let gates = object::entries(config, "featureGates");
     (gates.map(|(name, value)| (name.clone(), *value == true))).collect()
 }
 
 /// A duration of a configuration; 0 if it is not set.
-pub fn nanos(config: &Value, path: &str) -> i64 {
+pub(crate) fn nanos(config: &Value, path: &str) -> i64 {
     go::parse_duration(text(config, path)).unwrap_or(0)
 }
 
 /// # Errors
 /// All problems in one message.
-pub fn check(config: &Value) -> Result<(), String> {
+pub(crate) fn check(config: &Value) -> Result<(), String> {
     if !matches!(text(config, "logging.format"), "text" | "json") {
         let format = &config["logging"]["format"];
         return Err(format!(
@@ -95,7 +95,7 @@ fn tls(config: &Value) -> Result<(), String> {
 ///
 /// # Errors
 /// The message for the first problem.
-pub fn check_choices(config: &Value) -> Result<(), String> {
+pub(crate) fn check_choices(config: &Value) -> Result<(), String> {
     let is_one_of = |path, choices: &[&str]| match text(config, path) {
         found if choices.contains(&found) => Ok(()),
         other => Err(other),
@@ -127,7 +127,7 @@ pub fn check_choices(config: &Value) -> Result<(), String> {
 }
 
 /// The numbers in a list such as `0-2,5`, as ranges.
-pub fn cpu_ranges(list: &str) -> Result<Vec<RangeInclusive<i64>>, String> {
+pub(crate) fn cpu_ranges(list: &str) -> Result<Vec<RangeInclusive<i64>>, String> {
     let ranges = list.split(',').filter(|_| !list.is_empty()).map(|item| {
         let (first, last) = item.split_once('-').unwrap_or((item, item));
         let [first, last] = [first, last].map(|n| go::strconv::atoi(n).map_err(|e| e.to_string()));

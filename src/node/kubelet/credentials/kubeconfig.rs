@@ -11,14 +11,14 @@ use serde_json::{Value, json};
 use super::store::write_file;
 
 /// A kubeconfig's current context.
-pub struct Kubeconfig(ResolvedContext);
+pub(crate) struct Kubeconfig(ResolvedContext);
 
 impl Kubeconfig {
     /// Reads a file, and checks that those which it names can be read.
     ///
     /// # Errors
     /// client-go's message.
-    pub fn load(path: &Path) -> Result<Self, String> {
+    pub(crate) fn load(path: &Path) -> Result<Self, String> {
         let name = path.display().to_string();
         std::fs::metadata(path).map_err(|error| format!("stat {name}: {}", go::errno(&error)))?;
         let bytes = net::tls::read_file(path)?;
@@ -53,7 +53,7 @@ impl Kubeconfig {
     }
 
     /// The same cluster for the owner of a file with a certificate and its key, or anonymously.
-    pub fn with_certificate(&self, path: Option<&Path>) -> Self {
+    pub(crate) fn with_certificate(&self, path: Option<&Path>) -> Self {
         let mut context = self.0.clone();
         context.user.clear();
         if let Some(path) = path {
@@ -67,7 +67,7 @@ impl Kubeconfig {
     }
 
     /// The client certificate and its key, whether they are embedded or in files.
-    pub fn key_pair(&self) -> Option<Pair> {
+    pub(crate) fn key_pair(&self) -> Option<Pair> {
         let text = |field: &str| self.0.user.get(field).and_then(Value::as_str);
         let read = |field: &str| match text(&format!("{field}-data")) {
             Some(data) => String::from_utf8(BASE64_STANDARD.decode(data.trim()).ok()?).ok(),
@@ -80,7 +80,7 @@ impl Kubeconfig {
     }
 
     /// The settings of a client.
-    pub fn config(&self) -> Result<kube_client::Config, String> {
+    pub(crate) fn config(&self) -> Result<kube_client::Config, String> {
         let agent = component::version().user_agent("kubelet");
         let config = kube_client::Config::long_running(&self.0, &agent);
         Ok(kube_client::Config {
@@ -90,7 +90,7 @@ impl Kubeconfig {
     }
 
     /// Writes the file that results from bootstrapping.
-    pub fn write(&self, path: &Path) -> Result<(), String> {
+    pub(crate) fn write(&self, path: &Path) -> Result<(), String> {
         let context =
             json!({"cluster": "default-cluster", "namespace": "default", "user": "default-auth"});
         let file = json!({

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use kubeconfig::Kubeconfig;
 use rotation::{Purpose, Rotation};
-pub use serving::ServingCertificate;
+pub(crate) use serving::ServingCertificate;
 use store::Store;
 
 /// How long a bootstrap without rotation waits for the API server.
@@ -28,7 +28,7 @@ const SERVER_WAIT: Duration = Duration::from_secs(60);
 
 /// Where the kubelet's certificates are, and how it gets new ones.
 #[derive(Debug, Clone)]
-pub struct Settings {
+pub(crate) struct Settings {
     kubeconfig: PathBuf,
     bootstrap_kubeconfig: Option<PathBuf>,
     directory: PathBuf,
@@ -38,7 +38,7 @@ pub struct Settings {
 
 impl Settings {
     /// From the flags and the effective configuration.
-    pub fn from_flags<'a>(flag: impl Fn(&str) -> Option<&'a str>, config: &Value) -> Self {
+    pub(crate) fn from_flags<'a>(flag: impl Fn(&str) -> Option<&'a str>, config: &Value) -> Self {
         let switch = |field| object::flag(config, field);
         let path = |field| object::text(config, field);
         let files = (path("tlsCertFile"), path("tlsPrivateKeyFile"));
@@ -61,7 +61,11 @@ impl Settings {
 ///
 /// # Errors
 /// The real kubelet's message if neither kubeconfig can be used, or a refusal without `--kubeconfig`.
-pub async fn connect(settings: &Settings, node: &str, clock: Clock) -> Result<Client, String> {
+pub(crate) async fn connect(
+    settings: &Settings,
+    node: &str,
+    clock: Clock,
+) -> Result<Client, String> {
     if settings.kubeconfig.as_os_str().is_empty() {
         return Err(
             "no --kubeconfig was given, and kubedrill doesn't support standalone mode".into(),

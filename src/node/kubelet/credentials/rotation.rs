@@ -28,14 +28,14 @@ const EXIT_AFTER_S: i64 = 5 * 60;
 
 /// What a certificate is for.
 #[derive(Clone, Copy)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     Client,
     /// The server at this address.
     Serving(Ipv4Addr),
 }
 
 /// Why an attempt brought no certificate.
-pub enum Failure {
+pub(crate) enum Failure {
     Create(kube_client::Error),
     Sign(String),
     Store(String),
@@ -43,7 +43,7 @@ pub enum Failure {
 
 impl Failure {
     /// Whether the API server could be reached.
-    pub fn has_response(&self) -> bool {
+    pub(crate) fn has_response(&self) -> bool {
         !matches!(self, Self::Create(error) if error.is_temporary())
     }
 
@@ -68,7 +68,7 @@ impl fmt::Display for Failure {
 }
 
 /// Keeps one certificate valid.
-pub struct Rotation {
+pub(crate) struct Rotation {
     pub store: Store,
     purpose: Purpose,
     subject: Subject,
@@ -78,7 +78,7 @@ pub struct Rotation {
 }
 
 impl Rotation {
-    pub fn new(purpose: Purpose, node: &str, store: Store, clock: Clock) -> Self {
+    pub(crate) fn new(purpose: Purpose, node: &str, store: Store, clock: Clock) -> Self {
         let subject = Subject {
             name: format!("system:node:{node}"),
             groups: vec!["system:nodes".into()],
@@ -99,19 +99,19 @@ impl Rotation {
     }
 
     /// Starts with the certificate on disk, if there is one.
-    pub fn load(&self) -> Result<(), String> {
+    pub(crate) fn load(&self) -> Result<(), String> {
         *self.certificate.lock() = self.store.current()?;
         Ok(())
     }
 
     /// Saves a certificate, and continues with it.
-    pub fn adopt(&self, pair: &Pair) -> Result<(), String> {
+    pub(crate) fn adopt(&self, pair: &Pair) -> Result<(), String> {
         *self.certificate.lock() = Some(self.store.update(pair, self.clock.now())?);
         Ok(())
     }
 
     /// The certificate, unless it has expired.
-    pub fn current(&self) -> Option<Certificate> {
+    pub(crate) fn current(&self) -> Option<Certificate> {
         let held = self.certificate.lock().clone();
         held.filter(|certificate| self.clock.now() <= certificate.valid.until)
     }
@@ -137,7 +137,7 @@ impl Rotation {
 
     /// Renews the certificate whenever that is due, forever, and calls `renewed` each time. It asks
     /// with `own`, or with `bootstrap` while there is no valid certificate.
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         is_due: bool,
         own: &Client,
@@ -184,7 +184,7 @@ impl Rotation {
 
     /// Returns once there has been no certificate for five minutes although the API server answers.
     /// A restart then reads the kubeconfigs again.
-    pub async fn hopeless(&self) {
+    pub(crate) async fn hopeless(&self) {
         let mut available = self.clock.now();
         loop {
             sleep(Duration::from_secs(10)).await;
@@ -217,7 +217,7 @@ impl Rotation {
 
     /// One attempt: requests a certificate for a new key, waits for it and saves it. The request's
     /// name starts with `prefix`.
-    pub async fn renew(&self, client: &Client, prefix: &str) -> Result<(), Failure> {
+    pub(crate) async fn renew(&self, client: &Client, prefix: &str) -> Result<(), Failure> {
         let key = Algorithm::EcdsaP256.generate().map_err(Failure::Store)?;
         let pem = self.subject.request(&key).map_err(Failure::Store)?;
         let usage = match self.purpose {

@@ -15,7 +15,7 @@ use super::store::{Store, write_file};
 
 /// Where the certificate comes from.
 #[derive(Debug, Clone)]
-pub enum Source {
+pub(crate) enum Source {
     /// `kubelet.crt`, which is created if it is missing.
     SelfSigned,
     /// `tlsCertFile` and `tlsPrivateKeyFile`.
@@ -25,7 +25,7 @@ pub enum Source {
 }
 
 /// The files with the certificate and its key, and their last usable contents.
-pub struct ServingCertificate {
+pub(crate) struct ServingCertificate {
     cert: PathBuf,
     key: PathBuf,
     last: Mutex<Option<KeyPair>>,
@@ -36,7 +36,7 @@ impl ServingCertificate {
     ///
     /// # Errors
     /// The real kubelet's message for files that can't be used.
-    pub fn start(
+    pub(crate) fn start(
         settings: &Settings,
         node: &str,
         address: Ipv4Addr,
@@ -73,7 +73,7 @@ impl ServingCertificate {
     }
 
     /// The certificate for a new connection; `None` until one has been issued.
-    pub fn current(&self) -> Option<KeyPair> {
+    pub(crate) fn current(&self) -> Option<KeyPair> {
         let mut last = self.last.lock();
         *last = tls::load_key_pair(&self.cert, &self.key)
             .ok()

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use pki::certificate::{Certificate, Pair};
 
 /// The files `PREFIX-DATE.pem` and `PREFIX-current.pem` in a directory.
-pub struct Store {
+pub(crate) struct Store {
     directory: PathBuf,
     prefix: &'static str,
 }
 
 impl Store {
-    pub fn new(directory: &Path, prefix: &'static str) -> Self {
+    pub(crate) fn new(directory: &Path, prefix: &'static str) -> Self {
         Self {
             directory: std::path::absolute(directory).unwrap_or_else(|_| directory.into()),
             prefix,
@@ -26,12 +26,12 @@ impl Store {
             .join(format!("{}-{qualifier}.pem", self.prefix))
     }
 
-    pub fn current_path(&self) -> PathBuf {
+    pub(crate) fn current_path(&self) -> PathBuf {
         self.path("current")
     }
 
     /// The current certificate; `None` if there is no such file.
-    pub fn current(&self) -> Result<Option<Certificate>, String> {
+    pub(crate) fn current(&self) -> Result<Option<Certificate>, String> {
         let path = self.current_path();
         if !path.exists() {
             return Ok(None);
@@ -51,7 +51,7 @@ impl Store {
     }
 
     /// Saves a certificate, and makes it the current one.
-    pub fn update(&self, pair: &Pair, now: i64) -> Result<Certificate, String> {
+    pub(crate) fn update(&self, pair: &Pair, now: i64) -> Result<Certificate, String> {
         let chain = Certificate::parse_all(pair.cert.as_bytes())
             .map_err(|why| format!("invalid certificate data: {why}"))?;
         let pem = String::from_iter(chain.iter().map(Certificate::pem)) + &pair.key;
@@ -84,7 +84,7 @@ fn check(pem: &[u8]) -> Result<Certificate, String> {
 }
 
 /// Replaces a file in one step, and creates its directory if necessary.
-pub fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), String> {
+pub(crate) fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), String> {
     let temporary = path.with_extension("tmp");
     let write = || {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;

@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep};
 
 use crate::config::resources::{self, MEMORY, STORAGE, units};
-pub use crate::config::thresholds::Pressure;
+pub(crate) use crate::config::thresholds::Pressure;
 use crate::config::thresholds::{History, Signal, Threshold};
 use crate::{context::Context, downward::quantity, manifest, pods::Pods, state};
 use observe::{Observer, Usage};
@@ -28,11 +28,11 @@ const CRITICAL_PRIORITY: i64 = 2_000_000_000;
 const SOURCE: &str = "eviction_manager.go";
 
 /// The Node's conditions that hold; `None` before the first measurement.
-pub type Conditions = Option<Vec<Pressure>>;
+pub(crate) type Conditions = Option<Vec<Pressure>>;
 
 /// The order to evict a Pod.
 #[derive(Clone)]
-pub struct Eviction {
+pub(crate) struct Eviction {
     pub uid: String,
     pub message: String,
     pub grace_seconds: u64,
@@ -47,7 +47,7 @@ fn is_critical(pod: &Value) -> bool {
 }
 
 /// Why a new Pod may not start under these conditions.
-pub fn refusal(pod: &Value, conditions: &[Pressure]) -> Option<String> {
+pub(crate) fn refusal(pod: &Value, conditions: &[Pressure]) -> Option<String> {
     let taint = json!({"key": "node.kubernetes.io/memory-pressure", "effect": "NoSchedule"});
     let tolerates_memory = pod_resources::qos_class(pod) != "BestEffort"
         || (Pod(pod).tolerations().iter()).any(|one| placement::tolerates(one, &taint));
@@ -62,7 +62,7 @@ pub fn refusal(pod: &Value, conditions: &[Pressure]) -> Option<String> {
 }
 
 /// Measures the node, publishes its conditions and orders evictions, forever.
-pub async fn run(
+pub(crate) async fn run(
     context: Arc<Context>,
     pods: Pods,
     conditions: watch::Sender<Conditions>,

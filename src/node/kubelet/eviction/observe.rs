@@ -22,13 +22,13 @@ use crate::volumes;
 const IMAGE_DIR: &str = "var/lib/containerd";
 
 #[derive(Default)]
-pub struct Observer {
+pub(crate) struct Observer {
     /// The most that the node's disk can hold by now, and the host's disk at that moment.
     disks: Option<(Space, Space)>,
 }
 
 impl Observer {
-    pub async fn observe(&mut self, context: &Context) -> Observations {
+    pub(crate) async fn observe(&mut self, context: &Context) -> Observations {
         let thresholds = &context.config.eviction.thresholds;
         let is_close = |observations: &Observations, pressure| {
             let mut own = thresholds
@@ -127,7 +127,7 @@ fn working_set_bytes(memory: Option<&v1::MemoryUsage>) -> u64 {
 }
 
 /// What the runtime reports about each running Pod, by UID.
-pub async fn pod_stats(context: &Context) -> HashMap<String, v1::LinuxPodSandboxStats> {
+pub(crate) async fn pod_stats(context: &Context) -> HashMap<String, v1::LinuxPodSandboxStats> {
     let request = v1::ListPodSandboxStatsRequest::default();
     let response = context
         .runtime
@@ -140,14 +140,14 @@ pub async fn pod_stats(context: &Context) -> HashMap<String, v1::LinuxPodSandbox
 
 /// How much a Pod uses of one resource.
 #[derive(Default)]
-pub struct Usage {
+pub(crate) struct Usage {
     pub total: u64,
     /// By name.
     pub containers: Vec<(String, u64)>,
 }
 
 /// A Pod's use of what `signal` is about.
-pub fn usage(
+pub(crate) fn usage(
     context: &Context,
     pod: &Value,
     stats: &v1::LinuxPodSandboxStats,

@@ -49,7 +49,7 @@ impl Entry {
 }
 
 /// The loop's state.
-pub struct Kubelet {
+pub(crate) struct Kubelet {
     context: Arc<Context>,
     reports: mpsc::UnboundedSender<Report>,
     statuses: mpsc::UnboundedSender<StatusUpdate>,
@@ -74,7 +74,7 @@ pub struct Kubelet {
 }
 
 /// Starts the tasks that feed the loop, and runs it forever.
-pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) {
+pub(crate) async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) {
     let (reports, mut reported) = mpsc::unbounded_channel();
     let mut manifests = watch_manifests(&context);
     let (changes, mut changed) = mpsc::unbounded_channel();

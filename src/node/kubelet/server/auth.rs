@@ -25,7 +25,7 @@ const MAX_CACHED: usize = 256;
 /// The status and the body of the response.
 type Denial = (StatusCode, String);
 
-pub struct Authorizer {
+pub(crate) struct Authorizer {
     context: Arc<Context>,
     pub roots: Roots,
     /// The status of each review and its expiry, by its spec.
@@ -34,7 +34,7 @@ pub struct Authorizer {
 
 impl Authorizer {
     /// Fails if the client CA is unreadable.
-    pub fn new(context: Arc<Context>) -> Result<Self, String> {
+    pub(crate) fn new(context: Arc<Context>) -> Result<Self, String> {
         let config = &context.config;
         let roots = match config.client_ca.as_os_str().is_empty() {
             true => Roots::from_pem(&[]),
@@ -48,7 +48,7 @@ impl Authorizer {
     }
 
     /// `chain` is what the client presented, unverified; empty if nothing.
-    pub async fn check(
+    pub(crate) async fn check(
         &self,
         request: &Request<Incoming>,
         chain: &[Certificate],

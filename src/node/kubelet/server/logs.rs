@@ -14,7 +14,7 @@ use crate::context::Context;
 
 const CHUNK_BYTES: usize = 32 << 10;
 
-pub async fn serve(
+pub(crate) async fn serve(
     context: &Context,
     pod: &Value,
     container: &str,

@@ -36,7 +36,7 @@ fn json(value: &serde_json::Value) -> Response<Body> {
 
 /// Serves HTTPS, the read-only port and `/healthz`, as configured, forever. If the HTTPS port is in use
 /// or the client CA is unreadable, logs the error and retries.
-pub async fn run(context: Arc<Context>, pods: Pods, certificate: ServingCertificate) {
+pub(crate) async fn run(context: Arc<Context>, pods: Pods, certificate: ServingCertificate) {
     let config = &context.config;
     let node = Arc::new((context.clone(), pods, Meter::new(&context)));
     let handler: Handler = Arc::new(move |request| {

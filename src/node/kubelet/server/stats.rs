@@ -32,7 +32,7 @@ struct Pod {
 }
 
 /// Measures a node.
-pub struct Meter {
+pub(crate) struct Meter {
     started_ns: i64,
     cpu: Mutex<CpuCounter>,
 }
@@ -42,7 +42,7 @@ fn now_ns(context: &Context) -> i64 {
 }
 
 impl Meter {
-    pub fn new(context: &Context) -> Meter {
+    pub(crate) fn new(context: &Context) -> Meter {
         let started_ns = now_ns(context);
         let cpu = Mutex::new(CpuCounter::since(started_ns));
         Meter { started_ns, cpu }
@@ -62,7 +62,7 @@ impl Meter {
     }
 
     /// The text of `/metrics/resource`.
-    pub async fn metrics(&self, context: &Context) -> String {
+    pub(crate) async fn metrics(&self, context: &Context) -> String {
         let mut out = TextWriter::default();
         let pods = pods(context).await;
         if let Ok(pods) = &pods {
@@ -75,7 +75,7 @@ impl Meter {
     }
 
     /// The document at `/stats/summary`.
-    pub async fn summary(&self, context: &Context) -> Result<Value, String> {
+    pub(crate) async fn summary(&self, context: &Context) -> Result<Value, String> {
         let pods = pods(context).await.map_err(cri::describe);
         let pods =
             pods.map_err(|why| format!("Internal Error: failed to list pod stats: {why}"))?;

@@ -11,7 +11,10 @@ use serde_json::Value;
 
 use super::{Body, Query, full};
 
-pub async fn proxy(mut request: Request<Incoming>, url: Result<v1::Url, String>) -> Response<Body> {
+pub(crate) async fn proxy(
+    mut request: Request<Incoming>,
+    url: Result<v1::Url, String>,
+) -> Response<Body> {
     let response = match url {
         Ok(url) => streaming::client::request(&url.url, request.headers().clone()).await,
         Err(message) => Err(message),
@@ -22,7 +25,7 @@ pub async fn proxy(mut request: Request<Incoming>, url: Result<v1::Url, String>)
     }
 }
 
-pub async fn exec(
+pub(crate) async fn exec(
     runtime: &Client,
     pod: &Value,
     name: &str,
@@ -44,7 +47,7 @@ pub async fn exec(
         .map_err(cri::describe)
 }
 
-pub async fn attach(
+pub(crate) async fn attach(
     runtime: &Client,
     pod: &Value,
     name: &str,
@@ -67,7 +70,11 @@ pub async fn attach(
         .map_err(cri::describe)
 }
 
-pub async fn port_forward(runtime: &Client, pod: &Value, ports: &[u16]) -> Result<v1::Url, String> {
+pub(crate) async fn port_forward(
+    runtime: &Client,
+    pod: &Value,
+    ports: &[u16],
+) -> Result<v1::Url, String> {
     let state = v1::PodSandboxState::SandboxReady.into();
     let filter = v1::PodSandboxFilter {
         state: Some(v1::PodSandboxStateValue { state }),

@@ -16,16 +16,16 @@ use super::{
 use crate::{context::Context, downward::quantity, runtime, state, volumes::Volumes};
 
 /// The annotation with the [`hash`] of the spec that a container was created from.
-pub const HASH: &str = "io.kubernetes.container.hash";
+pub(crate) const HASH: &str = "io.kubernetes.container.hash";
 const CPU_PERIOD_US: i64 = 100_000;
 
 /// Covers the fields whose change restarts a container.
-pub fn hash(spec: &Value) -> String {
+pub(crate) fn hash(spec: &Value) -> String {
     HEXLOWER.encode(&Sha256::digest(format!("{}{}", spec["name"], spec["image"]))[..4])
 }
 
 /// Everything that a run of a container is made from.
-pub struct Inputs<'a> {
+pub(crate) struct Inputs<'a> {
     pub context: &'a Context,
     /// With its current status.
     pub pod: &'a Value,
@@ -42,7 +42,7 @@ impl Inputs<'_> {
     ///
     /// # Errors
     /// The message for `CreateContainerConfigError`.
-    pub async fn config(&self) -> Result<v1::ContainerConfig, String> {
+    pub(crate) async fn config(&self) -> Result<v1::ContainerConfig, String> {
         let Self {
             pod, spec, attempt, ..
         } = *self;
@@ -219,7 +219,7 @@ fn write(file: &Path, contents: &str, mode: u32) -> io::Result<()> {
 }
 
 /// A container without a limit of its own gets the Pod's.
-pub fn resources(pod: &Value, spec: &Value) -> v1::LinuxContainerResources {
+pub(crate) fn resources(pod: &Value, spec: &Value) -> v1::LinuxContainerResources {
     let limit = |name: &str| {
         [spec, &pod["spec"]]
             .iter()

@@ -12,7 +12,7 @@ use crate::config::Config;
 const MAX_SERVERS: usize = 3;
 
 /// Calls `warn` with the reason and the message of each event. Fails if `resolvConf` can't be read.
-pub fn config(
+pub(crate) fn config(
     config: &Config,
     pod: &Value,
     warn: &dyn Fn(&str, &str),

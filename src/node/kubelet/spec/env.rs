@@ -12,13 +12,13 @@ use crate::{
     volumes::Volumes,
 };
 
-pub type Environment = BTreeMap<String, String>;
+pub(crate) type Environment = BTreeMap<String, String>;
 
 /// The variables from Services, `envFrom` and `env`, in rising precedence. `pod` has its status.
 ///
 /// # Errors
 /// The message for `CreateContainerConfigError`.
-pub async fn resolve(
+pub(crate) async fn resolve(
     context: &Context,
     pod: &Value,
     spec: &Value,
@@ -155,7 +155,7 @@ fn add_service(env: &mut Environment, service: &Value) {
 }
 
 /// Replaces `$(NAME)` if the variable is known, and `$$` with `$`.
-pub fn expand(mut input: &str, env: &Environment) -> String {
+pub(crate) fn expand(mut input: &str, env: &Environment) -> String {
     let mut output = String::new();
     while let Some((before, after)) = input.split_once('$') {
         output += before;

@@ -2,10 +2,10 @@
 //!
 //! Source: `pkg/kubelet/kuberuntime` of Kubernetes 1.37.
 
-pub mod container;
-pub mod dns;
-pub mod env;
-pub mod sandbox;
+pub(crate) mod container;
+pub(crate) mod dns;
+pub(crate) mod env;
+pub(crate) mod sandbox;
 mod security;
 
 use std::collections::BTreeMap;

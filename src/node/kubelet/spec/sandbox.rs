@@ -13,7 +13,7 @@ use crate::{config::Config, context::Context};
 const LOOPBACK_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n\
     fe00::0\tip6-localnet\nfe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
 
-pub fn config(
+pub(crate) fn config(
     context: &Context,
     pod: &Value,
     attempt: u32,
@@ -96,7 +96,7 @@ fn host_names(config: &Config, pod: &Value) -> (String, Option<String>) {
 }
 
 /// The `/etc/hosts` of a Pod that has its address.
-pub fn hosts_file(config: &Config, pod: &Value) -> String {
+pub(crate) fn hosts_file(config: &Config, pod: &Value) -> String {
     let mut hosts = if Pod(pod).uses_host_network() {
         let node = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
         format!("# Kubernetes-managed hosts file (host network).\n{node}")

@@ -38,7 +38,7 @@ fn namespaces(pod: &Value, target: Option<&str>) -> Option<v1::NamespaceOption> 
     })
 }
 
-pub fn for_sandbox(pod: &Value) -> v1::LinuxSandboxSecurityContext {
+pub(crate) fn for_sandbox(pod: &Value) -> v1::LinuxSandboxSecurityContext {
     v1::LinuxSandboxSecurityContext {
         namespace_options: namespaces(pod, None),
         privileged: state::specs(pod)
@@ -50,7 +50,7 @@ pub fn for_sandbox(pod: &Value) -> v1::LinuxSandboxSecurityContext {
 
 /// # Errors
 /// The container would violate `runAsNonRoot`.
-pub fn for_container(
+pub(crate) fn for_container(
     context: &Context,
     pod: &Value,
     spec: &Value,

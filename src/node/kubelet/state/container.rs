@@ -9,7 +9,7 @@ const ID_PREFIX: &str = "containerd://";
 const SECOND_NS: i64 = 1_000_000_000;
 
 #[derive(Clone, Copy, Default, PartialEq)]
-pub enum Role {
+pub(crate) enum Role {
     Init,
     /// An init container with `restartPolicy: Always`.
     Sidecar,
@@ -19,7 +19,7 @@ pub enum Role {
 }
 
 /// A Pod's container specs, in the order in which they start.
-pub fn specs(pod: &Value) -> Vec<(Role, &Value)> {
+pub(crate) fn specs(pod: &Value) -> Vec<(Role, &Value)> {
     let mut specs = Vec::new();
     for (role, field) in [
         (Role::Init, "initContainers"),
@@ -35,7 +35,7 @@ pub fn specs(pod: &Value) -> Vec<(Role, &Value)> {
 }
 
 impl Role {
-    pub fn status_field(self) -> &'static str {
+    pub(crate) fn status_field(self) -> &'static str {
         match self {
             Self::Init | Self::Sidecar => "initContainerStatuses",
             Self::Regular => "containerStatuses",
@@ -46,7 +46,7 @@ impl Role {
 
 /// One run of a container, which is what the runtime calls a container.
 #[derive(Default)]
-pub struct Run {
+pub(crate) struct Run {
     pub status: v1::ContainerStatus,
     pub attempt: u32,
     /// The ID of its sandbox.
@@ -57,7 +57,7 @@ pub struct Run {
 
 impl Run {
     /// The run that a container's status in the API describes, for when the runtime has lost it.
-    pub fn from_api(reported: &Value) -> Option<Self> {
+    pub(crate) fn from_api(reported: &Value) -> Option<Self> {
         let end = &reported["state"]["terminated"];
         let time_ns = |field| {
             time::parse(object::text(end, field))
@@ -87,11 +87,11 @@ impl Run {
         })
     }
 
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.status.state() == ContainerState::ContainerRunning
     }
 
-    pub fn mark_removed(&mut self) {
+    pub(crate) fn mark_removed(&mut self) {
         self.is_removed = true;
         if self.is_running() {
             self.status.set_state(ContainerState::ContainerExited);
@@ -129,7 +129,7 @@ pub(super) fn with_reason(mut value: Value, reason: &str, message: &str) -> Valu
 
 /// Why a container or a sandbox can't start, or why a Pod is ended. The API uses these names.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Reason {
+pub(crate) enum Reason {
     CrashLoopBackOff,
     CreateContainerConfigError,
     CreateContainerError,
@@ -153,10 +153,10 @@ impl std::fmt::Display for Reason {
 }
 
 /// A reason and a message.
-pub type Problem = (Reason, String);
+pub(crate) type Problem = (Reason, String);
 
 #[derive(Default)]
-pub struct Container {
+pub(crate) struct Container {
     pub spec: Value,
     pub role: Role,
     pub current: Option<Run>,
@@ -172,30 +172,30 @@ pub struct Container {
 }
 
 impl Container {
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         object::text(&self.spec, "name")
     }
 
-    pub fn running(&self) -> Option<&Run> {
+    pub(crate) fn running(&self) -> Option<&Run> {
         self.current.as_ref().filter(|run| run.is_running())
     }
 
     /// `None` unless its latest run has ended.
-    pub fn exit_code(&self) -> Option<i32> {
+    pub(crate) fn exit_code(&self) -> Option<i32> {
         self.current
             .as_ref()
             .filter(|run| !run.is_running())
             .map(|run| run.status.exit_code)
     }
 
-    pub fn ran_in(&self, sandbox: &str) -> bool {
+    pub(crate) fn ran_in(&self, sandbox: &str) -> bool {
         self.current
             .as_ref()
             .is_some_and(|run| run.sandbox == sandbox)
     }
 
     /// Its entry in a Pod's status; null if there is none.
-    pub fn reported<'a>(&self, status: &'a Value) -> &'a Value {
+    pub(crate) fn reported<'a>(&self, status: &'a Value) -> &'a Value {
         let statuses = object::list(status, self.role.status_field());
         statuses
             .iter()
@@ -204,7 +204,7 @@ impl Container {
     }
 
     /// The action of the first of its `restartPolicyRules` that matches its exit code.
-    pub fn rule_action(&self) -> Option<&str> {
+    pub(crate) fn rule_action(&self) -> Option<&str> {
         let code = self.exit_code()?.into();
         let rule = object::list(&self.spec, "restartPolicyRules")
             .iter()
@@ -215,7 +215,7 @@ impl Container {
         rule?["action"].as_str()
     }
 
-    pub fn restart_policy(&self, pod: &Value) -> RestartPolicy {
+    pub(crate) fn restart_policy(&self, pod: &Value) -> RestartPolicy {
         let own = RestartPolicy::from_spec(&self.spec);
         match (self.role, own.unwrap_or(Pod(pod).restart_policy())) {
             (Role::Ephemeral, _) => RestartPolicy::Never,
@@ -225,7 +225,7 @@ impl Container {
     }
 
     /// Whether it has exited and won't be restarted.
-    pub fn is_finished(&self, pod: &Value) -> bool {
+    pub(crate) fn is_finished(&self, pod: &Value) -> bool {
         !self.must_restart
             && self.rule_action().is_none()
             && matches!(
@@ -284,7 +284,7 @@ impl Container {
 }
 
 /// Whether a volume mount is read-only together with the mounts below it.
-pub fn is_recursively_read_only(mount: &Value) -> bool {
+pub(crate) fn is_recursively_read_only(mount: &Value) -> bool {
     matches!(
         object::text(mount, "recursiveReadOnly"),
         "Enabled" | "IfPossible"

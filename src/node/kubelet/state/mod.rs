@@ -10,19 +10,21 @@ use kube_client::Phase;
 use serde_json::{Value, json};
 
 use container::with_reason;
-pub use container::{Container, Problem, Reason, Role, Run, is_recursively_read_only, specs};
-pub use resize::{Applied, message as resize_message};
+pub(crate) use container::{
+    Container, Problem, Reason, Role, Run, is_recursively_read_only, specs,
+};
+pub(crate) use resize::{Applied, message as resize_message};
 
 /// The conditions that a Pod has only while it is being resized.
-pub const RESIZE_CONDITIONS: [&str; 2] = ["PodResizePending", "PodResizeInProgress"];
+pub(crate) const RESIZE_CONDITIONS: [&str; 2] = ["PodResizePending", "PodResizeInProgress"];
 
 /// Whether a status is that of a Pod that will never run again.
-pub fn is_terminal(status: &Value) -> bool {
+pub(crate) fn is_terminal(status: &Value) -> bool {
     Phase::from_status(status).is_some_and(Phase::is_terminal)
 }
 
 /// A Pod as messages name it: `name_namespace(uid)`.
-pub fn full_name(pod: &Value) -> String {
+pub(crate) fn full_name(pod: &Value) -> String {
     format!(
         "{}_{}({})",
         object::name(pod),
@@ -32,12 +34,12 @@ pub fn full_name(pod: &Value) -> String {
 }
 
 /// The number of a container's or sandbox's next run. It stays within what `restartCount` can hold.
-pub fn next_attempt(attempt: u32) -> u32 {
+pub(crate) fn next_attempt(attempt: u32) -> u32 {
     attempt.saturating_add(1).min(i32::MAX.cast_unsigned())
 }
 
 #[derive(Default)]
-pub struct PodState {
+pub(crate) struct PodState {
     /// In the order of [`specs`].
     pub containers: Vec<Container>,
     /// The ID of its sandbox, while that is ready.
@@ -62,12 +64,12 @@ type Condition = (bool, &'static str, String);
 const SATISFIED: Condition = (true, "", String::new());
 
 impl PodState {
-    pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Container> {
+    pub(crate) fn with_role(&self, role: Role) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(move |one| one.role == role)
     }
 
     /// Whether only sidecars and ephemeral containers have anything left to do.
-    pub fn is_finished(&self, pod: &Value) -> bool {
+    pub(crate) fn is_finished(&self, pod: &Value) -> bool {
         self.failure.is_some()
             || self
                 .with_role(Role::Regular)
@@ -79,7 +81,7 @@ impl PodState {
 
     /// Whether a container that was stopped for a restart has just exited. That is not reported:
     /// the API server might take the exit as final, and refuse every later status.
-    pub fn is_between_runs(&self) -> bool {
+    pub(crate) fn is_between_runs(&self) -> bool {
         self.containers.iter().any(|one| {
             one.must_restart
                 && one.waiting.is_none()
@@ -89,7 +91,7 @@ impl PodState {
     }
 
     /// Whether a container runs with other resources than are allocated to it.
-    pub fn is_resizing(&self, pod: &Value) -> bool {
+    pub(crate) fn is_resizing(&self, pod: &Value) -> bool {
         (self.containers.iter()).any(|one| !one.outdated_resources(pod).is_empty())
     }
 
@@ -182,7 +184,7 @@ impl PodState {
     }
 
     /// The Pod's status. The start time and unchanged conditions' times are taken from `old`.
-    pub fn status(&self, pod: &Value, old: &Value, now: &str) -> Value {
+    pub(crate) fn status(&self, pod: &Value, old: &Value, now: &str) -> Value {
         let with_generation = |mut value: Value| {
             if let Some(generation) = object::int(pod, "metadata.generation") {
                 value["observedGeneration"] = generation.into();

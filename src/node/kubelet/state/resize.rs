@@ -7,7 +7,7 @@ use super::Container;
 
 /// The resources with which a container runs.
 #[derive(Default)]
-pub struct Applied {
+pub(crate) struct Applied {
     /// As in its spec.
     pub resources: Value,
     /// The Pod's, which apply if it has none of its own.
@@ -16,19 +16,19 @@ pub struct Applied {
 
 impl Applied {
     /// What the spec of one of the Pod's containers asks for.
-    pub fn new(pod: &Value, spec: &Value) -> Self {
+    pub(crate) fn new(pod: &Value, spec: &Value) -> Self {
         Self {
             resources: spec["resources"].clone(),
             pod_limits: pod["spec"]["resources"]["limits"].clone(),
         }
     }
 
-    pub fn limit(&self, resource: &str) -> &Value {
+    pub(crate) fn limit(&self, resource: &str) -> &Value {
         (self.resources["limits"].get(resource)).unwrap_or(&self.pod_limits[resource])
     }
 
     /// The resources whose request or limit is another in `other`.
-    pub fn differences(&self, other: &Self) -> Vec<&'static str> {
+    pub(crate) fn differences(&self, other: &Self) -> Vec<&'static str> {
         let differs = |name: &&str| {
             self.resources["requests"][name] != other.resources["requests"][name]
                 || self.limit(name) != other.limit(name)
@@ -39,7 +39,7 @@ impl Applied {
 
 impl Container {
     /// The resources that have to be changed in the running container.
-    pub fn outdated_resources(&self, pod: &Value) -> Vec<&'static str> {
+    pub(crate) fn outdated_resources(&self, pod: &Value) -> Vec<&'static str> {
         match self.running() {
             Some(_) => self.applied.differences(&Applied::new(pod, &self.spec)),
             None => Vec::new(),
@@ -47,7 +47,7 @@ impl Container {
     }
 
     /// Whether its `resizePolicy` demands a restart for that.
-    pub fn needs_restart_to_resize(&self, pod: &Value) -> bool {
+    pub(crate) fn needs_restart_to_resize(&self, pod: &Value) -> bool {
         list(&self.spec, "resizePolicy").iter().any(|policy| {
             policy["restartPolicy"] == "RestartContainer"
                 && (self.outdated_resources(pod).iter()).any(|name| policy["resourceName"] == *name)
@@ -56,7 +56,7 @@ impl Container {
 }
 
 /// The message of an event about a resize. `error` may be empty.
-pub fn message(title: &str, pod: &Value, error: &str) -> String {
+pub(crate) fn message(title: &str, pod: &Value, error: &str) -> String {
     let mut fields = Vec::new();
     for field in ["initContainers", "containers"] {
         let summaries = list(&pod["spec"], field).iter().map(|spec| {

@@ -32,7 +32,7 @@ impl State {
 }
 
 #[derive(Clone)]
-pub struct FakeRuntime {
+pub(crate) struct FakeRuntime {
     api: FakeApi,
     state: Arc<Mutex<State>>,
     exited: Arc<Notify>,
@@ -44,7 +44,7 @@ fn decode<Q: Message + Default, R>(_: Method<Q, R>, request: &[u8]) -> Q {
 
 impl FakeRuntime {
     /// The containers exit with status 1 after `lifetimes_s`, in turn. Later ones keep running.
-    pub fn new(api: FakeApi, lifetimes_s: &[u64]) -> Self {
+    pub(crate) fn new(api: FakeApi, lifetimes_s: &[u64]) -> Self {
         let state = State {
             lifetimes_s: lifetimes_s.iter().copied().collect(),
             memory_bytes: 8 << 20,
@@ -57,7 +57,7 @@ impl FakeRuntime {
         }
     }
 
-    pub fn client(&self) -> cri::Client {
+    pub(crate) fn client(&self) -> cri::Client {
         let runtime = self.clone();
         cri::Client::with_dialer(kube_testkit::dialer(Arc::new(move |request| {
             let runtime = runtime.clone();
@@ -75,19 +75,19 @@ impl FakeRuntime {
     }
 
     /// The time between each exit and the next start.
-    pub fn restart_delays_s(&self) -> Vec<i64> {
+    pub(crate) fn restart_delays_s(&self) -> Vec<i64> {
         let state = self.state.lock();
         let runs = state.containers.windows(2);
         runs.map(|pair| (pair[1].1.started_at - pair[0].1.finished_at) / SECOND_NS)
             .collect()
     }
 
-    pub fn pull_times_s(&self) -> Vec<u64> {
+    pub(crate) fn pull_times_s(&self) -> Vec<u64> {
         self.state.lock().pull_times_s.clone()
     }
 
     /// What each container uses from now on.
-    pub fn set_memory_bytes(&self, bytes: u64) {
+    pub(crate) fn set_memory_bytes(&self, bytes: u64) {
         self.state.lock().memory_bytes = bytes;
     }
 

@@ -8,12 +8,12 @@ use std::{
 };
 
 /// Contents and modes, by relative path.
-pub type Files = BTreeMap<String, (Vec<u8>, u32)>;
+pub(crate) type Files = BTreeMap<String, (Vec<u8>, u32)>;
 
 const DATA: &str = "..data";
 
 /// A directory's entries; none if it is unreadable.
-pub fn children(dir: &Path) -> Vec<PathBuf> {
+pub(crate) fn children(dir: &Path) -> Vec<PathBuf> {
     fs::read_dir(dir)
         .into_iter()
         .flatten()
@@ -22,7 +22,7 @@ pub fn children(dir: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
+pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(mode))
 }
 
@@ -42,7 +42,7 @@ fn walk(root: &Path) -> Vec<(PathBuf, fs::Metadata)> {
     found
 }
 
-pub fn usage_bytes(root: &Path) -> u64 {
+pub(crate) fn usage_bytes(root: &Path) -> u64 {
     walk(root)
         .iter()
         .map(|(_, metadata)| metadata.blocks() * 512)
@@ -50,7 +50,7 @@ pub fn usage_bytes(root: &Path) -> u64 {
 }
 
 /// Gives a tree to the Pod's `fsGroup`, if it has one, and adds the permission bits `access`.
-pub fn set_group(root: &Path, group: Option<u32>, access: u32) -> io::Result<()> {
+pub(crate) fn set_group(root: &Path, group: Option<u32>, access: u32) -> io::Result<()> {
     for (path, metadata) in group.map(|_| walk(root)).unwrap_or_default() {
         // This fails where the lab has only one group, which then owns everything anyway.
         let _ = lchown(&path, None, group);
@@ -63,7 +63,7 @@ pub fn set_group(root: &Path, group: Option<u32>, access: u32) -> io::Result<()>
 }
 
 /// Replaces all files at once: they are links through `..data` into a timestamped directory.
-pub fn write_atomically(
+pub(crate) fn write_atomically(
     dir: &Path,
     files: &Files,
     group: Option<u32>,
@@ -110,7 +110,7 @@ pub fn write_atomically(
 }
 
 /// Whether a volume already has exactly these files.
-pub fn is_current(dir: &Path, files: &Files) -> bool {
+pub(crate) fn is_current(dir: &Path, files: &Files) -> bool {
     dir.join(DATA).canonicalize().is_ok_and(|data| {
         walk(&data)
             .iter()

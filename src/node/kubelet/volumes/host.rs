@@ -16,7 +16,7 @@ use crate::context::Context;
 
 /// Checks the path against its `type`, and creates it if that says so. Without a type, a missing
 /// path is left to the runtime.
-pub fn host_path(source: &Value) -> Result<PathBuf, String> {
+pub(crate) fn host_path(source: &Value) -> Result<PathBuf, String> {
     let (path, kind) = (text(source, "path"), text(source, "type"));
     let failed = |call: &str, error| format!("{call} {path}: {}", go::errno(&error));
     match kind {
@@ -43,7 +43,7 @@ pub fn host_path(source: &Value) -> Result<PathBuf, String> {
 }
 
 /// Sets up a `persistentVolumeClaim` or `ephemeral` volume.
-pub async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volume, String> {
+pub(crate) async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volume, String> {
     let (own, namespace) = (text(spec, "name"), object::namespace(pod));
     let claim = &claim_name(pod, spec).unwrap_or_default();
     let volume = bound_volume(context, namespace, claim).await.map_err(|why| {

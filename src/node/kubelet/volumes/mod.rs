@@ -20,7 +20,7 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use crate::{context::Context, downward::quantity, paths::Paths, state};
-pub use files::usage_bytes;
+pub(crate) use files::usage_bytes;
 use projection::Projection;
 
 /// The shortest time between updates of mounted ConfigMaps and Secrets, and the longest between retries.
@@ -28,17 +28,17 @@ const REFRESH: Duration = Duration::from_secs(2);
 
 /// A volume that is ready to be mounted.
 #[derive(Clone)]
-pub struct Volume {
+pub(crate) struct Volume {
     pub path: PathBuf,
     pub read_only: bool,
 }
 
 /// By name.
-pub type Volumes = BTreeMap<String, Volume>;
+pub(crate) type Volumes = BTreeMap<String, Volume>;
 
 impl Volume {
     /// Resolves the links in a path below the volume; `None` if it is missing or leads outside.
-    pub fn resolve(&self, below: &Path) -> Option<PathBuf> {
+    pub(crate) fn resolve(&self, below: &Path) -> Option<PathBuf> {
         let root = self.path.canonicalize().ok()?;
         root.join(below)
             .canonicalize()
@@ -47,7 +47,7 @@ impl Volume {
     }
 
     /// Like [`Volume::resolve`], but creates missing directories, with the volume's mode.
-    pub fn sub_path(&self, below: &Path) -> Option<PathBuf> {
+    pub(crate) fn sub_path(&self, below: &Path) -> Option<PathBuf> {
         self.resolve(below).or_else(|| {
             let path = self.sub_path(below.parent()?)?.join(below.file_name()?);
             fs::create_dir(&path).ok()?;
@@ -58,7 +58,7 @@ impl Volume {
 }
 
 /// Publishes the volumes once all are ready, then refreshes them for as long as the Pod exists.
-pub async fn manage(
+pub(crate) async fn manage(
     context: Arc<Context>,
     mut pods: watch::Receiver<Arc<Value>>,
     ready: watch::Sender<Option<Volumes>>,
@@ -224,7 +224,7 @@ fn empty_dir(paths: &Paths, pod: &Value, spec: &Value) -> io::Result<PathBuf> {
 }
 
 /// What a volume takes of the node's disk, if it is an `emptyDir`.
-pub fn disk_bytes(paths: &Paths, pod: &Value, spec: &Value) -> u64 {
+pub(crate) fn disk_bytes(paths: &Paths, pod: &Value, spec: &Value) -> u64 {
     if spec["emptyDir"]["medium"] == "Memory" {
         return 0;
     }
@@ -232,7 +232,7 @@ pub fn disk_bytes(paths: &Paths, pod: &Value, spec: &Value) -> u64 {
 }
 
 /// The eviction message if an `emptyDir` has outgrown its `sizeLimit`.
-pub fn exceeded_limit(paths: &Paths, pod: &Value) -> Option<String> {
+pub(crate) fn exceeded_limit(paths: &Paths, pod: &Value) -> Option<String> {
     let exceeds =
         |spec| size_limit_bytes(spec).is_some_and(|limit| disk_bytes(paths, pod, spec) > limit);
     let spec = list(pod, "spec.volumes")
@@ -245,7 +245,7 @@ pub fn exceeded_limit(paths: &Paths, pod: &Value) -> Option<String> {
 }
 
 /// Removes a Pod's directory with the volumes in it. Blocks.
-pub fn tear_down(paths: &Paths, pod: &Value) {
+pub(crate) fn tear_down(paths: &Paths, pod: &Value) {
     let dir = paths.pod_dir(pod);
     for plugin in files::children(&dir.join("volumes")) {
         files::children(&plugin)

@@ -35,7 +35,7 @@ const PLUGINS: [(&str, &str); 4] = [
 const MAX_WATCH: Duration = Duration::from_secs(60);
 
 /// `None` for other kinds of volumes.
-pub fn plugin(spec: &Value) -> Option<&'static str> {
+pub(crate) fn plugin(spec: &Value) -> Option<&'static str> {
     PLUGINS
         .iter()
         .find(|(field, _)| spec.get(field).is_some())
@@ -44,7 +44,7 @@ pub fn plugin(spec: &Value) -> Option<&'static str> {
 
 /// One volume.
 #[derive(Default)]
-pub struct Projection {
+pub(crate) struct Projection {
     /// By the index of the source: the API's answer, and a task that ends when that is outdated.
     cache: BTreeMap<usize, (Value, JoinSet<()>)>,
     written: Option<Files>,
@@ -52,7 +52,7 @@ pub struct Projection {
 
 impl Projection {
     /// Brings the files in `dir` up to date. On failure they stay as they are.
-    pub async fn update(
+    pub(crate) async fn update(
         &mut self,
         context: &Context,
         pod: &Value,
@@ -111,7 +111,7 @@ impl Projection {
 }
 
 /// Completes when a source of one of the volumes has to be fetched again.
-pub async fn any_outdated(volumes: impl Iterator<Item = &mut Projection>) {
+pub(crate) async fn any_outdated(volumes: impl Iterator<Item = &mut Projection>) {
     let sources = volumes.flat_map(|volume| volume.cache.values_mut());
     let expiries = FuturesUnordered::from_iter(sources.map(|(_, task)| task.join_next()));
     if expiries.into_future().await.0.is_none() {

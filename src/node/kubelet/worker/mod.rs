@@ -40,7 +40,7 @@ const RETRY: Duration = Duration::from_secs(1);
 const SLOW_RETRY: Duration = Duration::from_secs(10);
 
 /// A message to the sync loop.
-pub enum Report {
+pub(crate) enum Report {
     Status {
         uid: String,
         status: Value,
@@ -57,7 +57,7 @@ pub enum Report {
 }
 
 /// The sync loop's end of a worker.
-pub struct Handle {
+pub(crate) struct Handle {
     pod: watch::Sender<Arc<Value>>,
     deferral: watch::Sender<Option<String>>,
     grace_seconds: watch::Sender<Option<u64>>,
@@ -67,7 +67,7 @@ pub struct Handle {
 
 impl Handle {
     /// Starts a worker. With `grace_seconds`, it only tears the Pod down.
-    pub fn spawn(
+    pub(crate) fn spawn(
         context: Arc<Context>,
         pod: Arc<Value>,
         grace_seconds: Option<u64>,
@@ -118,7 +118,7 @@ impl Handle {
 
     /// Passes on a new version of the Pod, and why it lacks the resources that it asks for. The echo
     /// of its own status doesn't wake the worker.
-    pub fn update(&self, pod: Arc<Value>, deferral: Option<String>) {
+    pub(crate) fn update(&self, pod: Arc<Value>, deferral: Option<String>) {
         let is_deferral_new = self.deferral.send_replace(deferral) != *self.deferral.borrow();
         let is_deferred = self.deferral.borrow().is_some();
         self.pod.send_if_modified(|old| {
@@ -134,7 +134,7 @@ impl Handle {
     }
 
     /// Tears the Pod down. A later call can only shorten the grace period.
-    pub fn stop(&self, grace_seconds: u64) {
+    pub(crate) fn stop(&self, grace_seconds: u64) {
         if self
             .grace_seconds
             .borrow()
@@ -145,17 +145,17 @@ impl Handle {
     }
 
     /// Makes the Pod fail. It stays in the API.
-    pub fn evict(&self, eviction: Eviction) {
+    pub(crate) fn evict(&self, eviction: Eviction) {
         self.eviction.send_replace(Some(eviction));
         self.wake();
     }
 
-    pub fn is_stopping(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
         self.grace_seconds.borrow().is_some()
     }
 
     /// Makes the worker look at the runtime.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.wake.notify_one();
     }
 }

@@ -21,7 +21,7 @@ use crate::{
 
 /// The pulls for a container's next run.
 #[derive(Default)]
-pub struct State {
+pub(crate) struct State {
     /// Whether the image has been obtained, so that retries of later steps don't pull again.
     is_done: bool,
     delay: Duration,

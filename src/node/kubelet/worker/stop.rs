@@ -26,7 +26,7 @@ const MIN_GRACE_SECONDS: u64 = 2;
 const STATIC_POD_RETENTION: Duration = Duration::from_secs(60);
 
 /// Runs a container's `preStop` hook and stops it. `message` is for the event.
-pub async fn kill(target: &Target, message: &str, grace_seconds: u64) -> cri::Result<()> {
+pub(crate) async fn kill(target: &Target, message: &str, grace_seconds: u64) -> cri::Result<()> {
     let began = Instant::now();
     pre_stop(target, message, grace_seconds).await;
     stop_container(target, began, grace_seconds).await

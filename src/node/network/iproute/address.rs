@@ -19,7 +19,7 @@ const FLAGS: Names = Names(&[
     (9, "noprefixroute"),
 ]);
 
-pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
+pub(crate) fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let links = Links::read()?;
     let flush = match words.command("add change replace delete flush") {
         "show" => false,

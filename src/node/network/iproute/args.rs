@@ -6,15 +6,15 @@ use super::kernel::{INET, INET6};
 use super::{Error, Result, unsupported};
 
 /// The arguments that haven't been read yet.
-pub struct Args<'a>(pub &'a [String]);
+pub(crate) struct Args<'a>(pub &'a [String]);
 
 impl<'a> Args<'a> {
-    pub fn next(&mut self) -> Option<&'a str> {
+    pub(crate) fn next(&mut self) -> Option<&'a str> {
         self.0.split_off_first().map(String::as_str)
     }
 
     /// The word after a keyword.
-    pub fn value(&mut self) -> Result<&'a str> {
+    pub(crate) fn value(&mut self) -> Result<&'a str> {
         self.next().ok_or_else(|| {
             Error::Failed(
                 255,
@@ -24,7 +24,7 @@ impl<'a> Args<'a> {
     }
 
     /// The number after a keyword, in the kernel's byte order.
-    pub fn number(&mut self, keyword: &str) -> Result<[u8; 4]> {
+    pub(crate) fn number(&mut self, keyword: &str) -> Result<[u8; 4]> {
         let word = self.value()?;
         let wrong = |_| {
             Error::Failed(
@@ -36,7 +36,7 @@ impl<'a> Args<'a> {
     }
 
     /// The hardware address after a keyword.
-    pub fn mac(&mut self) -> Result<Vec<u8>> {
+    pub(crate) fn mac(&mut self) -> Result<Vec<u8>> {
         let byte = |part| {
             u8::from_str_radix(part, 16)
                 .map_err(|_| Error::Failed(1, format!("\"{part}\" is invalid lladdr.")))
@@ -45,7 +45,7 @@ impl<'a> Args<'a> {
     }
 
     /// The command, which may be abbreviated. Without one, and for its synonyms, it is `show`.
-    pub fn command(&mut self, commands: &'static str) -> &'a str {
+    pub(crate) fn command(&mut self, commands: &'static str) -> &'a str {
         match expand(self.next().unwrap_or("show"), commands) {
             word if matches!(expand(word, "show list lst"), "show" | "list" | "lst") => "show",
             word => word,
@@ -54,7 +54,7 @@ impl<'a> Args<'a> {
 }
 
 /// The first of the space-separated `keywords` that starts with `word`, or else `word`.
-pub fn expand<'a>(word: &'a str, keywords: &'static str) -> &'a str {
+pub(crate) fn expand<'a>(word: &'a str, keywords: &'static str) -> &'a str {
     keywords
         .split(' ')
         .find(|keyword| !word.is_empty() && keyword.starts_with(word))
@@ -62,9 +62,9 @@ pub fn expand<'a>(word: &'a str, keywords: &'static str) -> &'a str {
 }
 
 /// Names for the kernel's numbers.
-pub struct Names(pub &'static [(u8, &'static str)]);
+pub(crate) struct Names(pub &'static [(u8, &'static str)]);
 
-pub const SCOPES: Names = Names(&[
+pub(crate) const SCOPES: Names = Names(&[
     (0, "global"),
     (200, "site"),
     (253, "link"),
@@ -73,26 +73,26 @@ pub const SCOPES: Names = Names(&[
 ]);
 
 impl Names {
-    pub fn name(&self, number: u8) -> String {
+    pub(crate) fn name(&self, number: u8) -> String {
         let found = self.0.iter().find(|entry| entry.0 == number);
         found.map_or_else(|| number.to_string(), |entry| entry.1.to_owned())
     }
 
-    pub fn find(&self, name: &str) -> Option<u8> {
+    pub(crate) fn find(&self, name: &str) -> Option<u8> {
         self.0
             .iter()
             .find(|entry| entry.1 == name)
             .map(|entry| entry.0)
     }
 
-    pub fn parse(&self, word: &str) -> Result<u8> {
+    pub(crate) fn parse(&self, word: &str) -> Result<u8> {
         self.find(word)
             .or(word.parse().ok())
             .map_or_else(|| unsupported(word), Ok)
     }
 
     /// The names of the bits that are set, if the numbers are bit positions.
-    pub fn for_bits(&self, bits: u32) -> Vec<&'static str> {
+    pub(crate) fn for_bits(&self, bits: u32) -> Vec<&'static str> {
         self.0
             .iter()
             .filter(|entry| bits >> entry.0 & 1 == 1)
@@ -103,14 +103,14 @@ impl Names {
 
 /// An address with a prefix length. `default` has no bytes.
 #[derive(Default)]
-pub struct Prefix {
+pub(crate) struct Prefix {
     pub bytes: Vec<u8>,
     pub length: u8,
 }
 
 impl Prefix {
     /// A word that doesn't resemble an address is taken for an unsupported keyword.
-    pub fn parse(word: &str) -> Result<Prefix> {
+    pub(crate) fn parse(word: &str) -> Result<Prefix> {
         if word == "default" {
             return Ok(Prefix::default());
         }
@@ -143,18 +143,18 @@ impl Prefix {
         })
     }
 
-    pub fn family(&self) -> u8 {
+    pub(crate) fn family(&self) -> u8 {
         if self.bytes.len() == 16 { INET6 } else { INET }
     }
 
-    pub fn contains(&self, address: &[u8]) -> bool {
+    pub(crate) fn contains(&self, address: &[u8]) -> bool {
         let same = |bit: usize| (self.bytes[bit / 8] ^ address[bit / 8]) & (0x80 >> (bit % 8)) == 0;
         self.length == 0 || self.bytes.len() == address.len() && (0..self.length.into()).all(same)
     }
 }
 
 /// An IPv4, IPv6 or hardware address, told apart by its length.
-pub fn show_address(bytes: &[u8]) -> String {
+pub(crate) fn show_address(bytes: &[u8]) -> String {
     match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {
         (Ok(v4), _) => IpAddr::from(v4).to_string(),
         (_, Ok(v6)) => IpAddr::from(v6).to_string(),

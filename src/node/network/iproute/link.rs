@@ -24,11 +24,11 @@ const STATES: Names = Names(&[
 ]);
 
 /// All interfaces of the network namespace.
-pub struct Links(Vec<Record>);
+pub(crate) struct Links(Vec<Record>);
 
 /// Which links to show.
 #[derive(Default)]
-pub struct Filter<'a> {
+pub(crate) struct Filter<'a> {
     pub name: Option<&'a str>,
     kind: Option<&'a str>,
     master: Option<&'a str>,
@@ -37,7 +37,7 @@ pub struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     /// Takes `word`, and its value if it has one.
-    pub fn read(&mut self, word: &'a str, words: &mut Args<'a>) -> Result {
+    pub(crate) fn read(&mut self, word: &'a str, words: &mut Args<'a>) -> Result {
         const OTHERS: &str =
             "group vrf nomaster label dynamic permanent primary secondary tentative help";
         match word {
@@ -63,7 +63,7 @@ fn state(link: &Record) -> String {
 }
 
 impl Links {
-    pub fn read() -> Result<Links> {
+    pub(crate) fn read() -> Result<Links> {
         Ok(Links(kernel::dump(libc::RTM_GETLINK, 0, 16)?))
     }
 
@@ -71,12 +71,12 @@ impl Links {
         self.0.iter().find(|link| link.index() == index)
     }
 
-    pub fn name(&self, index: u32) -> String {
+    pub(crate) fn name(&self, index: u32) -> String {
         self.get(index)
             .map_or_else(|| format!("if{index}"), |link| link.at(IFLA_IFNAME).text())
     }
 
-    pub fn index(&self, name: &str) -> Result<u32> {
+    pub(crate) fn index(&self, name: &str) -> Result<u32> {
         let found = self
             .0
             .iter()
@@ -86,7 +86,7 @@ impl Links {
             .ok_or_else(|| Error::Failed(1, format!("Cannot find device \"{name}\"")))
     }
 
-    pub fn select(&self, filter: &Filter<'_>) -> Result<Vec<&Record>> {
+    pub(crate) fn select(&self, filter: &Filter<'_>) -> Result<Vec<&Record>> {
         let find = |name| {
             self.index(name)
                 .map_err(|_| Error::Failed(1, format!("Device \"{name}\" does not exist.")))
@@ -137,12 +137,12 @@ impl Links {
     }
 
     /// The first two columns of `-brief`.
-    pub fn brief(&self, link: &Record) -> String {
+    pub(crate) fn brief(&self, link: &Record) -> String {
         format!("{:16} {:14} ", self.title(link), state(link))
     }
 
     /// `mode` goes after the state; only family 0 has the second line.
-    pub fn describe(&self, link: &Record, mode: &str, family: u8) -> String {
+    pub(crate) fn describe(&self, link: &Record, mode: &str, family: u8) -> String {
         let number = |kind| link.number(kind).unwrap_or(0);
         let mut text = format!(
             "{}: {}: {} mtu {} ",
@@ -191,7 +191,7 @@ impl Links {
     }
 }
 
-pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
+pub(crate) fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let links = Links::read()?;
     match words.command("add set delete") {
         "show" => {}
@@ -253,7 +253,7 @@ fn change(links: &Links, command: &str, words: &mut Args<'_>) -> Result {
     )?)
 }
 
-pub fn needs_device(status: u8) -> Error {
+pub(crate) fn needs_device(status: u8) -> Error {
     Error::Failed(
         status,
         "Not enough information: \"dev\" argument is required.".into(),

@@ -18,7 +18,7 @@ const STATES: Names = Names(&[
     (7, "PERMANENT"),
 ]);
 
-pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
+pub(crate) fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let (links, command) = (
         Links::read()?,
         words.command("add change replace delete flush"),

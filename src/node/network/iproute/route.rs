@@ -154,7 +154,7 @@ impl RouteSpec {
     }
 }
 
-pub fn run(options: &Options, words: &mut Args<'_>) -> Result {
+pub(crate) fn run(options: &Options, words: &mut Args<'_>) -> Result {
     let (links, command) = (
         Links::read()?,
         words.command("add change replace delete get"),

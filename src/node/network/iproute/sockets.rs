@@ -9,11 +9,11 @@ use nix::libc;
 use super::args::show_address;
 use super::kernel::{self, INET, Record, word};
 
-pub const ESTABLISHED: u8 = 1;
-pub const UNCONNECTED: u8 = 7;
-pub const LISTENING: u8 = 10;
+pub(crate) const ESTABLISHED: u8 = 1;
+pub(crate) const UNCONNECTED: u8 = 7;
+pub(crate) const LISTENING: u8 = 10;
 
-pub struct Socket {
+pub(crate) struct Socket {
     /// `tcp`, `udp`, `u_str`, `u_dgr` or `u_seq`.
     pub kind: &'static str,
     /// A TCP state, by the kernel's number.
@@ -25,7 +25,7 @@ pub struct Socket {
     pub inode: u32,
 }
 
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     /// Empty for a Unix socket.
     pub address: Vec<u8>,
     /// The address or path as it is printed, with the separator before the port.
@@ -59,7 +59,7 @@ fn table(file: &str, parse: &dyn Fn(&[&str]) -> Option<Socket>) -> Vec<Socket> {
 }
 
 /// `kind` is `tcp` or `udp`.
-pub fn internet(kind: &'static str, family: u8) -> Vec<Socket> {
+pub(crate) fn internet(kind: &'static str, family: u8) -> Vec<Socket> {
     const INET_DIAG_SKV6ONLY: u16 = 11;
     let protocol = if kind == "tcp" {
         libc::IPPROTO_TCP
@@ -112,7 +112,7 @@ fn end(field: &str, v6_only: bool) -> Option<Endpoint> {
     })
 }
 
-pub fn unix() -> Vec<Socket> {
+pub(crate) fn unix() -> Vec<Socket> {
     const SHOW_PEER_AND_QUEUES: u32 = 0x14;
     const UNIX_DIAG_PEER: u16 = 2;
     const UNIX_DIAG_RQLEN: u16 = 4;
@@ -160,7 +160,7 @@ pub fn unix() -> Vec<Socket> {
 }
 
 /// The visible processes that hold each socket, by inode, as in `("etcd",pid=7,fd=3)`.
-pub fn users() -> HashMap<u32, Vec<String>> {
+pub(crate) fn users() -> HashMap<u32, Vec<String>> {
     let mut users: HashMap<u32, Vec<String>> = HashMap::new();
     for process in fs::read_dir("/proc").into_iter().flatten().flatten() {
         let Ok(pid) = process.file_name().to_string_lossy().parse::<u32>() else {

@@ -154,7 +154,7 @@ fn parse(words: &mut Args<'_>) -> Result<(String, Filter)> {
     }
 }
 
-pub fn run(words: &mut Args<'_>) -> Result {
+pub(crate) fn run(words: &mut Args<'_>) -> Result {
     let (letters, mut filter) = parse(words)?;
     if !std::path::Path::new("/proc/net/tcp").exists() {
         return Err(Error::Failed(1, "ss: cannot read /proc/net/tcp".into()));

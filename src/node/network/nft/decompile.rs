@@ -9,7 +9,7 @@ use super::uapi::*;
 use crate::netfilter::Attribute;
 
 /// For each set's name: how rules show it, and the length of its keys in bytes.
-pub type Sets = BTreeMap<String, (String, u32)>;
+pub(crate) type Sets = BTreeMap<String, (String, u32)>;
 
 const STATES: [(u32, &str); 4] = [
     (1, "invalid"),
@@ -35,7 +35,7 @@ struct Decompiler<'a> {
 }
 
 /// The statements of a rule.
-pub fn statements(expressions: Attribute<'_>, sets: &Sets) -> Vec<String> {
+pub(crate) fn statements(expressions: Attribute<'_>, sets: &Sets) -> Vec<String> {
     let mut decompiler = Decompiler::default();
     for (_, item) in expressions.children() {
         let name = item.at(expression::NAME).text();
@@ -234,7 +234,7 @@ fn native(bytes: &[u8]) -> u32 {
     u32::from_ne_bytes(bytes.try_into().unwrap_or_default())
 }
 
-pub fn flag_names(bits: u32, names: &[(u32, &str)]) -> String {
+pub(crate) fn flag_names(bits: u32, names: &[(u32, &str)]) -> String {
     let set = names.iter().filter(|name| bits & name.0 != 0);
     set.map(|name| name.1).collect::<Vec<_>>().join(",")
 }
@@ -244,7 +244,7 @@ fn split_type(code: u32) -> (u32, u32) {
     (code >> datatype::BITS, code % (1 << datatype::BITS))
 }
 
-pub fn type_name(code: u32) -> String {
+pub(crate) fn type_name(code: u32) -> String {
     match split_type(code) {
         _ if code == datatype::VERDICT => "verdict".into(),
         (0, datatype::ADDRESS) => "ipv4_addr".into(),
@@ -255,7 +255,7 @@ pub fn type_name(code: u32) -> String {
     }
 }
 
-pub fn value(code: u32, bytes: &[u8]) -> String {
+pub(crate) fn value(code: u32, bytes: &[u8]) -> String {
     match (split_type(code), bytes) {
         ((others @ 1.., last), [start @ .., _, _, _, _]) => format!(
             "{} . {}",
@@ -272,7 +272,7 @@ pub fn value(code: u32, bytes: &[u8]) -> String {
     }
 }
 
-pub fn verdict_name(code: Attribute<'_>) -> &'static str {
+pub(crate) fn verdict_name(code: Attribute<'_>) -> &'static str {
     match code.number() as i32 {
         verdict::ACCEPT => "accept",
         verdict::DROP => "drop",
@@ -283,7 +283,7 @@ pub fn verdict_name(code: Attribute<'_>) -> &'static str {
     }
 }
 
-pub fn verdict(data: Attribute<'_>) -> String {
+pub(crate) fn verdict(data: Attribute<'_>) -> String {
     let [code, chain] = [verdict::CODE, verdict::CHAIN].map(|part| data.at(data::VERDICT).at(part));
     format!("{} {}", verdict_name(code), chain.text())
         .trim_end()

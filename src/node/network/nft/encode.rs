@@ -9,10 +9,10 @@ use register::FIRST;
 
 const MAX_COMMENT_BYTES: usize = 128;
 /// Keeps a list of the largest elements below the 64 KiB of an attribute.
-pub const ELEMENTS_PER_MESSAGE: usize = 128;
+pub(crate) const ELEMENTS_PER_MESSAGE: usize = 128;
 
 /// The requests for one table.
-pub struct Requests {
+pub(crate) struct Requests {
     pub table: &'static str,
     pub messages: Messages,
     /// How many sets the table has ever had. It numbers anonymous maps, for which the kernel would
@@ -28,20 +28,20 @@ impl Requests {
         });
     }
 
-    pub fn add_table(&mut self, text: &str) {
+    pub(crate) fn add_table(&mut self, text: &str) {
         self.push(message::NEW_TABLE, NLM_F_CREATE, &|out| {
             comment(out, table::USERDATA, userdata::COMMENT, text)
         });
     }
 
     /// Deletes the table if it exists.
-    pub fn delete_table(&mut self) {
+    pub(crate) fn delete_table(&mut self) {
         self.add_table("");
         self.push(message::DELETE_TABLE, 0, &|_| {});
     }
 
     /// Adds a chain without its rules.
-    pub fn add_chain(&mut self, new: &Chain) {
+    pub(crate) fn add_chain(&mut self, new: &Chain) {
         self.push(message::NEW_CHAIN, NLM_F_CREATE, &|out| {
             out.text(chain::NAME, &new.name);
             comment(out, chain::USERDATA, userdata::COMMENT, new.comment);
@@ -55,16 +55,16 @@ impl Requests {
         });
     }
 
-    pub fn flush_chain(&mut self, name: &str) {
+    pub(crate) fn flush_chain(&mut self, name: &str) {
         self.push(message::DELETE_RULE, 0, &|out| out.text(rule::CHAIN, name));
     }
 
-    pub fn delete_chain(&mut self, name: &str) {
+    pub(crate) fn delete_chain(&mut self, name: &str) {
         self.push(message::DELETE_CHAIN, 0, &|out| out.text(chain::NAME, name));
     }
 
     /// Adds a set without its elements.
-    pub fn add_set(&mut self, new: &Set) {
+    pub(crate) fn add_set(&mut self, new: &Set) {
         self.push_set(&new.name, &|out| {
             out.number(set::KEY_TYPE, type_of(new.key));
             out.number(
@@ -103,11 +103,11 @@ impl Requests {
         });
     }
 
-    pub fn delete_set(&mut self, name: &str) {
+    pub(crate) fn delete_set(&mut self, name: &str) {
         self.push(message::DELETE_SET, 0, &|out| out.text(set::NAME, name));
     }
 
-    pub fn add_elements(&mut self, set: &str, new: &[(&Vec<Value>, &Element)]) {
+    pub(crate) fn add_elements(&mut self, set: &str, new: &[(&Vec<Value>, &Element)]) {
         self.push_elements(message::NEW_ELEMENTS, set, new.len(), &|out, index| {
             let (key, new) = new[index];
             value(out, element::KEY, &concatenate(key));
@@ -118,7 +118,7 @@ impl Requests {
         });
     }
 
-    pub fn delete_element(&mut self, set: &str, key: &[Value]) {
+    pub(crate) fn delete_element(&mut self, set: &str, key: &[Value]) {
         self.push_elements(message::DELETE_ELEMENTS, set, 1, &|out, _| {
             value(out, element::KEY, &concatenate(key))
         });
@@ -143,7 +143,7 @@ impl Requests {
         }
     }
 
-    pub fn add_rule(&mut self, chain: &str, new: &Rule) {
+    pub(crate) fn add_rule(&mut self, chain: &str, new: &Rule) {
         // Both statements that need a map end their rule.
         let map = match new.statements.last() {
             Some(Statement::RandomVerdict(verdicts)) => {

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::netfilter::{Attribute, Record, Socket};
 
-pub const FAMILIES: [(&str, u8); 6] = [
+pub(crate) const FAMILIES: [(&str, u8); 6] = [
     ("inet", 1),
     ("ip", 2),
     ("arp", 3),
@@ -20,7 +20,7 @@ const HOOKS: [&str; 5] = ["prerouting", "input", "forward", "output", "postrouti
 
 /// Which of a table's objects to print, and how.
 #[derive(Default)]
-pub struct Selection<'a> {
+pub(crate) struct Selection<'a> {
     /// `chain`, `set` or `map`; empty for all.
     pub kind: &'a str,
     /// Empty for all.
@@ -44,14 +44,18 @@ impl Selection<'_> {
 }
 
 /// For example `table ip kube-proxy`.
-pub fn heading(table: &Record) -> String {
+pub(crate) fn heading(table: &Record) -> String {
     let family = FAMILIES.iter().find(|family| family.1 == table.family());
     let family = family.map_or("unknown", |family| family.0);
     format!("table {family} {}", table.at(TABLE).text())
 }
 
 /// Fails with `ENOENT` if the selection names an object that doesn't exist.
-pub fn table(socket: &Socket, table: &Record, selection: &Selection<'_>) -> io::Result<String> {
+pub(crate) fn table(
+    socket: &Socket,
+    table: &Record,
+    selection: &Selection<'_>,
+) -> io::Result<String> {
     let table_name = table.at(TABLE).text();
     let dump = |kind| {
         let mut objects = socket.dump(kind, table.family(), &|out| out.text(TABLE, &table_name))?;

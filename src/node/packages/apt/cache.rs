@@ -12,7 +12,7 @@ use crate::database::{Database, Selection, files_in};
 use crate::version;
 
 /// An index that has been downloaded.
-pub struct Origin {
+pub(crate) struct Origin {
     pub source: Source,
     pub index: Index,
     /// The fields of `InRelease`.
@@ -21,7 +21,7 @@ pub struct Origin {
 
 /// Where a version can be had.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
+pub(crate) enum Place {
     /// Nowhere: it is only in dpkg's database.
     Status,
     /// In this one of [`Cache::origins`].
@@ -32,19 +32,19 @@ pub enum Place {
 
 /// A version of a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Offer {
+pub(crate) struct Offer {
     pub fields: Paragraph,
     /// At least one; the first is used.
     pub places: Vec<Place>,
 }
 
 impl Offer {
-    pub fn number(&self, field: &str) -> u64 {
+    pub(crate) fn number(&self, field: &str) -> u64 {
         self.fields.get(field).parse::<u32>().map_or(0, u64::from)
     }
 }
 
-pub struct Cache {
+pub(crate) struct Cache {
     pub database: Database,
     pub origins: Vec<Origin>,
     /// By name, the newest first.
@@ -54,7 +54,7 @@ pub struct Cache {
 }
 
 impl Cache {
-    pub fn load() -> Result<Self> {
+    pub(crate) fn load() -> Result<Self> {
         let mut cache = Self {
             database: Database::load().map_err(|error| format!("E: {error}"))?,
             origins: Vec::new(),
@@ -94,7 +94,7 @@ impl Cache {
         Ok(cache)
     }
 
-    pub fn add(&mut self, fields: Paragraph, place: Place) {
+    pub(crate) fn add(&mut self, fields: Paragraph, place: Place) {
         let offers = self.offers.entry(fields.name().into()).or_default();
         match offers
             .iter_mut()
@@ -109,35 +109,35 @@ impl Cache {
         offers.sort_by(|a, b| version::compare(b.fields.version(), a.fields.version()));
     }
 
-    pub fn versions(&self, name: &str) -> &[Offer] {
+    pub(crate) fn versions(&self, name: &str) -> &[Offer] {
         self.offers.get(name).map_or(&[], Vec::as_slice)
     }
 
-    pub fn installed(&self, name: &str) -> Option<&Offer> {
+    pub(crate) fn installed(&self, name: &str) -> Option<&Offer> {
         let version = self.database.present(name)?.fields.version();
         let mut offers = self.versions(name).iter();
         offers.find(|offer| offer.fields.version() == version)
     }
 
     /// The version that `install` picks.
-    pub fn candidate(&self, name: &str) -> Option<&Offer> {
+    pub(crate) fn candidate(&self, name: &str) -> Option<&Offer> {
         let mut offers = self.versions(name).iter();
         offers
             .find(|offer| offer.places[0] != Place::Status || Some(*offer) == self.installed(name))
     }
 
     /// The candidate, if an older version is installed.
-    pub fn upgrade(&self, name: &str) -> Option<&Offer> {
+    pub(crate) fn upgrade(&self, name: &str) -> Option<&Offer> {
         let installed = self.installed(name)?;
         self.candidate(name).filter(|offer| *offer != installed)
     }
 
-    pub fn is_held(&self, name: &str) -> bool {
+    pub(crate) fn is_held(&self, name: &str) -> bool {
         let record = self.database.records.get(name);
         record.is_some_and(|record| record.selection == Selection::Hold)
     }
 
-    pub fn origins_of<'a>(&'a self, offer: &'a Offer) -> impl Iterator<Item = &'a Origin> {
+    pub(crate) fn origins_of<'a>(&'a self, offer: &'a Offer) -> impl Iterator<Item = &'a Origin> {
         offer.places.iter().filter_map(|place| match place {
             Place::Repository(index) => self.origins.get(*index),
             _ => None,
@@ -145,7 +145,7 @@ impl Cache {
     }
 
     /// The packages that a name or a pattern means.
-    pub fn matching(&self, pattern: &str) -> Vec<&str> {
+    pub(crate) fn matching(&self, pattern: &str) -> Vec<&str> {
         let own = format!(":{}", mirror::architecture());
         let pattern = pattern.strip_suffix(&own).unwrap_or(pattern);
         let expression = Some(pattern).filter(|text| text.starts_with('^') || text.ends_with('$'));
@@ -162,7 +162,7 @@ impl Cache {
     }
 
     /// The newest version that `wanted` matches, or else the candidate.
-    pub fn select(&self, name: &str, wanted: Option<&str>) -> Result<&Offer> {
+    pub(crate) fn select(&self, name: &str, wanted: Option<&str>) -> Result<&Offer> {
         let Some(wanted) = wanted else {
             let missing = || format!("E: Package '{name}' has no installation candidate");
             return self.candidate(name).ok_or_else(missing);
@@ -173,7 +173,7 @@ impl Cache {
     }
 
     /// Where a version is from: `Debian:stable [amd64]`.
-    pub fn release_of(&self, offer: &Offer) -> String {
+    pub(crate) fn release_of(&self, offer: &Offer) -> String {
         let names = self.origins_of(offer).map(|origin| {
             let suite = Some(origin.release.get("Suite")).filter(|suite| !suite.is_empty());
             let label = origin.release.get("Label");
@@ -188,13 +188,13 @@ impl Cache {
 }
 
 /// The fields of a signed `InRelease`.
-pub fn release_fields(signed: &str) -> Paragraph {
+pub(crate) fn release_fields(signed: &str) -> Paragraph {
     let mut paragraphs = Paragraph::parse_all(signed).into_iter();
     paragraphs.nth(1).unwrap_or_default()
 }
 
 /// The name and the version in `name=version`.
-pub fn split_version(word: &str) -> (&str, Option<&str>) {
+pub(crate) fn split_version(word: &str) -> (&str, Option<&str>) {
     let parts = word.split_once('=');
     parts.map_or((word, None), |(name, version)| (name, Some(version)))
 }

@@ -14,7 +14,7 @@ use crate::database;
 const ARCHIVES: &str = "/var/cache/apt/archives";
 
 /// Why a download failed.
-pub enum Failure {
+pub(crate) enum Failure {
     /// The server answered with this status.
     Status(String),
     /// No server answered.
@@ -22,13 +22,13 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub fn reason(&self) -> &str {
+    pub(crate) fn reason(&self) -> &str {
         let (Self::Status(reason) | Self::Unreachable(reason)) = self;
         reason
     }
 }
 
-pub fn get(url: &str) -> std::result::Result<Vec<u8>, Failure> {
+pub(crate) fn get(url: &str) -> std::result::Result<Vec<u8>, Failure> {
     if !url.starts_with("http://") && !url.starts_with("https://") {
         return Err(Failure::Unreachable(
             "kubedrill's apt supports only http and https".into(),
@@ -57,7 +57,7 @@ pub fn get(url: &str) -> std::result::Result<Vec<u8>, Failure> {
 }
 
 /// Numbers the lines about downloads, and adds up their sizes.
-pub struct Progress<'a> {
+pub(crate) struct Progress<'a> {
     options: &'a Options,
     start: Instant,
     count: usize,
@@ -65,7 +65,7 @@ pub struct Progress<'a> {
 }
 
 impl<'a> Progress<'a> {
-    pub fn new(options: &'a Options) -> Self {
+    pub(crate) fn new(options: &'a Options) -> Self {
         Self {
             options,
             start: Instant::now(),
@@ -75,22 +75,22 @@ impl<'a> Progress<'a> {
     }
 
     /// Prints a line such as `Hit:1 …` about the next item.
-    pub fn next(&mut self, word: &str, item: &str) {
+    pub(crate) fn next(&mut self, word: &str, item: &str) {
         self.count += 1;
         self.again(word, item);
     }
 
     /// Prints another line about the same item.
-    pub fn again(&self, word: &str, item: &str) {
+    pub(crate) fn again(&self, word: &str, item: &str) {
         self.options.say(&format!("{word}:{} {item}", self.count));
     }
 
-    pub fn got(&mut self, item: &str, bytes: &[u8]) {
+    pub(crate) fn got(&mut self, item: &str, bytes: &[u8]) {
         self.bytes += bytes.len() as u64;
         self.next("Get", &format!("{item} [{}]", size(bytes.len() as u64)));
     }
 
-    pub fn finish(self) {
+    pub(crate) fn finish(self) {
         let seconds = self.start.elapsed().as_secs_f64();
         let (total, speed) = (size(self.bytes), size((self.bytes as f64 / seconds) as u64));
         if self.bytes > 0 {
@@ -107,7 +107,7 @@ fn file_name(offer: &Offer) -> String {
 }
 
 /// Where a version's `.deb` file is, or will be once it is downloaded.
-pub fn archive_path(offer: &Offer) -> PathBuf {
+pub(crate) fn archive_path(offer: &Offer) -> PathBuf {
     match &offer.places[0] {
         Place::File(path) => path.into(),
         _ => Path::new(ARCHIVES).join(file_name(offer)),
@@ -115,13 +115,13 @@ pub fn archive_path(offer: &Offer) -> PathBuf {
 }
 
 /// Whether the file at `path` is this version's.
-pub fn is_at(offer: &Offer, path: &Path) -> bool {
+pub(crate) fn is_at(offer: &Offer, path: &Path) -> bool {
     let is_intact = |bytes: Vec<u8>| mirror::sha256(&bytes) == offer.fields.get("SHA256");
     matches!(offer.places[0], Place::File(_)) || fs::read(path).is_ok_and(is_intact)
 }
 
 /// Downloads each version to its path, unless it is there.
-pub fn packages(options: &Options, cache: &Cache, wanted: &[(&Offer, PathBuf)]) -> Result {
+pub(crate) fn packages(options: &Options, cache: &Cache, wanted: &[(&Offer, PathBuf)]) -> Result {
     let (mut progress, mut errors) = (Progress::new(options), Vec::new());
     for (offer, path) in wanted.iter().filter(|(offer, path)| !is_at(offer, path)) {
         let (name, version) = (offer.fields.name(), offer.fields.version());
@@ -158,7 +158,7 @@ pub fn packages(options: &Options, cache: &Cache, wanted: &[(&Offer, PathBuf)]) 
 }
 
 /// `apt-get download`.
-pub fn download_packages(options: &Options) -> Result {
+pub(crate) fn download_packages(options: &Options) -> Result {
     let (cache, mut wanted) = (Cache::load()?, Vec::new());
     for word in &options.names {
         let (name, version) = split_version(word);
@@ -173,7 +173,7 @@ pub fn download_packages(options: &Options) -> Result {
 }
 
 /// `apt-get clean`, and `autoclean`, which keeps what can still be downloaded.
-pub fn clean(options: &Options) -> Result {
+pub(crate) fn clean(options: &Options) -> Result {
     let (_lock, cache) = (lock_directory(ARCHIVES)?, Cache::load()?);
     let offers = cache.offers.values().flatten();
     let kept = offers.filter(|offer| options.verb != "clean" && offer.places[0] != Place::Status);

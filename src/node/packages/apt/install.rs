@@ -26,13 +26,13 @@ is only available from another source
 
 /// What to do with the packages on the command line. An upgrade also covers all others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Request {
+pub(crate) enum Request {
     Install,
     Remove,
     Upgrade,
 }
 
-pub fn run(options: &Options, request: Request) -> Result {
+pub(crate) fn run(options: &Options, request: Request) -> Result {
     let is_simulated = options.has(Flag::Simulate);
     let _lock = (!is_simulated)
         .then(|| lock_database(options))

@@ -9,7 +9,7 @@ use super::options::Options;
 use crate::control::Paragraph;
 use crate::database::{self, Database, LockError, Record, Selection};
 
-pub const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
+pub(crate) const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
 
 pub(super) fn load() -> BTreeSet<String> {
     let all = Paragraph::parse_all(&fs::read_to_string(EXTENDED_STATES).unwrap_or_default());
@@ -18,7 +18,7 @@ pub(super) fn load() -> BTreeSet<String> {
 }
 
 /// The file's contents.
-pub fn text<'a>(automatic: impl IntoIterator<Item = &'a String>) -> String {
+pub(crate) fn text<'a>(automatic: impl IntoIterator<Item = &'a String>) -> String {
     let arch = mirror::architecture();
     let entry = |name| format!("Package: {name}\nArchitecture: {arch}\nAuto-Installed: 1\n\n");
     automatic.into_iter().map(entry).collect()

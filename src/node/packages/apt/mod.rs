@@ -3,11 +3,11 @@
 mod cache;
 mod fetch;
 mod install;
-pub mod marks;
+pub(crate) mod marks;
 mod options;
 mod plan;
 mod query;
-pub mod sources;
+pub(crate) mod sources;
 mod summary;
 mod update;
 
@@ -38,7 +38,7 @@ Nodes have no internet access. The lab serves Kubernetes' repositories, Docker's
 containerd.io, and a few of Debian's packages: `apt list` shows them.";
 
 /// Runs the program `name`, and returns its exit status.
-pub fn run(name: &str, args: &[String]) -> u8 {
+pub(crate) fn run(name: &str, args: &[String]) -> u8 {
     let outcome = Options::parse(name, args).and_then(|options| {
         if options.has(Flag::Version) {
             println!("apt for kubedrill nodes ({})", mirror::architecture());

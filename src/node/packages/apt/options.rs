@@ -9,7 +9,7 @@ use super::Result;
 use crate::dpkg::Force;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Program {
+pub(crate) enum Program {
     Apt,
     Get,
     Cache,
@@ -17,7 +17,7 @@ pub enum Program {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Flag {
+pub(crate) enum Flag {
     Help,
     Version,
     Yes,
@@ -72,7 +72,7 @@ const FLAGS: [(&str, &[Flag]); 21] = [
     ),
 ];
 
-pub struct Options {
+pub(crate) struct Options {
     pub program: Program,
     pub verb: String,
     pub names: Vec<String>,
@@ -84,7 +84,7 @@ pub struct Options {
 }
 
 impl Options {
-    pub fn parse(name: &str, args: &[String]) -> Result<Self> {
+    pub(crate) fn parse(name: &str, args: &[String]) -> Result<Self> {
         let program = match name {
             "apt" => Program::Apt,
             "apt-cache" => Program::Cache,
@@ -169,32 +169,32 @@ impl Options {
         Ok(())
     }
 
-    pub fn has(&self, flag: Flag) -> bool {
+    pub(crate) fn has(&self, flag: Flag) -> bool {
         self.flags.contains(&flag)
     }
 
     /// Prints a line of ordinary output.
-    pub fn say(&self, line: &str) {
+    pub(crate) fn say(&self, line: &str) {
         if self.quiet < 2 {
             println!("{line}");
         }
     }
 
     /// Prints a line that only a terminal gets.
-    pub fn remark(&self, line: &str) {
+    pub(crate) fn remark(&self, line: &str) {
         if self.quiet == 0 {
             println!("{line}");
         }
     }
 
     /// Prints that a step, such as `Listing`, is done.
-    pub fn progress(&self, step: &str) {
+    pub(crate) fn progress(&self, step: &str) {
         let end = if self.quiet == 0 { " Done" } else { "" };
         self.say(&format!("{step}...{end}"));
     }
 
     /// A line for standard error with its leading newline, which only a terminal gets.
-    pub fn notice(&self, text: &str) -> String {
+    pub(crate) fn notice(&self, text: &str) -> String {
         match self.quiet {
             0 => format!("\nN: {text}"),
             _ => String::new(),
@@ -202,7 +202,7 @@ impl Options {
     }
 
     /// Prints such a line.
-    pub fn print_notice(&self, text: &str) {
+    pub(crate) fn print_notice(&self, text: &str) {
         if self.quiet == 0 {
             eprintln!("N: {text}");
         }

@@ -9,7 +9,7 @@ use crate::host;
 use crate::version::Relation;
 
 /// Changes to the installed packages.
-pub struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     pub cache: &'a Cache,
     pub install: BTreeMap<&'a str, &'a Offer>,
     pub remove: BTreeSet<&'a str>,
@@ -20,7 +20,7 @@ pub struct Plan<'a> {
 }
 
 impl<'a> Plan<'a> {
-    pub fn new(cache: &'a Cache) -> Self {
+    pub(crate) fn new(cache: &'a Cache) -> Self {
         Self {
             cache,
             install: BTreeMap::new(),
@@ -31,7 +31,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The version that will be installed afterwards.
-    pub fn future(&self, name: &str) -> Option<&'a Offer> {
+    pub(crate) fn future(&self, name: &str) -> Option<&'a Offer> {
         let kept = self
             .cache
             .installed(name)
@@ -65,7 +65,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Adds what the packages need, and removes those that conflict or lose a dependency.
-    pub fn resolve(&mut self) {
+    pub(crate) fn resolve(&mut self) {
         // Each change adds a package to `install` or `remove`, and none leaves `remove`.
         while self.all().into_iter().any(|package| self.mend(package)) {}
     }
@@ -110,7 +110,7 @@ impl<'a> Plan<'a> {
 
     /// apt's lines about unmet dependencies and conflicts, worded for the planned state or for the
     /// present one.
-    pub fn problems(&self, is_planned: bool) -> Vec<String> {
+    pub(crate) fn problems(&self, is_planned: bool) -> Vec<String> {
         let mut lines = Vec::new();
         for package in self.all() {
             let mut reasons = Vec::new();
@@ -153,7 +153,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The automatic packages that nothing will need.
-    pub fn unneeded(&self) -> Vec<&'a str> {
+    pub(crate) fn unneeded(&self) -> Vec<&'a str> {
         let is_automatic = |package: &&Paragraph| {
             self.automatic.contains(package.name()) && !self.cache.is_held(package.name())
         };
@@ -168,7 +168,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The versions to install, each after those that it depends on.
-    pub fn in_order(&self) -> Vec<&'a Offer> {
+    pub(crate) fn in_order(&self) -> Vec<&'a Offer> {
         let mut waiting: Vec<&Offer> = self.install.values().rev().copied().collect();
         let (mut ordered, mut stack) = (Vec::new(), Vec::new());
         while let Some(offer) = stack.pop().or_else(|| waiting.pop()) {

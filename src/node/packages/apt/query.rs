@@ -61,7 +61,7 @@ fn main_version<'a>(cache: &'a Cache, name: &str) -> Option<&'a Offer> {
     cache.candidate(name).or(cache.versions(name).first())
 }
 
-pub fn list(options: &Options) -> Result {
+pub(crate) fn list(options: &Options) -> Result {
     let cache = Cache::load()?;
     options.progress("Listing");
     let mut listed = Vec::new();
@@ -107,7 +107,7 @@ fn note_others(options: &Options, count: usize, what: &str) {
     }
 }
 
-pub fn search(options: &Options) -> Result {
+pub(crate) fn search(options: &Options) -> Result {
     if options.names.is_empty() {
         return Err("E: You must give at least one search pattern".into());
     }
@@ -140,7 +140,7 @@ pub fn search(options: &Options) -> Result {
     Ok(())
 }
 
-pub fn show(options: &Options) -> Result {
+pub(crate) fn show(options: &Options) -> Result {
     let (cache, mut is_found) = (Cache::load()?, false);
     let shows_all = options.program == Program::Cache || options.has(Flag::AllVersions);
     for (name, version) in named(options, &cache) {
@@ -204,7 +204,7 @@ fn describe(origin: &Origin) -> String {
     format!("{} Packages", origin.index.description)
 }
 
-pub fn madison(options: &Options) -> Result {
+pub(crate) fn madison(options: &Options) -> Result {
     let cache = Cache::load()?;
     for (name, _) in named(options, &cache) {
         for offer in cache.versions(name) {
@@ -220,7 +220,7 @@ pub fn madison(options: &Options) -> Result {
     Ok(())
 }
 
-pub fn policy(options: &Options) -> Result {
+pub(crate) fn policy(options: &Options) -> Result {
     let cache = Cache::load()?;
     if options.names.is_empty() {
         list_origins(&cache);
@@ -277,7 +277,7 @@ fn list_origins(cache: &Cache) {
     println!("Pinned packages:");
 }
 
-pub fn depends(options: &Options) -> Result {
+pub(crate) fn depends(options: &Options) -> Result {
     let cache = Cache::load()?;
     let names = named(options, &cache);
     for (name, version) in &names {
@@ -300,7 +300,7 @@ pub fn depends(options: &Options) -> Result {
 }
 
 /// `pkgnames`.
-pub fn names(options: &Options) -> Result {
+pub(crate) fn names(options: &Options) -> Result {
     let prefix = options.names.first().map_or("", String::as_str);
     let names = Cache::load()?.offers.into_keys();
     names

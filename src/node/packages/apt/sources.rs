@@ -7,13 +7,13 @@ use super::Result;
 use crate::control::Paragraph;
 use crate::database::files_in;
 
-pub const MAIN_LIST: &str = "/etc/apt/sources.list";
+pub(crate) const MAIN_LIST: &str = "/etc/apt/sources.list";
 /// Where `apt update` keeps the indexes.
-pub const LISTS: &str = "/var/lib/apt/lists";
+pub(crate) const LISTS: &str = "/var/lib/apt/lists";
 
 /// A repository that apt is told to use.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Source {
+pub(crate) struct Source {
     /// Without a final slash.
     pub uri: String,
     /// A flat repository's ends with a slash.
@@ -27,7 +27,7 @@ pub struct Source {
 }
 
 /// One of a source's `Packages` files.
-pub struct Index {
+pub(crate) struct Index {
     /// From the directory of `InRelease`.
     pub path: String,
     /// Its copy on the node.
@@ -39,7 +39,7 @@ pub struct Index {
 }
 
 impl Source {
-    pub fn site(&self) -> &str {
+    pub(crate) fn site(&self) -> &str {
         self.uri.split('/').nth(2).unwrap_or_default()
     }
 
@@ -49,12 +49,12 @@ impl Source {
     }
 
     /// How messages name a file such as `InRelease`.
-    pub fn describe(&self, file: &str) -> String {
+    pub(crate) fn describe(&self, file: &str) -> String {
         format!("{} {} {file}", self.uri, self.shown_suite())
     }
 
     /// The URL of a file beside or below `InRelease`.
-    pub fn url(&self, path: &str) -> String {
+    pub(crate) fn url(&self, path: &str) -> String {
         match self.components.is_empty() {
             true => format!("{}/{}{path}", self.uri, self.shown_suite()),
             false => format!("{}/dists/{}/{path}", self.uri, self.suite),
@@ -68,11 +68,11 @@ impl Source {
     }
 
     /// The node's copy of `InRelease`.
-    pub fn release_file(&self) -> PathBuf {
+    pub(crate) fn release_file(&self) -> PathBuf {
         self.file("InRelease")
     }
 
-    pub fn indexes(&self) -> Vec<Index> {
+    pub(crate) fn indexes(&self) -> Vec<Index> {
         let index = |path: String, component: &str, place: String| Index {
             file: self.file(&path),
             path,
@@ -120,13 +120,13 @@ impl Source {
 
 /// What is wrong with a line.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Mistake {
+pub(crate) enum Mistake {
     Type(String),
     Part(&'static str),
 }
 
 /// Reads a line of a `.list` file. Comments and `deb-src` give `None`.
-pub fn parse_line(line: &str) -> std::result::Result<Option<Source>, Mistake> {
+pub(crate) fn parse_line(line: &str) -> std::result::Result<Option<Source>, Mistake> {
     let line = line.split('#').next().unwrap_or_default().trim();
     let (kind, rest) = line.split_once([' ', '\t']).unwrap_or((line, ""));
     match kind {
@@ -200,7 +200,7 @@ fn read_file(path: &Path) -> Result<Vec<Source>> {
 }
 
 /// All sources, each once.
-pub fn load() -> Result<Vec<Source>> {
+pub(crate) fn load() -> Result<Vec<Source>> {
     let unreadable = |message| format!("{message}\nE: The list of sources could not be read.");
     let mut all: Vec<Source> = Vec::new();
     let paths = [MAIN_LIST.into()].into_iter();

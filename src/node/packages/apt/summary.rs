@@ -44,13 +44,13 @@ fn held_changes<'a>(options: &Options, plan: &Plan<'a>) -> Vec<&'a str> {
 }
 
 /// The installed packages that aren't configured.
-pub fn unfinished<'a>(plan: &Plan<'a>) -> Vec<&'a str> {
+pub(crate) fn unfinished<'a>(plan: &Plan<'a>) -> Vec<&'a str> {
     let records = plan.cache.database.all_present();
     let records = records.filter(|record| record.state != State::Installed);
     records.map(|record| record.fields.name()).collect()
 }
 
-pub fn print_unneeded(options: &Options, plan: &Plan<'_>) {
+pub(crate) fn print_unneeded(options: &Options, plan: &Plan<'_>) {
     let unneeded = plan.unneeded();
     let (heading, pronoun) = match unneeded.len() {
         0 => return,
@@ -67,7 +67,7 @@ pub fn print_unneeded(options: &Options, plan: &Plan<'_>) {
 }
 
 /// Prints the lists of packages and their totals.
-pub fn print(options: &Options, plan: &Plan<'_>, is_upgrade: bool) {
+pub(crate) fn print(options: &Options, plan: &Plan<'_>, is_upgrade: bool) {
     let cache = plan.cache;
     let [new, upgraded, reinstalled, downgraded] =
         [None, Some(1), Some(0), Some(-1)].map(|sign| changing(plan, sign.map(|n: i8| n.cmp(&0))));
@@ -134,7 +134,7 @@ pub fn print(options: &Options, plan: &Plan<'_>, is_upgrade: bool) {
 }
 
 /// Refuses what `-y` alone doesn't allow. Returns whether the plan has such changes.
-pub fn check_risks(options: &Options, plan: &Plan<'_>) -> Result<bool> {
+pub(crate) fn check_risks(options: &Options, plan: &Plan<'_>) -> Result<bool> {
     let is_essential = |offer: &Offer| offer.fields.get("Essential") == "yes";
     let mut removed = plan
         .remove
@@ -169,7 +169,7 @@ pub fn check_risks(options: &Options, plan: &Plan<'_>) -> Result<bool> {
 }
 
 /// Prints how much will be downloaded, and how much disk space that takes.
-pub fn print_sizes(options: &Options, plan: &Plan<'_>) {
+pub(crate) fn print_sizes(options: &Options, plan: &Plan<'_>) {
     let offers = || plan.install.values();
     let total: u64 = offers().map(|offer| offer.number("Size")).sum();
     let missing = offers().filter(|offer| !fetch::is_at(offer, &fetch::archive_path(offer)));
@@ -195,7 +195,7 @@ pub fn print_sizes(options: &Options, plan: &Plan<'_>) {
 }
 
 /// Asks the user. A refusal is an error without a message.
-pub fn confirm(options: &Options) -> Result {
+pub(crate) fn confirm(options: &Options) -> Result {
     if options.has(Flag::Yes) {
         return Ok(());
     }

@@ -23,7 +23,7 @@ struct Update<'a> {
     is_refused: bool,
 }
 
-pub fn run(options: &Options) -> Result {
+pub(crate) fn run(options: &Options) -> Result {
     let sources = sources::load()?;
     let _lock = lock_directory(LISTS).inspect_err(|_| options.progress("Reading package lists"))?;
     let mut update = Update {

@@ -20,7 +20,7 @@ const CHOICES: &str = "   What would you like to do about it ?  Your options are
 
 impl Session<'_> {
     /// Configures all unpacked packages, in the order of the real dpkg's hash table.
-    pub fn configure_pending(&mut self) {
+    pub(crate) fn configure_pending(&mut self) {
         let mut names = super::pending(self.database, super::Action::Configure);
         names.sort_by_key(|name| {
             let mix = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(16_777_619);
@@ -30,7 +30,7 @@ impl Session<'_> {
     }
 
     /// Configures packages, each after those that it depends on.
-    pub fn configure_all(&mut self, names: Vec<String>) {
+    pub(crate) fn configure_all(&mut self, names: Vec<String>) {
         let mut queue = VecDeque::from(names);
         let mut deferred = 0;
         while let Some(name) = queue.pop_front() {

@@ -15,7 +15,7 @@ fn copy_of(path: &Path) -> Option<PathBuf> {
 }
 
 /// Puts an entry at `path`. An existing directory is left as it is.
-pub fn create(entry: &Entry, path: &Path) -> Result<(), String> {
+pub(crate) fn create(entry: &Entry, path: &Path) -> Result<(), String> {
     for path in [path.to_owned()].into_iter().chain(copy_of(path)) {
         let made = match &entry.contents {
             Contents::File(bytes) => {
@@ -36,7 +36,7 @@ pub fn create(entry: &Entry, path: &Path) -> Result<(), String> {
 }
 
 /// Removes a file or an empty directory. Returns whether it is gone.
-pub fn remove(path: &Path) -> Result<bool, String> {
+pub(crate) fn remove(path: &Path) -> Result<bool, String> {
     if path.is_dir() && !path.is_symlink() {
         let is_gone = fs::remove_dir(path).is_ok();
         let _ = copy_of(path).map(fs::remove_dir);
@@ -52,7 +52,7 @@ pub fn remove(path: &Path) -> Result<bool, String> {
 }
 
 /// Removes a package's files in dpkg's `info`, except those with the extensions in `kept`.
-pub fn remove_info(package: &str, kept: &[&str]) -> Result<(), String> {
+pub(crate) fn remove_info(package: &str, kept: &[&str]) -> Result<(), String> {
     for path in database::files_in(database::INFO) {
         let is_kept = kept
             .iter()

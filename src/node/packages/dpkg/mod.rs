@@ -15,7 +15,7 @@ use posix::getopt::Parser;
 
 use crate::database::{self, Database, LockError, Record, Selection, State};
 use crate::version;
-pub use session::{Force, Session};
+pub(crate) use session::{Force, Session};
 
 const USAGE: &str = "\
 Usage: dpkg [OPTION]... COMMAND
@@ -108,7 +108,7 @@ impl From<String> for Fatal {
 }
 
 /// Runs the program `name`, and returns its exit status.
-pub fn run(name: &str, args: &[String]) -> u8 {
+pub(crate) fn run(name: &str, args: &[String]) -> u8 {
     let outcome = parse(name == "dpkg-query", args).and_then(|options| act(&options, args));
     outcome.unwrap_or_else(|fatal| {
         match fatal {

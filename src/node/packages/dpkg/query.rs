@@ -10,7 +10,7 @@ use crate::database::{self, Database, Record, State};
 use crate::md5::md5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Query {
+pub(crate) enum Query {
     List,
     Files,
     Search,
@@ -27,7 +27,7 @@ Desired=Unknown/Install/Remove/Purge/Hold
 |/ Err?=(none)/Reinst-required (Status,Err: uppercase=bad)";
 
 /// Runs a query, and returns the exit status.
-pub fn run(query: Query, names: &[String], format: Option<&str>) -> Result<u8, Fatal> {
+pub(crate) fn run(query: Query, names: &[String], format: Option<&str>) -> Result<u8, Fatal> {
     let database = Database::load()?;
     let needs = |message: &str| match names.is_empty() {
         true => Err(Fatal::Usage(message.into())),

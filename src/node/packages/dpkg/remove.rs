@@ -9,7 +9,7 @@ use crate::version::Relation;
 
 impl Session<'_> {
     /// Removes packages, unless others still need them.
-    pub fn remove_all(&mut self, names: &[String], purge: bool) {
+    pub(crate) fn remove_all(&mut self, names: &[String], purge: bool) {
         for name in self.needed_last(names) {
             let state = self.database.records.get(name).map(|record| record.state);
             let ignore = |reason: &str| {
@@ -32,7 +32,7 @@ impl Session<'_> {
     }
 
     /// Removes packages that the database has, for apt, which looks after dependencies itself.
-    pub fn remove_unchecked(&mut self, names: &[String], purge: bool) {
+    pub(crate) fn remove_unchecked(&mut self, names: &[String], purge: bool) {
         for name in self.needed_last(names) {
             if let Err(reason) = self.remove(name, purge) {
                 self.fail("package", name, &reason);

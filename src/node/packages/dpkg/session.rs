@@ -8,7 +8,7 @@ use crate::database::{self, Database, Record};
 
 /// The `--force-…` options.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Force {
+pub(crate) struct Force {
     pub conf_old: bool,
     pub conf_new: bool,
     pub conf_default: bool,
@@ -19,7 +19,7 @@ pub struct Force {
 
 impl Force {
     /// Applies an option such as `--force-confold,confdef`. Returns whether it is known.
-    pub fn add(&mut self, option: &str) -> bool {
+    pub(crate) fn add(&mut self, option: &str) -> bool {
         let Some(names) = option.strip_prefix("--force-") else {
             return false;
         };
@@ -40,7 +40,7 @@ impl Force {
 }
 
 /// A run that changes packages. Its caller holds the lock.
-pub struct Session<'a> {
+pub(crate) struct Session<'a> {
     pub(super) database: &'a mut Database,
     pub(super) force: Force,
     /// The action, for messages.
@@ -50,7 +50,7 @@ pub struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    pub fn new(database: &'a mut Database, force: Force, verb: &'static str) -> Self {
+    pub(crate) fn new(database: &'a mut Database, force: Force, verb: &'static str) -> Self {
         Self {
             database,
             force,
@@ -61,7 +61,7 @@ impl<'a> Session<'a> {
     }
 
     /// Saves the database and names what failed. Returns whether everything succeeded.
-    pub fn finish(self) -> Result<bool, String> {
+    pub(crate) fn finish(self) -> Result<bool, String> {
         self.database.save()?;
         if !self.failed.is_empty() {
             let names = self.failed.join("\n ");

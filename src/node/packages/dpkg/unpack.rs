@@ -14,7 +14,7 @@ pub(super) const NEW_CONFFILE: &str = "newconffile";
 
 impl Session<'_> {
     /// Unpacks the `.deb` file at `path`. Returns the package's name, or reports why not.
-    pub fn unpack(&mut self, path: &str) -> Option<String> {
+    pub(crate) fn unpack(&mut self, path: &str) -> Option<String> {
         let outcome = read(path).and_then(|archive| {
             self.unpack_archive(&archive, path)?;
             Ok(archive.control.name().to_owned())

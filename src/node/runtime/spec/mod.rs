@@ -25,7 +25,7 @@ const SIGRTMAX: i32 = 64;
 
 /// The record of a new container. As in containerd, whether it may be privileged depends on
 /// `sandbox`, the configuration in the request, and not on the one that the Pod was created with.
-pub fn container(
+pub(crate) fn container(
     runtime: &Runtime,
     pod: &Pod,
     mut config: ContainerConfig,
@@ -228,7 +228,7 @@ fn parse_signal(text: &str) -> Option<i32> {
     number.or_else(|| Some(format!("SIG{name}").parse::<Signal>().ok()? as i32))
 }
 
-pub fn limits(resources: Option<&ContainerResources>) -> Limits {
+pub(crate) fn limits(resources: Option<&ContainerResources>) -> Limits {
     let linux = resources
         .and_then(|resources| resources.linux.clone())
         .unwrap_or_default();

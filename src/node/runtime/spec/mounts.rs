@@ -11,7 +11,7 @@ use crate::records::Pod;
 use crate::state::Runtime;
 
 /// The binds, parents first. Also fills in the image ID of each image volume.
-pub fn binds(
+pub(crate) fn binds(
     runtime: &Runtime,
     pod: &Pod,
     mounts: &mut [Mount],

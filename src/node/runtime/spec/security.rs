@@ -37,7 +37,7 @@ const DENIED_BY_DEFAULT: [(&str, &str); 7] = [
 
 const EPERM: u16 = nix::libc::EPERM as u16;
 
-pub fn confinement(
+pub(crate) fn confinement(
     context: &LinuxContainerSecurityContext,
     groups: Vec<u32>,
 ) -> Result<Confinement, String> {

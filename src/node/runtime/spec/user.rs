@@ -5,7 +5,7 @@ use std::path::Path;
 use cri::v1::{LinuxContainerSecurityContext, SupplementalGroupsPolicy};
 use sandbox::container::read_in_image;
 
-pub struct User {
+pub(crate) struct User {
     pub uid: u32,
     pub gid: u32,
     pub groups: Vec<u32>,
@@ -13,7 +13,7 @@ pub struct User {
 }
 
 /// `of_image` is `USER[:GROUP]`, with names or numbers; empty means root.
-pub fn resolve(
+pub(crate) fn resolve(
     context: &LinuxContainerSecurityContext,
     of_image: &str,
     tree: &Path,

@@ -97,7 +97,7 @@ pub(super) struct Namespaces {
 }
 
 impl Namespaces {
-    pub fn new(tally: &mut Tally) -> io::Result<Self> {
+    pub(crate) fn new(tally: &mut Tally) -> io::Result<Self> {
         let table = read_table(File::open("/proc/self/mountinfo")?)?;
         let mut pinned = HashMap::new();
         // These are the host's. A node has all of them while it boots.
@@ -122,7 +122,7 @@ impl Namespaces {
     }
 
     /// Remembers a namespace, which may be opened with `O_PATH`.
-    pub fn add(&mut self, namespace: &File) -> io::Result<()> {
+    pub(crate) fn add(&mut self, namespace: &File) -> io::Result<()> {
         if self.seen.insert(namespace.metadata()?.ino()) {
             let path = format!("/proc/self/fd/{}", namespace.as_raw_fd());
             self.pending.push(File::open(path)?);
@@ -132,7 +132,7 @@ impl Namespaces {
 
     /// Counts the mounts that a thread sees. After `chroot` or a mount on `/`, those differ from the
     /// ones that are seen on entering its namespace.
-    pub fn count_view(&mut self, tally: &mut Tally, thread: &str) -> io::Result<()> {
+    pub(crate) fn count_view(&mut self, tally: &mut Tally, thread: &str) -> io::Result<()> {
         let open = |name| File::open(format!("{thread}/{name}"));
         let namespace = open("ns/mnt")?;
         self.add(&namespace)?;
@@ -145,7 +145,7 @@ impl Namespaces {
     }
 
     /// Counts the namespaces that were added, and those that are mounted in them.
-    pub fn count(&mut self, tally: &mut Tally) -> io::Result<()> {
+    pub(crate) fn count(&mut self, tally: &mut Tally) -> io::Result<()> {
         while let Some(namespace) = self.pending.pop().filter(|_| !tally.is_done()) {
             if enter(&namespace, CloneFlags::CLONE_NEWIPC)? {
                 let counted = count_ipc(tally);

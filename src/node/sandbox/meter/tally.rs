@@ -49,7 +49,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub fn new(query: Query, disk: &File) -> io::Result<Self> {
+    pub(crate) fn new(query: Query, disk: &File) -> io::Result<Self> {
         let shared = File::from(memfd_create("probe", MFdFlags::MFD_CLOEXEC)?);
         let disk_device = disk.metadata()?.dev();
         // The program is the host's, even if an upgrade has deleted it.
@@ -74,7 +74,7 @@ impl Tally {
         })
     }
 
-    pub fn add(&mut self, store: Store, bytes: u64) {
+    pub(crate) fn add(&mut self, store: Store, bytes: u64) {
         let sum = match store {
             Store::Memory => &mut self.usage.memory_bytes,
             Store::Disk => &mut self.usage.disk_bytes,
@@ -83,7 +83,7 @@ impl Tally {
     }
 
     /// Whether the limit on `store` depends on this measurement.
-    pub fn must_see(&self, store: Store) -> bool {
+    pub(crate) fn must_see(&self, store: Store) -> bool {
         match store {
             Store::Memory => self.query.memory_limit_bytes.is_some() && !self.query.has_cgroup,
             Store::Disk => self.query.disk_limit_bytes.is_some(),
@@ -91,7 +91,7 @@ impl Tally {
     }
 
     /// Notes that the size of `what` is unknown. Without a `store`, it may be in either.
-    pub fn miss(&mut self, store: Option<Store>, what: &str) {
+    pub(crate) fn miss(&mut self, store: Option<Store>, what: &str) {
         let stores = store.map_or([Store::Memory, Store::Disk], |store| [store; 2]);
         if stores.into_iter().any(|store| self.must_see(store)) {
             self.usage
@@ -101,7 +101,7 @@ impl Tally {
     }
 
     /// Whether to stop, because a limit is exceeded or the time is up.
-    pub fn is_done(&mut self) -> bool {
+    pub(crate) fn is_done(&mut self) -> bool {
         let is_late = Instant::now() > self.deadline;
         if is_late {
             self.miss(None, "more files than can be counted in time");
@@ -111,7 +111,7 @@ impl Tally {
             || self.usage.disk_bytes > self.query.disk_limit_bytes.unwrap_or(u64::MAX)
     }
 
-    pub fn finish(mut self) -> Usage {
+    pub(crate) fn finish(mut self) -> Usage {
         for (device, what) in std::mem::take(&mut self.in_use) {
             if !self.counted.contains(&device) {
                 self.miss(Some(Store::Memory), &what);

@@ -9,12 +9,12 @@ use crate::support::member::{FAST_BCRYPT, Member};
 use crate::support::side::Side;
 
 /// Starts a single member on `data`.
-pub fn open(side: Side, data: &Path, ports: (u16, u16), flags: &[&str]) -> Member {
+pub(crate) fn open(side: Side, data: &Path, ports: (u16, u16), flags: &[&str]) -> Member {
     Member::open_at(side, data, ports, &[&[FAST_BCRYPT], flags].concat())
 }
 
 /// Gateway requests as a user whose password is the same as the name; `""` is anonymous.
-pub trait AsUser {
+pub(crate) trait AsUser {
     fn settle(&self);
     /// Returns the status and the body.
     fn ask(&self, user: &str, path: &str, body: &Value) -> (u16, String);
@@ -45,7 +45,7 @@ impl AsUser for Member {
     }
 }
 
-pub fn set_up(member: &Member) {
+pub(crate) fn set_up(member: &Member) {
     for user in ["root", "ann"] {
         member.done(
             "",
@@ -75,7 +75,7 @@ pub fn set_up(member: &Member) {
 }
 
 /// Probes each user's permissions, and lists the users and roles.
-pub fn probe_access(member: &Member) -> Vec<(u16, String)> {
+pub(crate) fn probe_access(member: &Member) -> Vec<(u16, String)> {
     let key = |key: &str| json!({ "key": key });
     let rows = [
         (

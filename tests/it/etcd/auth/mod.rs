@@ -22,7 +22,7 @@ use crate::support::side::{SIDES, Side};
 use crate::support::versions;
 use rows::{CERTIFICATE_COMMANDS, COMMANDS, POSTS};
 
-pub fn name(side: Side) -> &'static str {
+pub(crate) fn name(side: Side) -> &'static str {
     if side == Side::Ours { "ours" } else { "theirs" }
 }
 
@@ -83,7 +83,7 @@ fn client_certificates_identify_users() {
 }
 
 /// Posts to the gateway, and returns the status and the first message.
-pub fn post(port: u16, path: &str, token: &str, body: &str) -> io::Result<(u16, String)> {
+pub(crate) fn post(port: u16, path: &str, token: &str, body: &str) -> io::Result<(u16, String)> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
     let authorization = match token {
         "" => String::new(),
@@ -122,7 +122,7 @@ pub fn post(port: u16, path: &str, token: &str, body: &str) -> io::Result<(u16, 
 }
 
 /// A token for a user; waits for the election that may be going on.
-pub fn token(port: u16, user: &str, password: &str) -> String {
+pub(crate) fn token(port: u16, user: &str, password: &str) -> String {
     let body = json!({ "name": user, "password": password }).to_string();
     let ask = || {
         let (_, answer) = post(port, "/v3/auth/authenticate", "", &body).ok()?;
@@ -135,7 +135,7 @@ pub fn token(port: u16, user: &str, password: &str) -> String {
 }
 
 /// JSON without the parts that vary between runs.
-pub fn masked(context: &Context, body: &str) -> String {
+pub(crate) fn masked(context: &Context, body: &str) -> String {
     let Ok(mut value) = serde_json::from_str::<Value>(body) else {
         return body.to_owned();
     };

@@ -1,7 +1,7 @@
 //! The tables of [`super`].
 
 /// etcdctl commands to run against each server; the text after `<<<` is standard input.
-pub const COMMANDS: &str = r#"
+pub(crate) const COMMANDS: &str = r#"
 etcdctl auth status
 etcdctl auth enable
 etcdctl auth disable
@@ -183,7 +183,7 @@ etcdctl auth enable
 "#;
 
 /// The gateway: whose token, path, body. Bytes are in base64.
-pub const POSTS: &[(&str, &str, &str)] = &[
+pub(crate) const POSTS: &[(&str, &str, &str)] = &[
     ("", "/v3/auth/status", "{}"),
     (
         "",
@@ -495,7 +495,7 @@ pub const POSTS: &[(&str, &str, &str)] = &[
 ];
 
 /// Users identified by client certificates; `CERT` stands for the files.
-pub const CERTIFICATE_COMMANDS: &str = r#"
+pub(crate) const CERTIFICATE_COMMANDS: &str = r#"
 etcdctl CERT-root put a 1
 etcdctl CERT-root user add root:root
 etcdctl CERT-root user grant-role root root

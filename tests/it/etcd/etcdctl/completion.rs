@@ -1,7 +1,7 @@
 //! Lists of all commands, for testing help, output formats and completion.
 
 /// Each command of `etcdctl`.
-pub const CTL: &[&str] = &[
+pub(crate) const CTL: &[&str] = &[
     "",
     "alarm",
     "alarm disarm",
@@ -69,7 +69,7 @@ pub const CTL: &[&str] = &[
 ];
 
 /// Each command of `etcdutl` 3.5.
-pub const UTL: &[&str] = &[
+pub(crate) const UTL: &[&str] = &[
     "backup",
     "completion",
     "completion bash",
@@ -86,7 +86,7 @@ pub const UTL: &[&str] = &[
 ];
 
 /// Command lines that are run in each of [`FORMATS`].
-pub const ANSWERS: &[&str] = &[
+pub(crate) const ANSWERS: &[&str] = &[
     "put f 1",
     "put f 2 --prev-kv",
     "put f --ignore-value",
@@ -131,7 +131,7 @@ pub const ANSWERS: &[&str] = &[
 ];
 
 /// The flags that are appended to each of them.
-pub const FORMATS: &[&str] = &[
+pub(crate) const FORMATS: &[&str] = &[
     "-w simple",
     "-w fields",
     "-w json",
@@ -142,7 +142,7 @@ pub const FORMATS: &[&str] = &[
 ];
 
 /// Command lines up to the cursor.
-pub const COMPLETIONS: &str = r#"
+pub(crate) const COMPLETIONS: &str = r#"
 etcdctl __complete ''
 etcdctl __complete lea
 etcdctl __complete m

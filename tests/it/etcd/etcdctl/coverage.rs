@@ -15,7 +15,7 @@ use crate::support::side::Side;
 
 /// Commands that need more arguments than [`completion::ANSWERS`] gives them, or whose output is
 /// compared elsewhere.
-pub const MORE: &[&str] = &[
+pub(crate) const MORE: &[&str] = &[
     "auth enable",
     "auth disable",
     "user add x:y",
@@ -72,7 +72,7 @@ const OFFLINE: &[&str] = &[
 
 /// Whether a command can't be repeated for every format: a second member breaks the quorum, and a
 /// lease has a random ID.
-pub fn only_once(line: &str) -> bool {
+pub(crate) fn only_once(line: &str) -> bool {
     line.starts_with("member add") || line.starts_with("lease grant")
 }
 
@@ -198,7 +198,7 @@ fn first_row_of_each() -> Vec<&'static str> {
 }
 
 /// A row for `line`, with `flags` before it and the standard input that it needs.
-pub fn row(flags: &str, line: &str) -> String {
+pub(crate) fn row(flags: &str, line: &str) -> String {
     let (line, input) = line.split_once(" <<< ").unwrap_or((line, ""));
     let input = match (line, input) {
         ("txn", _) => "\\n\\nget f\\n\\n\\n",

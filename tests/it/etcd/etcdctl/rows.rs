@@ -1,7 +1,7 @@
 //! Tables of command lines, one per scenario.
 
 /// Mistakes that no server is needed for.
-pub const MISTAKES: &str = r#"
+pub(crate) const MISTAKES: &str = r#"
 etcdctl version
 etcdctl version -w json
 etcdctl get
@@ -167,7 +167,7 @@ etcdutl defrag
 "#;
 
 /// Commands for one member; each row sees the changes of the rows before it.
-pub const BASIC_COMMANDS: &str = r#"
+pub(crate) const BASIC_COMMANDS: &str = r#"
 etcdctl put a b
 etcdctl get a
 etcdctl get a -w json
@@ -324,7 +324,7 @@ etcdctl get b -wjson --hex=true
 
 /// Unreachable and wrong endpoints.
 /// `endpoint status` comes before `endpoint health`, which raises the raft index on every attempt.
-pub const UNREACHABLE: &str = r#"
+pub(crate) const UNREACHABLE: &str = r#"
 etcdctl --endpoints 127.0.0.1:CLOSED get a
 etcdctl --endpoints 127.0.0.1:CLOSED put a b
 etcdctl --endpoints 127.0.0.1:CLOSED endpoint health
@@ -354,7 +354,7 @@ etcdctl --endpoints localhost:CLOSED get a
 "#;
 
 /// Certificates right and wrong; `tls` makes the files and starts the servers.
-pub const TLS: &str = r#"
+pub(crate) const TLS: &str = r#"
 etcdctl --endpoints https://127.0.0.1:GOOD --cacert ca.crt --cert client.crt --key client.key get a
 etcdctl --endpoints https://localhost:GOOD --cacert ca.crt --cert client.crt --key client.key get a
 etcdctl --endpoints 127.0.0.1:GOOD --cacert ca.crt --cert client.crt --key client.key get a
@@ -383,7 +383,7 @@ etcdctl --endpoints https://127.0.0.1:GOOD --cacert ca.crt --cert client.crt --k
 "#;
 
 /// Files good and bad; the tables' names are made by `files`.
-pub const FILES: &str = r#"
+pub(crate) const FILES: &str = r#"
 etcdctl snapshot status s.db
 etcdctl snapshot status s.db -w table
 etcdctl snapshot status s.db -w json
@@ -438,7 +438,7 @@ etcdctl defrag --data-dir by-etcdutl
 "#;
 
 /// Directories that rows of [`FILES`] make, and where the log of each is.
-pub const RESTORED: [(&str, &str); 7] = [
+pub(crate) const RESTORED: [(&str, &str); 7] = [
     ("default.etcd", "default.etcd/member/wal"),
     ("copied", "copied/member/wal"),
     ("restored", "restored/member/wal"),

@@ -1,7 +1,7 @@
 //! Command lines for users, roles and authentication, in the format of `rows`.
 
 /// Commands that end by enabling authentication and disabling it again.
-pub const USERS: &str = r#"
+pub(crate) const USERS: &str = r#"
 etcdctl auth status
 etcdctl auth status -w json
 etcdctl auth status -w fields
@@ -229,7 +229,7 @@ etcdctl get a
 "#;
 
 /// Commands that log in to an unreachable endpoint.
-pub const UNREACHABLE_LOGINS: &str = r#"
+pub(crate) const UNREACHABLE_LOGINS: &str = r#"
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms get a
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms endpoint health
 etcdctl --endpoints 127.0.0.1:CLOSED --user root:pw --dial-timeout 300ms snapshot save DIR/x.db

@@ -21,7 +21,7 @@ fn policies_rules_and_conversions_get_the_reference_answers() {
 }
 
 /// Answers a ConversionReview: the field `old` of v1 is `new` in v2. Two values make it misbehave.
-pub fn convert(mut review: Value) -> Value {
+pub(crate) fn convert(mut review: Value) -> Value {
     let mut request = remove(&mut review, "request").expect("a request");
     let wanted = text(&request, "desiredAPIVersion").to_owned();
     let (from, to) = match wanted.ends_with("v1") {

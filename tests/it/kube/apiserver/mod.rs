@@ -19,7 +19,7 @@ use crate::support::side::Side;
 
 /// Runs a scenario on a new server and compares it with `fixtures/apiserver/NAME.txt`.
 #[track_caller]
-pub fn compare(name: &str, setup: &Setup<'_>, scenario: &dyn Fn(&Server) -> Transcript) {
+pub(crate) fn compare(name: &str, setup: &Setup<'_>, scenario: &dyn Fn(&Server) -> Transcript) {
     let sides = [Side::Theirs, Side::Ours];
     testkit::built::compare(&format!("apiserver/{name}"), sides, |side| {
         scenario(&Server::start(side, setup))
@@ -28,7 +28,7 @@ pub fn compare(name: &str, setup: &Setup<'_>, scenario: &dyn Fn(&Server) -> Tran
 
 /// Like [`compare`], with the rows of these tables, in order, as the scenario.
 #[track_caller]
-pub fn compare_tables(name: &str, setup: &Setup<'_>, tables: &[&str]) {
+pub(crate) fn compare_tables(name: &str, setup: &Setup<'_>, tables: &[&str]) {
     let text: String = tables.iter().map(|table| rows::read(table)).collect();
     compare(name, setup, &|server| rows::run(server, &text));
 }

@@ -29,14 +29,14 @@ use testkit::Transcript;
 use crate::support::apiserver::{Request, Response, Server, mask};
 
 /// The text of `apiserver/NAME.rows`.
-pub fn read(name: &str) -> String {
+pub(crate) fn read(name: &str) -> String {
     let root = std::env::var("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
     let path = format!("{root}/tests/it/kube/apiserver/{name}.rows");
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// Sends the requests of a table.
-pub fn run(server: &Server, table: &str) -> Transcript {
+pub(crate) fn run(server: &Server, table: &str) -> Transcript {
     let mut rows: Vec<String> = Vec::new();
     for line in table.lines() {
         match (line.trim(), rows.last_mut()) {
@@ -120,7 +120,7 @@ fn ask(server: &Server, request: &Request, options: &Options<'_>) -> (Response, 
 }
 
 /// A response as it is recorded. `options` are those of a row, such as `("show", "spec")`.
-pub fn describe(response: &Response, options: &Options<'_>) -> String {
+pub(crate) fn describe(response: &Response, options: &Options<'_>) -> String {
     let mut lines = vec![response.status.to_string()];
     for name in ["content-type", "retry-after", "warning"] {
         for value in response.headers.get_all(name) {

@@ -3,7 +3,7 @@
 use super::NAME;
 
 /// `5s`, `2m10s`, `3d4h`, but not `100m`, which is an amount of CPU.
-pub fn is_age(word: &str) -> bool {
+pub(crate) fn is_age(word: &str) -> bool {
     let mut digits = 0;
     let mut units = 0;
     for c in word.chars() {
@@ -37,7 +37,7 @@ fn is_time(word: &str) -> bool {
         && word.as_bytes()[10] == b'T'
 }
 
-pub fn mask_word(word: &str) -> Option<String> {
+pub(crate) fn mask_word(word: &str) -> Option<String> {
     if is_age(word) {
         // An age that grows by a digit between the two is no difference.
         return Some("#".to_owned());
@@ -87,7 +87,7 @@ fn unstamped(line: &str) -> &str {
 }
 
 /// Replaces what may differ between two runs.
-pub fn mask(text: &str) -> String {
+pub(crate) fn mask(text: &str) -> String {
     let text = mask_dates(&text.replace(NAME, "NS")).replace("linux/arm64", "linux/amd64");
     let mut out = String::new();
     for line in text.split_inclusive('\n') {
@@ -132,7 +132,7 @@ pub fn mask(text: &str) -> String {
 
 /// Masks times such as `Fri, 25 Dec 2026 10:00:00 +0000`, except the fixed ones in the test
 /// data, which are all before 2025.
-pub fn mask_dates(text: &str) -> String {
+pub(crate) fn mask_dates(text: &str) -> String {
     const LENGTH: usize = "Fri, 25 Dec 2026 10:00:00 +0000".len();
     let parts = text.split_inclusive(" +0000").map(|part| {
         match part.split_at_checked(part.len().wrapping_sub(LENGTH)) {
@@ -185,7 +185,7 @@ fn without_build(line: &str) -> String {
 }
 
 /// Removes the lines that client-go logs only when it is slow.
-pub fn without_delays(stderr: &str) -> String {
+pub(crate) fn without_delays(stderr: &str) -> String {
     let is_delay =
         |line: &str| line.contains("Waited before sending request") || line.contains("Trace[");
     stderr

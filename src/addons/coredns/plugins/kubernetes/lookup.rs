@@ -11,14 +11,14 @@ use crate::name;
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 
 /// One address and port behind a name.
-pub struct Target {
+pub(crate) struct Target {
     /// Its own name, without the zone.
     pub host: String,
     pub address: IpAddr,
     pub port: Option<i64>,
 }
 
-pub enum Found {
+pub(crate) enum Found {
     /// Empty if the name exists only because there are names below it.
     Targets(Vec<Target>),
     /// The target of an ExternalName Service.

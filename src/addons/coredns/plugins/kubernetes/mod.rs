@@ -28,7 +28,7 @@ enum PodMode {
     Verified(Arc<Informer>),
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     zones: Vec<String>,
     /// The zone that PTR records point into.
     primary_zone: String,
@@ -148,7 +148,7 @@ impl Cluster {
     }
 
     /// Waits until all objects have been listed once.
-    pub async fn syncs_within(&self, limit: Duration) -> bool {
+    pub(crate) async fn syncs_within(&self, limit: Duration) -> bool {
         let synced = async {
             for store in self.stores() {
                 store.synced().await;
@@ -157,7 +157,7 @@ impl Cluster {
         tokio::time::timeout(limit, synced).await.is_ok()
     }
 
-    pub async fn wait_at_startup(&self) {
+    pub(crate) async fn wait_at_startup(&self) {
         let began = Instant::now();
         while !self
             .syncs_within(self.startup_timeout.min(Duration::from_millis(500)))

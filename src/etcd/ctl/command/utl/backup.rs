@@ -7,7 +7,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let path = |name: &str| PathBuf::from(invocation.text(name));
     let optional = |name: &str| Some(path(name)).filter(|path| !path.as_os_str().is_empty());
     backup(&Backup {

@@ -10,7 +10,7 @@ use crate::flags::Invocation;
 use crate::print::{self, Format};
 
 /// Exits with 0 if the files are intact, 1 if there are errors, and 2 if they couldn't be checked.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let [path] = invocation.args() else {
         return Err(Exit::bad_args(
             "check requires exactly one argument: a data directory, a database file or a snapshot",

@@ -10,7 +10,7 @@ use crate::flags::Invocation;
 use crate::print::{self, Format};
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let file = Path::new(OsStr::from_bytes(&invocation.args()[0]));
     let format = Format::parse(invocation.text("write-out"))?;
     super::await_database(invocation, file)?;

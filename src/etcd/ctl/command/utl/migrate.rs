@@ -7,7 +7,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let target = Version::parse(invocation.text("target-version"))
         .map_err(|error| Exit::bad_args(error.to_string()))?;
     let data_dir = Path::new(invocation.text("data-dir"));

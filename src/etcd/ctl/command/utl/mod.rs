@@ -1,9 +1,9 @@
 //! `etcdutl`'s commands other than `snapshot` and `defrag`.
 
-pub mod backup;
-pub mod check;
-pub mod hashkv;
-pub mod migrate;
+pub(crate) mod backup;
+pub(crate) mod check;
+pub(crate) mod hashkv;
+pub(crate) mod migrate;
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 
 /// Since 3.6, fails if a database is missing. Since 3.7, also waits `--timeout` for its lock.
-pub fn await_database(invocation: &Invocation, file: &Path) -> Outcome {
+pub(crate) fn await_database(invocation: &Invocation, file: &Path) -> Outcome {
     if etcd_version::since_3_6()
         && let Err(error) = std::fs::metadata(file)
     {

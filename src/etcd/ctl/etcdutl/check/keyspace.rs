@@ -17,7 +17,7 @@ struct KeyState {
 }
 
 /// Checks every revision. Keys are tracked by a 64-bit hash to save memory.
-pub fn check(
+pub(crate) fn check(
     tx: &bolt::ReadTx,
     place: &str,
     leases: &[i64],

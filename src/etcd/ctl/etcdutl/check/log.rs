@@ -12,7 +12,7 @@ use super::database::State;
 use super::{Report, relative};
 
 /// Checks a data directory's WAL.
-pub fn check(
+pub(crate) fn check(
     data_dir: &Path,
     wal: &Path,
     state: Option<&State>,

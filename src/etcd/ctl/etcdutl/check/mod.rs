@@ -16,7 +16,7 @@ const MOST: usize = 20;
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Severity {
+pub(crate) enum Severity {
     /// A member would refuse it, or serve something that was never written.
     Error,
     /// Worth knowing, but doesn't prevent a member from starting.
@@ -25,7 +25,7 @@ pub enum Severity {
 
 /// A problem or note.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding {
+pub(crate) struct Finding {
     /// See [`Severity`].
     pub severity: Severity,
     /// The file and, if known, the location in it.
@@ -36,7 +36,7 @@ pub struct Finding {
 
 /// The findings, and a summary of what was checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Report {
+pub(crate) struct Report {
     /// In the order in which they were found.
     pub findings: Vec<Finding>,
     /// A summary line for each part that was checked.
@@ -61,18 +61,18 @@ impl Report {
     }
 
     /// Whether nothing is wrong.
-    pub fn is_sound(&self) -> bool {
+    pub(crate) fn is_sound(&self) -> bool {
         self.errors() == 0
     }
 
     /// How many errors there are.
-    pub fn errors(&self) -> usize {
+    pub(crate) fn errors(&self) -> usize {
         let errors = self.findings.iter();
         errors.filter(|f| f.severity == Severity::Error).count()
     }
 
     /// A line for each finding and for each part that was read.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         for line in &self.looked_at {
             text.push_str(&format!("read {line}\n"));
@@ -93,7 +93,7 @@ impl Report {
     }
 
     /// The same as JSON.
-    pub fn json(&self) -> String {
+    pub(crate) fn json(&self) -> String {
         Object::default()
             .plain("sound", self.is_sound())
             .raw(
@@ -152,7 +152,7 @@ impl<'a> RepeatedFinding<'a> {
 }
 
 /// Checks a data directory or database file.
-pub fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError> {
+pub(crate) fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError> {
     let kind = fs::metadata(path).map_err(OfflineError::file("open", path))?;
     let mut report = Report::default();
     if kind.is_file() {

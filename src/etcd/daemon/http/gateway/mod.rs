@@ -93,7 +93,7 @@ fn grpc_path(name: &str) -> String {
 
 /// Turns posts under `/v3/` into gRPC calls on the services of this process.
 #[derive(Clone)]
-pub struct Gateway {
+pub(crate) struct Gateway {
     /// The services.
     grpc: etcd_server::rpc::Context,
     /// etcd's gateway is a gRPC client with one connection, so its calls share one stream limit.
@@ -170,7 +170,7 @@ fn http_status(code: Code) -> StatusCode {
 
 impl Gateway {
     /// Calls beyond `max_streams` wait for others to end; 0 means no limit.
-    pub fn new(grpc: etcd_server::rpc::Context, max_streams: u32) -> Self {
+    pub(crate) fn new(grpc: etcd_server::rpc::Context, max_streams: u32) -> Self {
         let permits = match max_streams {
             0 => usize::MAX,
             limit => limit as usize,
@@ -180,7 +180,7 @@ impl Gateway {
     }
 
     /// Handles a request under `/v3/` or the legacy `/v3beta/`.
-    pub async fn handle(&self, request: Request) -> Response {
+    pub(crate) async fn handle(&self, request: Request) -> Response {
         let path = request.uri().path().replacen("/v3beta/", "/v3/", 1);
         let Some((_, name)) = ROUTES.iter().find(|(known, _)| *known == path) else {
             return GrpcError {

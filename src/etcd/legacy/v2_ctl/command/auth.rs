@@ -10,12 +10,12 @@ use crate::v2_ctl::{
 };
 
 /// `auth enable`.
-pub fn enable(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn enable(context: &Context) -> Result<(), ExitError> {
     switch(context, "PUT", "Authentication Enabled")
 }
 
 /// `auth disable`.
-pub fn disable(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn disable(context: &Context) -> Result<(), ExitError> {
     switch(context, "DELETE", "Authentication Disabled")
 }
 

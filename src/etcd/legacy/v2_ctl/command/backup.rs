@@ -8,7 +8,7 @@ use super::ExitError;
 use crate::v2_ctl::{Context, code};
 
 /// Copies a data directory that no member uses.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let optional = |name: &str| {
         let text = context.text(name);
         (!text.is_empty()).then(|| PathBuf::from(text))

@@ -12,7 +12,7 @@ use crate::v2_ctl::{
 };
 
 /// Checks the health of every member.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let forever = context.is_set("forever");
     if forever {
         end_at_interrupt();

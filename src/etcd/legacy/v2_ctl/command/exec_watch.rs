@@ -8,7 +8,7 @@ use super::{ExitError, bad_args, end_at_interrupt, server_error};
 use crate::v2_ctl::{Context, client::Client, keys::Watch, response::Response};
 
 /// Runs a program at every change of a key.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let mut client = Client::new(context)?;
     let args = &context.args;
     // With a `--`, the key comes first; without, it is the last word.

@@ -4,7 +4,7 @@ use super::{ExitError, server_error};
 use crate::v2_ctl::{Context, client::Client, keys, response::Node, say};
 
 /// Lists a directory.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let mut client = Client::new(context)?;
     let key = context.args.first().map_or("/", String::as_str);
     let (sorted, recursive) = (context.is_set("sort"), context.is_set("recursive"));

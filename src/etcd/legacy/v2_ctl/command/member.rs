@@ -15,7 +15,7 @@ use crate::v2_ctl::{
 const JSON: &str = "application/json";
 
 /// `member list`.
-pub fn list(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn list(context: &Context) -> Result<(), ExitError> {
     if !context.args.is_empty() {
         return Err(plain("No arguments accepted"));
     }
@@ -81,7 +81,7 @@ pub(super) fn message(answer: &HttpResponse) -> Failure {
 }
 
 /// `member add`.
-pub fn add(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn add(context: &Context) -> Result<(), ExitError> {
     let [name, url] = context.args.as_slice() else {
         return Err(plain("Provide a name and a single member peerURL"));
     };
@@ -122,7 +122,7 @@ fn add_member(client: &mut Client, url: &str) -> Result<Member, Failure> {
 }
 
 /// `member remove`.
-pub fn remove(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn remove(context: &Context) -> Result<(), ExitError> {
     let [id] = context.args.as_slice() else {
         return Err(plain("Provide a single member ID"));
     };
@@ -164,7 +164,7 @@ pub fn remove(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `member update`.
-pub fn update(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn update(context: &Context) -> Result<(), ExitError> {
     let [id, urls] = context.args.as_slice() else {
         return Err(plain(
             "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)",

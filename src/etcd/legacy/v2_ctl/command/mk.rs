@@ -7,7 +7,7 @@ use crate::v2_ctl::{
 };
 
 /// Creates a key that doesn't exist yet.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let (value, ttl) = (value(context)?, context.int("ttl"));
     let done = if context.is_set("in-order") {

@@ -7,17 +7,17 @@ use crate::v2_ctl::{
 };
 
 /// `mkdir`.
-pub fn make(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn make(context: &Context) -> Result<(), ExitError> {
     write(context, PrevExist::Nothing)
 }
 
 /// `setdir`.
-pub fn set(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn set(context: &Context) -> Result<(), ExitError> {
     write(context, PrevExist::Anything)
 }
 
 /// `updatedir`.
-pub fn update(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn update(context: &Context) -> Result<(), ExitError> {
     write(context, PrevExist::Something)
 }
 

@@ -1,21 +1,21 @@
 //! The v2 commands, one per file.
 
-pub mod auth;
-pub mod backup;
-pub mod cluster_health;
-pub mod exec_watch;
-pub mod get;
-pub mod ls;
-pub mod member;
-pub mod mk;
-pub mod mkdir;
-pub mod rm;
-pub mod rmdir;
-pub mod role;
-pub mod set;
-pub mod update;
-pub mod user;
-pub mod watch;
+pub(crate) mod auth;
+pub(crate) mod backup;
+pub(crate) mod cluster_health;
+pub(crate) mod exec_watch;
+pub(crate) mod get;
+pub(crate) mod ls;
+pub(crate) mod member;
+pub(crate) mod mk;
+pub(crate) mod mkdir;
+pub(crate) mod rm;
+pub(crate) mod rmdir;
+pub(crate) mod role;
+pub(crate) mod set;
+pub(crate) mod update;
+pub(crate) mod user;
+pub(crate) mod watch;
 
 use std::io::Read as _;
 
@@ -26,7 +26,7 @@ use super::{
 };
 
 /// What a command does.
-pub type Action = fn(&Context) -> Result<(), ExitError>;
+pub(crate) type Action = fn(&Context) -> Result<(), ExitError>;
 
 /// Returns the client and the key argument. Client errors are reported before a missing key.
 fn client_and_key(context: &Context) -> Result<(Client, &str), ExitError> {

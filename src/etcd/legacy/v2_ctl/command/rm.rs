@@ -7,7 +7,7 @@ use crate::v2_ctl::{
 };
 
 /// Removes a key or a directory.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let delete = Delete {
         dir: context.is_set("dir"),
         recursive: context.is_set("recursive"),

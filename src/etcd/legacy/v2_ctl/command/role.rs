@@ -54,7 +54,7 @@ fn fetch(client: &mut Client, name: &str) -> Result<Role, Failure> {
 }
 
 /// `role add`.
-pub fn add(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn add(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     if fetch(&mut client, name).is_ok() {
         return Err(plain(format!("Role {name} already exists")));
@@ -71,7 +71,7 @@ pub fn add(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `role get`.
-pub fn get(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn get(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let role = fetch(&mut client, name).map_err(plain)?;
     say!("Role: {}\nKV Read:", role.role);
@@ -86,7 +86,7 @@ pub fn get(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `role list`.
-pub fn list(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn list(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     struct List {
         #[serde(default)]
@@ -108,7 +108,7 @@ pub fn list(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `role remove`.
-pub fn remove(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn remove(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let request = request("DELETE", &format!("roles/{name}"), None);
     ask(&mut client, &request, &[200, 201]).map_err(plain)?;
@@ -117,12 +117,12 @@ pub fn remove(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `role grant`.
-pub fn grant(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn grant(context: &Context) -> Result<(), ExitError> {
     change(context, true)
 }
 
 /// `role revoke`.
-pub fn revoke(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn revoke(context: &Context) -> Result<(), ExitError> {
     change(context, false)
 }
 

@@ -7,7 +7,7 @@ use crate::v2_ctl::{
 };
 
 /// Updates an existing key.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let set = Set {
         value: value(context)?,

@@ -41,7 +41,7 @@ fn put(client: &mut Client, change: &Change<'_>, wanted: &[u16]) -> Result<(), F
 }
 
 /// `user add`.
-pub fn add(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn add(context: &Context) -> Result<(), ExitError> {
     let (mut client, word) = client_and_name(context)?;
     let (name, password) = password::split_or_prompt(word, "New password: ")
         .map_err(|error| plain(format!("Error reading password: {error}")))?;
@@ -56,7 +56,7 @@ pub fn add(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `user get`.
-pub fn get(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn get(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Role {
@@ -91,7 +91,7 @@ pub fn get(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `user list`.
-pub fn list(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn list(context: &Context) -> Result<(), ExitError> {
     #[derive(Deserialize)]
     struct User {
         user: String,
@@ -114,7 +114,7 @@ pub fn list(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `user remove`.
-pub fn remove(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn remove(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let what = format!("users/{name}");
     ask(&mut client, &request("DELETE", &what, None), &[200, 201]).map_err(plain)?;
@@ -123,7 +123,7 @@ pub fn remove(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `user grant`.
-pub fn grant(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn grant(context: &Context) -> Result<(), ExitError> {
     change_roles(context, |name, roles| Change {
         user: name,
         grant: roles,
@@ -132,7 +132,7 @@ pub fn grant(context: &Context) -> Result<(), ExitError> {
 }
 
 /// `user revoke`.
-pub fn revoke(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn revoke(context: &Context) -> Result<(), ExitError> {
     change_roles(context, |name, roles| Change {
         user: name,
         revoke: roles,
@@ -155,7 +155,7 @@ fn change_roles(
 }
 
 /// `user passwd`.
-pub fn passwd(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn passwd(context: &Context) -> Result<(), ExitError> {
     let (mut client, name) = client_and_name(context)?;
     let password = password::ask("New password: ")
         .map_err(|error| plain(format!("Error reading password: {error}")))?;

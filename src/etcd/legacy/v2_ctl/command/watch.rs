@@ -4,7 +4,7 @@ use super::{ExitError, client_and_key, end_at_interrupt, server_error};
 use crate::v2_ctl::{Context, keys::Watch, say};
 
 /// Waits for a change of a key, or shows every change.
-pub fn run(context: &Context) -> Result<(), ExitError> {
+pub(crate) fn run(context: &Context) -> Result<(), ExitError> {
     let (mut client, key) = client_and_key(context)?;
     let recursive = context.is_set("recursive");
     let mut watch = Watch::new(key, context.int("after-index") as u64, recursive);

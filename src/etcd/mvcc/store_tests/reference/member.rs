@@ -13,12 +13,12 @@ use wire::etcdserverpb::watch_client::WatchClient;
 use super::super::*;
 
 /// A program of etcd 3.5.
-pub fn binary(name: &str) -> PathBuf {
+pub(crate) fn binary(name: &str) -> PathBuf {
     testkit::reference(&format!("3.5/{name}"))
 }
 
 /// An upstream member, killed when it is dropped.
-pub struct Reference {
+pub(crate) struct Reference {
     dir: tempfile::TempDir,
     child: Child,
     pub client: String,
@@ -26,17 +26,17 @@ pub struct Reference {
 }
 
 /// A URL whose port was free a moment ago.
-pub fn free_url() -> String {
+pub(crate) fn free_url() -> String {
     format!("http://127.0.0.1:{}", testkit::free_port())
 }
 
 impl Reference {
-    pub fn start() -> Reference {
+    pub(crate) fn start() -> Reference {
         Reference::start_on(tempfile::tempdir().unwrap(), &free_url())
     }
 
     /// Starts on a data directory, which may hold a member with that peer URL.
-    pub fn start_on(dir: tempfile::TempDir, peer: &str) -> Reference {
+    pub(crate) fn start_on(dir: tempfile::TempDir, peer: &str) -> Reference {
         let client = free_url();
         let peer = peer.to_owned();
         let child = Command::new(binary("etcd"))
@@ -60,7 +60,7 @@ impl Reference {
         }
     }
 
-    pub async fn connect(&mut self) -> Clients {
+    pub(crate) async fn connect(&mut self) -> Clients {
         let deadline = Instant::now() + testkit::TIMEOUT;
         loop {
             let dialer = net::Dialer::tcp(self.client.trim_start_matches("http://"), None);
@@ -83,7 +83,7 @@ impl Reference {
     }
 
     /// Stops it and returns its database file.
-    pub fn stop(&mut self) -> PathBuf {
+    pub(crate) fn stop(&mut self) -> PathBuf {
         testkit::signal(self.child.id(), "TERM");
         self.child.wait().unwrap();
         self.dir.path().join("member/snap/db")
@@ -98,7 +98,7 @@ impl Drop for Reference {
     }
 }
 
-pub struct Clients {
+pub(crate) struct Clients {
     pub kv: KvClient<Connection>,
     pub lease: LeaseClient<Connection>,
     pub maintenance: MaintenanceClient<Connection>,
@@ -106,7 +106,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    pub async fn hash_kv(&mut self, revision: i64) -> (u32, i64) {
+    pub(crate) async fn hash_kv(&mut self, revision: i64) -> (u32, i64) {
         let request = pb::HashKvRequest { revision };
         let answer = self.maintenance.hash_kv(request).await.unwrap();
         let answer = answer.into_inner();

@@ -3,10 +3,10 @@
 use super::super::*;
 
 /// A small generator with a seed, so that a failure can be repeated.
-pub struct Rng(pub u64);
+pub(crate) struct Rng(pub u64);
 
 impl Rng {
-    pub fn roll(&mut self, below: u64) -> u64 {
+    pub(crate) fn roll(&mut self, below: u64) -> u64 {
         self.0 = self
             .0
             .wrapping_mul(6364136223846793005)
@@ -14,12 +14,12 @@ impl Rng {
         (self.0 >> 33) % below
     }
 
-    pub fn key(&mut self) -> String {
+    pub(crate) fn key(&mut self) -> String {
         format!("k{:02}", self.roll(15))
     }
 }
 
-pub fn random_txn(rng: &mut Rng, depth: u64) -> pb::TxnRequest {
+pub(crate) fn random_txn(rng: &mut Rng, depth: u64) -> pb::TxnRequest {
     use pb::compare::{CompareTarget, TargetUnion};
     let mut txn = pb::TxnRequest::default();
     for _ in 0..rng.roll(3) {
@@ -65,7 +65,7 @@ pub fn random_txn(rng: &mut Rng, depth: u64) -> pb::TxnRequest {
     txn
 }
 
-pub fn random_put(rng: &mut Rng) -> pb::PutRequest {
+pub(crate) fn random_put(rng: &mut Rng) -> pb::PutRequest {
     let mut request = put(&rng.key(), &format!("v{}", rng.roll(9)));
     match rng.roll(10) {
         0 => {

@@ -9,7 +9,7 @@ use super::{Level, Standard};
 use crate::references::containers;
 
 /// A short reason and its details.
-pub type Violation = (&'static str, String);
+pub(crate) type Violation = (&'static str, String);
 type Check = fn(&Value, u32) -> Option<Violation>;
 
 const DEFAULT_CAPABILITIES: &str = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD \

@@ -17,7 +17,7 @@ use crate::status::Failure;
 mod checks;
 
 /// The resources that the plugin looks at.
-pub const RESOURCES: &str = "namespaces pods pods/ephemeralcontainers podtemplates \
+pub(crate) const RESOURCES: &str = "namespaces pods pods/ephemeralcontainers podtemplates \
     replicationcontrollers replicasets deployments statefulsets daemonsets jobs cronjobs";
 const PREFIX: &str = "pod-security.kubernetes.io/";
 const MODES: [&str; 3] = ["enforce", "audit", "warn"];
@@ -122,7 +122,7 @@ fn is_exempt(config: &Value, list: &str, name: &str) -> bool {
 }
 
 /// Checks a PodSecurityConfiguration, which may be null.
-pub fn check_config(config: &Value) -> Result<(), String> {
+pub(crate) fn check_config(config: &Value) -> Result<(), String> {
     let versions = [
         "pod-security.admission.config.k8s.io/v1",
         "pod-security.admission.config.k8s.io/v1beta1",
@@ -141,7 +141,7 @@ pub fn check_config(config: &Value) -> Result<(), String> {
     aggregate(&errors).map_err(|e| format!("failed to initialize admission plugin \"PodSecurity\": PodSecurity configuration error: {e}"))
 }
 
-pub async fn validate(request: &Request<'_>, new: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, new: &Value) -> Verdict {
     let config = &request.app.admission.configs["PodSecurity"];
     let pod = match request.resource.plural.as_str() {
         "namespaces" => return validate_namespace(request, config, new).await,

@@ -14,8 +14,8 @@ use super::matching::{View, is_selected};
 use crate::conversion;
 use crate::status::Failure;
 
-pub mod mutating;
-pub mod validating;
+pub(crate) mod mutating;
+pub(crate) mod validating;
 
 /// A policy with one of its bindings, both of which match a request.
 struct Bound<'a> {

@@ -11,7 +11,7 @@ use crate::limits::{MAX_BODY_BYTES, check_size};
 use crate::status::Failure;
 
 /// Runs all policies, and then again those that ask for it if a later one has changed the object.
-pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
     let mut reinvocable = Vec::new();
     for bound in policies(request, object).await? {
         Box::pin(invoke(&bound, object)).await?;
@@ -28,7 +28,7 @@ pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
 }
 
 /// Runs the policies that ask for it again, after a webhook has changed the object.
-pub async fn reinvoke(request: &Request<'_>, object: &mut Value) -> Verdict {
+pub(crate) async fn reinvoke(request: &Request<'_>, object: &mut Value) -> Verdict {
     for bound in policies(request, object).await? {
         if is_reinvocable(&bound) {
             Box::pin(invoke(&bound, object)).await?;

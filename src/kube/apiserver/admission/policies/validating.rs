@@ -14,7 +14,7 @@ const FAILURE_ANNOTATION: &str = "validation.policy.admission.k8s.io/validation_
 const MAX_ANNOTATION_CHARS: usize = 10 * 1024;
 const MAX_AUDITED_FAILURES: usize = 50;
 
-pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
+pub(crate) async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
     let kinds = [
         &**VALIDATING_ADMISSION_POLICIES,
         &**VALIDATING_ADMISSION_POLICY_BINDINGS,

@@ -8,7 +8,7 @@ use crate::eval::{Evaluator, Outcome};
 use crate::value::Value::{self, Bool, Bytes, Double, Duration, Int, Timestamp, Uint};
 use crate::value::parse_time;
 
-pub fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     let [value] = args else {
         return Err(Error::NoOverload);
     };
@@ -60,7 +60,7 @@ fn truncated(number: &Value) -> Option<i128> {
 }
 
 /// The result of `string()`.
-pub fn text(value: &Value) -> Result<String, Error> {
+pub(crate) fn text(value: &Value) -> Result<String, Error> {
     Ok(match value {
         Value::String(text) => text.to_string(),
         Bool(value) => value.to_string(),
@@ -87,13 +87,13 @@ fn float(number: f64) -> String {
 }
 
 /// Rewrites Rust's `1e3` as Go's `1e+03`. Also returns the exponent.
-pub fn scientific(text: &str) -> Option<(String, i32)> {
+pub(crate) fn scientific(text: &str) -> Option<(String, i32)> {
     let (digits, exponent) = text.split_once('e')?;
     let exponent: i32 = exponent.parse().ok()?;
     Some((format!("{digits}e{exponent:+03}"), exponent))
 }
 
-pub fn json(evaluator: &mut Evaluator, value: &Value) -> Result<Json, Error> {
+pub(crate) fn json(evaluator: &mut Evaluator, value: &Value) -> Result<Json, Error> {
     evaluator.charge(1 + value.cost())?;
     Ok(match value {
         Value::Null | Value::Optional(None) => Json::Null,

@@ -16,7 +16,7 @@ use crate::value::parse_time;
 /// It allows two checks in an expression.
 const AUTHORIZATION_COST: usize = 350_000;
 
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     Ok(match (name, args) {
         ("isQuantity", [Text(text)]) => Quantity::parse(text).is_some().into(),
         ("quantity", [Text(text)]) => match Quantity::parse(text) {

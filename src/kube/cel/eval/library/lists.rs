@@ -9,7 +9,7 @@ use crate::eval::{Evaluator, Outcome};
 use crate::syntax::Macro;
 use crate::value::Value::{self, Int, List};
 
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     let (items, rest) = match args {
         [List(items, _), rest @ ..] => (&items.inner, rest),
         [Int(count)] if name == "lists.range" => {
@@ -85,7 +85,7 @@ fn sum(items: &[Value]) -> Outcome {
 }
 
 /// Sorts pairs of an item and its key, and returns the items.
-pub fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) -> Outcome {
+pub(crate) fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) -> Outcome {
     let passes = pairs.len().max(2).ilog2() as usize;
     // The sort may panic unless the order is total.
     for (_, key) in &pairs {
@@ -102,7 +102,7 @@ pub fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) -> Outcom
 }
 
 /// The result of `transformMap` or `transformMapEntry`, from each key and the body's value for it.
-pub fn to_map(evaluator: &mut Evaluator, rows: Vec<(Value, Value)>, kind: Macro) -> Outcome {
+pub(crate) fn to_map(evaluator: &mut Evaluator, rows: Vec<(Value, Value)>, kind: Macro) -> Outcome {
     let mut map = BTreeMap::new();
     let mut insert = |key: Value, value: Value| {
         evaluator.charge(1 + key.cost())?;

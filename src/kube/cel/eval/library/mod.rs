@@ -4,13 +4,13 @@ use crate::error::Error;
 use crate::eval::{Evaluator, Outcome};
 use crate::value::{Value, parse_time};
 
-pub mod convert;
+pub(crate) mod convert;
 mod kubernetes;
-pub mod lists;
+pub(crate) mod lists;
 mod network;
-pub mod operators;
+pub(crate) mod operators;
 mod strings;
-pub mod time;
+pub(crate) mod time;
 
 type Library = fn(&mut Evaluator, &str, &[Value]) -> Outcome;
 
@@ -24,7 +24,7 @@ const LIBRARIES: [Library; 6] = [
 ];
 
 /// Calls a function or an operator. A method's receiver is its first argument.
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     match operators::call(evaluator, name, args) {
         Err(Error::NoOverload) => {}
         outcome => return outcome,
@@ -41,7 +41,7 @@ pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
 }
 
 /// Whether a string literal can be the last argument of a function.
-pub fn accepts_literal(function: &str, text: &str) -> bool {
+pub(crate) fn accepts_literal(function: &str, text: &str) -> bool {
     match function {
         "matches" | "find" | "findAll" => strings::compile(text).is_ok(),
         "duration" => go::parse_duration(text).is_ok(),

@@ -13,7 +13,7 @@ use crate::eval::{Evaluator, Outcome};
 use crate::value::Key;
 use crate::value::Value::{self, Cidr, Int, Ip, String as Text};
 
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     Ok(match (name, args) {
         ("isURL", [Text(text)]) => url(text).is_ok().into(),
         ("url", [Text(text)]) => Value::Url(Arc::new(url(text).or_else(|why| {
@@ -46,7 +46,7 @@ pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
 }
 
 /// Reads an absolute URL or an absolute path.
-pub fn url(text: &str) -> Result<Url, String> {
+pub(crate) fn url(text: &str) -> Result<Url, String> {
     let url = Url::parse(text)?;
     let why = match text {
         "" => "empty url",

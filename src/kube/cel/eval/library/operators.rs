@@ -12,7 +12,7 @@ use crate::value::{Key, Order, Value};
 
 type Entries = BTreeMap<Key, Value>;
 
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     Ok(match (name, args) {
         ("_==_", [a, b]) => equal(evaluator, a, b)?.into(),
         ("_!=_", [a, b]) => (!equal(evaluator, a, b)?).into(),
@@ -86,7 +86,7 @@ fn lookup<'a>(map: &'a Entries, key: &Value) -> Option<&'a Value> {
 }
 
 /// Reads a field, an entry or an item. `find` looks up the key in a map.
-pub fn access(
+pub(crate) fn access(
     operand: &Value,
     access: Access,
     key: &Value,
@@ -119,7 +119,7 @@ pub fn access(
     }
 }
 
-pub fn compare(evaluator: &mut Evaluator, a: &Value, b: &Value) -> Result<Ordering, Error> {
+pub(crate) fn compare(evaluator: &mut Evaluator, a: &Value, b: &Value) -> Result<Ordering, Error> {
     evaluator.charge(a.cost().min(b.cost()))?;
     match a.compare(b) {
         Some(order) => Ok(order),
@@ -128,7 +128,7 @@ pub fn compare(evaluator: &mut Evaluator, a: &Value, b: &Value) -> Result<Orderi
     }
 }
 
-pub fn equal(evaluator: &mut Evaluator, a: &Value, b: &Value) -> Result<bool, Error> {
+pub(crate) fn equal(evaluator: &mut Evaluator, a: &Value, b: &Value) -> Result<bool, Error> {
     evaluator.charge(a.cost().min(b.cost()))?;
     Ok(match (a, b) {
         (List(left, order), List(right, _)) => {
@@ -173,7 +173,7 @@ fn all_equal<'a>(
 }
 
 /// The index of the first item that equals `wanted`.
-pub fn position<'a>(
+pub(crate) fn position<'a>(
     evaluator: &mut Evaluator,
     items: impl IntoIterator<Item = &'a Value>,
     wanted: &Value,
@@ -187,7 +187,7 @@ pub fn position<'a>(
     Ok(None)
 }
 
-pub fn contains_all(
+pub(crate) fn contains_all(
     evaluator: &mut Evaluator,
     all: &[Value],
     some: &[Value],
@@ -200,7 +200,7 @@ pub fn contains_all(
     Ok(true)
 }
 
-pub fn arithmetic(operator: &str, a: &Value, b: &Value) -> Outcome {
+pub(crate) fn arithmetic(operator: &str, a: &Value, b: &Value) -> Outcome {
     let whole = |a: i128, b: i128| match operator {
         "_+_" => Ok(a + b),
         "_-_" => Ok(a - b),

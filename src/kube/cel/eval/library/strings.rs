@@ -9,7 +9,7 @@ use crate::error::{Error, fail};
 use crate::eval::{Evaluator, Outcome};
 use crate::value::Value::{self, Double, Int, List, String as Text, Uint};
 
-pub fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
     let (text, rest) = match (name, args) {
         (_, [Text(text), rest @ ..]) => (&**text, rest),
         ("join", [List(items, _)]) => return join(evaluator, &items.inner, ""),
@@ -126,7 +126,7 @@ fn join(evaluator: &mut Evaluator, items: &[Value], glue: &str) -> Outcome {
 }
 
 /// Compiles a pattern. The number grows with the size of its program, like the time of a search.
-pub fn compile(pattern: &str) -> Result<(Regex, usize), regex_lite::Error> {
+pub(crate) fn compile(pattern: &str) -> Result<(Regex, usize), regex_lite::Error> {
     const UNIT_BYTES: usize = 2048;
     let build = |weight: usize| {
         let regex = RegexBuilder::new(pattern)

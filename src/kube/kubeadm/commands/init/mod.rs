@@ -1,6 +1,6 @@
 //! `kubeadm init`: its phases, and what they share.
 
-pub mod options;
+pub(crate) mod options;
 mod steps;
 
 use kube_api::resources::CLUSTER_ROLE_BINDINGS;
@@ -173,7 +173,7 @@ impl Init {
     }
 }
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let init = Command::new("init", "Set up the first control plane of a new cluster").flags(ALL);
     let phases = vec![
         phase("preflight", "Check the machine, and pull the images")

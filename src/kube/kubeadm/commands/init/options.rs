@@ -8,32 +8,33 @@ use crate::config::{Arg, Config, Duration, validate};
 use crate::error::Result;
 use crate::load;
 
-pub const CERT_SANS: Flag = list(
+pub(crate) const CERT_SANS: Flag = list(
     "apiserver-cert-extra-sans",
     "More names and addresses for the API server's certificate",
 );
-pub const ENDPOINT: Flag = text(
+pub(crate) const ENDPOINT: Flag = text(
     "control-plane-endpoint",
     "A name or address, with or without a port, that leads to all control planes",
 );
-pub const POD_NETWORK: Flag = text(
+pub(crate) const POD_NETWORK: Flag = text(
     "pod-network-cidr",
     "The addresses of Pods. Each node gets a part of them",
 );
-pub const SERVICE_NETWORK: Flag =
+pub(crate) const SERVICE_NETWORK: Flag =
     text("service-cidr", "The addresses of Services").default("10.96.0.0/12");
-pub const DNS_DOMAIN: Flag =
+pub(crate) const DNS_DOMAIN: Flag =
     text("service-dns-domain", "The DNS domain of Services").default("cluster.local");
-pub const SKIP_KEY_PRINT: Flag = switch(
+pub(crate) const SKIP_KEY_PRINT: Flag = switch(
     "skip-certificate-key-print",
     "Don't show the certificate key",
 );
-pub const SKIP_TOKEN_PRINT: Flag = switch("skip-token-print", "Don't show the bootstrap token");
-pub const UPLOAD_CERTS: Flag = switch(
+pub(crate) const SKIP_TOKEN_PRINT: Flag =
+    switch("skip-token-print", "Don't show the bootstrap token");
+pub(crate) const UPLOAD_CERTS: Flag = switch(
     "upload-certs",
     "Store the CAs in the Secret kubeadm-certs, for further control planes",
 );
-pub const PRINT_MANIFEST: Flag = switch(
+pub(crate) const PRINT_MANIFEST: Flag = switch(
     "print-manifest",
     "Print the manifests instead of installing them",
 );
@@ -48,13 +49,13 @@ macro_rules! extra_args {
     };
 }
 
-pub const API_SERVER_ARGS: Flag = extra_args!("apiserver-extra-args", "apiServer");
-pub const CONTROLLER_MANAGER_ARGS: Flag =
+pub(crate) const API_SERVER_ARGS: Flag = extra_args!("apiserver-extra-args", "apiServer");
+pub(crate) const CONTROLLER_MANAGER_ARGS: Flag =
     extra_args!("controller-manager-extra-args", "controllerManager");
-pub const SCHEDULER_ARGS: Flag = extra_args!("scheduler-extra-args", "scheduler");
+pub(crate) const SCHEDULER_ARGS: Flag = extra_args!("scheduler-extra-args", "scheduler");
 
 /// The flags of the whole command.
-pub const ALL: &[Flag] = &[
+pub(crate) const ALL: &[Flag] = &[
     flags::ADVERTISE_ADDRESS,
     flags::BIND_PORT,
     flags::CERT_DIR,
@@ -89,7 +90,7 @@ pub const ALL: &[Flag] = &[
 ];
 
 /// The configuration that a command's flags make, before [`load::complete`].
-pub fn config(invocation: &Invocation) -> Result<Config> {
+pub(crate) fn config(invocation: &Invocation) -> Result<Config> {
     let (mut config, given) = (load::defaults(), &invocation.flags);
     let (init, cluster) = (&mut config.init, &mut config.cluster);
     for (flag, field) in [

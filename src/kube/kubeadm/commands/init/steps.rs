@@ -19,7 +19,7 @@ const ROTATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 const WITHHELD: &str = "<value withheld>";
 
-pub fn preflight(init: &mut Init) -> Result {
+pub(crate) fn preflight(init: &mut Init) -> Result {
     say!("[preflight] Running pre-flight checks");
     init.ignored.check_root()?;
     init.ignored
@@ -28,7 +28,7 @@ pub fn preflight(init: &mut Init) -> Result {
         .pull_images(&init.node.config, init.node.is_dry_run())
 }
 
-pub fn etcd(Init { node, .. }: &mut Init) -> Result {
+pub(crate) fn etcd(Init { node, .. }: &mut Init) -> Result {
     if node.config.cluster.etcd.external.is_some() {
         return Ok(());
     }
@@ -41,7 +41,7 @@ pub fn etcd(Init { node, .. }: &mut Init) -> Result {
         .context("error creating local etcd static pod manifest file")
 }
 
-pub fn start_kubelet(init: &mut Init) -> Result {
+pub(crate) fn start_kubelet(init: &mut Init) -> Result {
     let node = &init.node;
     if !node.is_dry_run() {
         host::try_kubelet("stop");
@@ -58,7 +58,7 @@ pub fn start_kubelet(init: &mut Init) -> Result {
     Ok(())
 }
 
-pub fn wait_for_control_plane(init: &mut Init) -> Result {
+pub(crate) fn wait_for_control_plane(init: &mut Init) -> Result {
     init.node.show_files(&Component::ALL)?;
     let api = init
         .api()
@@ -75,7 +75,7 @@ pub fn wait_for_control_plane(init: &mut Init) -> Result {
     }
 }
 
-pub fn upload_certs(init: &mut Init) -> Result {
+pub(crate) fn upload_certs(init: &mut Init) -> Result {
     if !init.flags.boolean(UPLOAD_CERTS.name) {
         say!("[upload-certs] Skipping phase. Please see --upload-certs");
         return Ok(());
@@ -119,7 +119,7 @@ pub fn upload_certs(init: &mut Init) -> Result {
     Ok(())
 }
 
-pub fn bootstrap_token(init: &mut Init) -> Result {
+pub(crate) fn bootstrap_token(init: &mut Init) -> Result {
     let (api, admin) = (init.api()?, Credentials::load(&init.kubeconfig)?);
     let tokens = &init.node.config.init.bootstrap_tokens;
     match &tokens[..] {
@@ -143,7 +143,7 @@ pub fn bootstrap_token(init: &mut Init) -> Result {
         .context("error creating bootstrap ConfigMap")
 }
 
-pub fn enable_rotation(init: &mut Init) -> Result {
+pub(crate) fn enable_rotation(init: &mut Init) -> Result {
     let node = &init.node;
     let usual = paths::join(node.directory(paths::KUBELET), "pki");
     let directory =
@@ -175,7 +175,7 @@ pub fn enable_rotation(init: &mut Init) -> Result {
     Ok(())
 }
 
-pub fn addon(init: &mut Init, addon: Addon) -> Result {
+pub(crate) fn addon(init: &mut Init, addon: Addon) -> Result {
     let objects =
         cluster::addon_objects(addon, &init.node.config, &init.node.patches, init.render)?;
     if init.flags.boolean(PRINT_MANIFEST.name) {
@@ -187,7 +187,7 @@ pub fn addon(init: &mut Init, addon: Addon) -> Result {
     cluster::install_addon(&init.api()?, addon, objects)
 }
 
-pub fn show_join_command(init: &mut Init) -> Result {
+pub(crate) fn show_join_command(init: &mut Init) -> Result {
     let (config, path) = (&init.node.config, &init.kubeconfig);
     for one in &config.init.bootstrap_tokens {
         let token = if init.flags.boolean(SKIP_TOKEN_PRINT.name) {

@@ -13,7 +13,7 @@ use crate::phases::{kubeconfig, token};
 use crate::wait::poll;
 
 /// The cluster, and the user as which the kubelet asks for its certificate.
-pub fn credentials(discovery: &Discovery, timeout: Duration) -> Result<Credentials> {
+pub(crate) fn credentials(discovery: &Discovery, timeout: Duration) -> Result<Credentials> {
     let found = match (&discovery.file, &discovery.bootstrap_token) {
         (Some(file), _) => from_file(&file.path, timeout),
         (_, Some(by_token)) => from_token(by_token, timeout),
@@ -179,7 +179,7 @@ fn from_file(path: &str, timeout: Duration) -> Result<Credentials> {
 }
 
 /// The text of `bootstrap-kubelet.conf`, which names no other files.
-pub fn bootstrap_kubeconfig(
+pub(crate) fn bootstrap_kubeconfig(
     credentials: &Credentials,
     cluster_name: &str,
     server: &str,

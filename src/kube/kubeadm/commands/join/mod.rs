@@ -297,7 +297,7 @@ fn prepare() -> Phase {
     .with_all(&[])
 }
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let own = [
         ADVERTISE_ADDRESS,
         BIND_PORT,

@@ -20,7 +20,7 @@ const USERS: [User; 3] = [User::Admin, User::ControllerManager, User::Scheduler]
 
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub fn preflight(join: &mut Join) -> Result {
+pub(crate) fn preflight(join: &mut Join) -> Result {
     say!("[preflight] Running pre-flight checks");
     let (ignored, is_control_plane) = (join.ignored.clone(), join.config.control_plane.is_some());
     ignored.check_root()?;
@@ -56,7 +56,7 @@ Please ensure that:
     ignored.pull_images(config, node.is_dry_run())
 }
 
-pub fn download_certs(found: &Found) -> Result {
+pub(crate) fn download_certs(found: &Found) -> Result {
     if found.node.config.init.certificate_key.is_empty() {
         return Ok(());
     }
@@ -102,7 +102,7 @@ fn shared_files(Found { api, node, .. }: &Found) -> Result<Vec<File>> {
     Ok(files)
 }
 
-pub fn certs(Found { node, .. }: &Found) -> Result {
+pub(crate) fn certs(Found { node, .. }: &Found) -> Result {
     say!(
         "[certs] Using certificateDir folder {:?}",
         node.config.cluster.certificates_dir
@@ -111,7 +111,7 @@ pub fn certs(Found { node, .. }: &Found) -> Result {
     node.ensure_all_certs()
 }
 
-pub fn kubeconfigs(Found { node, .. }: &Found) -> Result {
+pub(crate) fn kubeconfigs(Found { node, .. }: &Found) -> Result {
     say!("[kubeconfig] Generating kubeconfig files");
     say!(
         "[kubeconfig] Using kubeconfig folder {:?}",
@@ -123,7 +123,7 @@ pub fn kubeconfigs(Found { node, .. }: &Found) -> Result {
         .context("error generating kubeconfig files")
 }
 
-pub fn manifests(Found { node, .. }: &Found) -> Result {
+pub(crate) fn manifests(Found { node, .. }: &Found) -> Result {
     say!(
         "[control-plane] Using manifest folder {:?}",
         node.directory(paths::MANIFESTS)
@@ -150,7 +150,7 @@ fn etcd(node: &Node) -> Result<Etcd> {
     )
 }
 
-pub fn check_etcd(Found { node, .. }: &Found) -> Result {
+pub(crate) fn check_etcd(Found { node, .. }: &Found) -> Result {
     if node.config.cluster.etcd.external.is_some() {
         say!("[check-etcd] Skipping etcd check in external mode");
     } else if node.is_dry_run() {
@@ -164,7 +164,7 @@ pub fn check_etcd(Found { node, .. }: &Found) -> Result {
     Ok(())
 }
 
-pub fn start_kubelet(join: &mut Join) -> Result {
+pub(crate) fn start_kubelet(join: &mut Join) -> Result {
     let (is_control_plane, ca_path) = (
         join.config.control_plane.is_some(),
         join.config.ca_cert_path.clone(),
@@ -234,7 +234,7 @@ pub fn start_kubelet(join: &mut Join) -> Result {
     Ok(())
 }
 
-pub fn join_etcd(Found { node, .. }: &Found) -> Result {
+pub(crate) fn join_etcd(Found { node, .. }: &Found) -> Result {
     if node.config.cluster.etcd.external.is_some() {
         say!("[control-plane-join] Using external etcd - no local stacked instance added");
         return Ok(());
@@ -264,7 +264,7 @@ fn add_member(node: &Node) -> Result {
     etcd.check_health()
 }
 
-pub fn wait_for_bootstrap(join: &mut Join) -> Result {
+pub(crate) fn wait_for_bootstrap(join: &mut Join) -> Result {
     if join.dry_run_dir.is_some() {
         say!("[kubelet-wait] Would wait for the kubelet to be bootstrapped");
         return Ok(());
@@ -292,7 +292,7 @@ pub fn wait_for_bootstrap(join: &mut Join) -> Result {
     Ok(())
 }
 
-pub fn mark(Found { node, .. }: &Found) -> Result {
+pub(crate) fn mark(Found { node, .. }: &Found) -> Result {
     if node.is_dry_run() {
         say!(
             "[control-plane-join] Would mark node {} as a control-plane",
@@ -304,7 +304,7 @@ pub fn mark(Found { node, .. }: &Found) -> Result {
         .context("error applying control-plane label and taints")
 }
 
-pub fn wait_for_control_plane(Found { node, .. }: &Found) -> Result {
+pub(crate) fn wait_for_control_plane(Found { node, .. }: &Found) -> Result {
     if node.is_dry_run() {
         return Ok(());
     }

@@ -21,7 +21,7 @@ const CONTEXT_LINES: Flag = Flag::new(
 )
 .short('c');
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     Command::new(
         "diff [version]",
         "Show how an upgrade would change the control plane's manifests",

@@ -17,7 +17,7 @@ use crate::{host, paths};
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a Job, and looks at the control planes' Nodes and at this machine's manifests.
-pub fn check(api: &Api, config: &Config, ignored: &Ignored) -> Result {
+pub(crate) fn check(api: &Api, config: &Config, ignored: &Ignored) -> Result {
     ignored.run(|checks| {
         checks.check("CreateJob", run_job(api, config));
         checks.check("ControlPlaneNodesReady", control_planes_are_ready(api));

@@ -53,7 +53,7 @@ const YES: Flag = flags::switch("yes", "Don't ask for confirmation").short('y');
 const COMMON: [Flag; 3] = [CONFIG, DRY_RUN, KUBECONFIG];
 
 /// The command `upgrade`.
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let upgrade = [
         CERTIFICATE_RENEWAL,
         ETCD_UPGRADE,
@@ -91,7 +91,7 @@ pub fn command() -> Command {
 }
 
 /// What the phases of `apply` and `node` share.
-pub struct Upgrade {
+pub(crate) struct Upgrade {
     node: Node,
     api: Api,
     ignored: Ignored,
@@ -179,7 +179,7 @@ fn dated_directory(parent: &str, name: &str) -> Result<String> {
 }
 
 /// `upgrade apply`.
-pub struct Apply {
+pub(crate) struct Apply {
     upgrade: Upgrade,
     allows_experimental: bool,
     allows_candidates: bool,

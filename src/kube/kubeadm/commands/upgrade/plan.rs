@@ -46,7 +46,7 @@ const FIELD_ORDER: [&str; 11] = [
     "manualUpgradeRequired",
 ];
 
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     Command::new(
         "plan [version]",
         "Check the cluster, and show the versions that it can be upgraded to",
@@ -74,7 +74,7 @@ fn by_version(objects: &[Value], entry: impl Fn(&Value) -> (String, &str)) -> Ve
     versions
 }
 
-pub fn kubelet_versions(api: &Api) -> Result<Versions> {
+pub(crate) fn kubelet_versions(api: &Api) -> Result<Versions> {
     let nodes = api
         .list(&NODES, "", "")
         .or(Err("couldn't list all nodes in cluster"))?;

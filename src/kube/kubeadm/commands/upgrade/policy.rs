@@ -4,7 +4,7 @@ use super::version::Semantic;
 use crate::error::{Result, go_list};
 
 /// An upgrade, and the versions that are there.
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub target: &'a Semantic,
     pub cluster: &'a Semantic,
     pub kubeadm: &'a Semantic,
@@ -78,7 +78,7 @@ impl Request<'_> {
 
     /// Fails unless the upgrade is allowed. Returns what to say about the rules that `force` has
     /// overridden.
-    pub fn enforce(&self, force: bool) -> Result<String> {
+    pub(crate) fn enforce(&self, force: bool) -> Result<String> {
         let Violations { fatal, forceable } = self.violations();
         let list = |errors: &[String]| {
             String::from_iter(errors.iter().map(|error| format!("\t- {error}\n")))

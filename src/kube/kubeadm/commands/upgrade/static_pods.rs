@@ -22,7 +22,7 @@ use crate::{host, paths};
 const ETCD: &str = "etcd";
 
 /// The image of a Pod's first container.
-pub fn image(pod: &Value) -> &str {
+pub(crate) fn image(pod: &Value) -> &str {
     list(pod, "spec.containers")
         .first()
         .map_or("", |container| text(container, "image"))
@@ -57,7 +57,7 @@ struct Replacement<'a> {
 }
 
 /// Upgrades etcd, and then the other components.
-pub fn upgrade(upgrade: &Upgrade) -> Result {
+pub(crate) fn upgrade(upgrade: &Upgrade) -> Result {
     let mut replacement = Replacement {
         upgrade,
         staging: host::temporary_directory("kubeadm-upgraded-manifests")?,

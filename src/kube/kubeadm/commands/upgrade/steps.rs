@@ -47,7 +47,7 @@ fn pull_images(upgrade: &Upgrade, dry_run_prefix: &str) -> Result {
         .run(|checks| checks.images(&upgrade.node.config))
 }
 
-pub fn apply_preflight(apply: &mut Apply) -> Result {
+pub(crate) fn apply_preflight(apply: &mut Apply) -> Result {
     say!("[upgrade/preflight] Running preflight checks");
     check_machine(apply)?;
     say!("[upgrade] Running cluster health checks");
@@ -83,7 +83,7 @@ pub fn apply_preflight(apply: &mut Apply) -> Result {
     pull_images(apply, "dryrun")
 }
 
-pub fn node_preflight(upgrade: &Upgrade) -> Result {
+pub(crate) fn node_preflight(upgrade: &Upgrade) -> Result {
     say!("[upgrade/preflight] Running pre-flight checks");
     check_machine(upgrade)?;
     if upgrade.is_control_plane {
@@ -93,7 +93,7 @@ pub fn node_preflight(upgrade: &Upgrade) -> Result {
     Ok(())
 }
 
-pub fn apply_control_plane(upgrade: &Upgrade) -> Result {
+pub(crate) fn apply_control_plane(upgrade: &Upgrade) -> Result {
     let version = &upgrade.node.config.cluster.kubernetes_version;
     if !upgrade.node.is_dry_run() {
         let timeout = go::duration(upgrade.manifest_timeout());
@@ -104,7 +104,7 @@ pub fn apply_control_plane(upgrade: &Upgrade) -> Result {
     control_plane(upgrade)
 }
 
-pub fn node_control_plane(upgrade: &Upgrade) -> Result {
+pub(crate) fn node_control_plane(upgrade: &Upgrade) -> Result {
     if !upgrade.is_control_plane {
         say!("[upgrade/control-plane] Skipping phase. Not a control plane node.");
         return Ok(());
@@ -139,7 +139,7 @@ fn control_plane(upgrade: &Upgrade) -> Result {
     Ok(())
 }
 
-pub fn upload_kubeadm_config(upgrade: &Upgrade) -> Result {
+pub(crate) fn upload_kubeadm_config(upgrade: &Upgrade) -> Result {
     if upgrade.node.is_dry_run() {
         say!("[dryrun] Would upload the kubeadm ClusterConfiguration to a ConfigMap");
         return Ok(());
@@ -147,7 +147,7 @@ pub fn upload_kubeadm_config(upgrade: &Upgrade) -> Result {
     cluster::upload_kubeadm_config(&upgrade.api, &upgrade.node.config)
 }
 
-pub fn upload_kubelet_config(Upgrade { node, api, .. }: &Upgrade) -> Result {
+pub(crate) fn upload_kubelet_config(Upgrade { node, api, .. }: &Upgrade) -> Result {
     if node.is_dry_run() {
         say!("[dryrun] Would upload the kubelet configuration to a ConfigMap");
         say!("[dryrun] Would write the CRISocket annotation for the control-plane node");
@@ -175,7 +175,7 @@ pub fn upload_kubelet_config(Upgrade { node, api, .. }: &Upgrade) -> Result {
 }
 
 /// Makes a control plane's kubelet use its own API server instead of the cluster's endpoint.
-pub fn kubeconfig(upgrade: &Upgrade) -> Result {
+pub(crate) fn kubeconfig(upgrade: &Upgrade) -> Result {
     if !upgrade.is_control_plane {
         say!("[upgrade/kubeconfig] Skipping phase. Not a control plane node.");
         return Ok(());
@@ -217,7 +217,7 @@ fn use_local_server(Upgrade { node, .. }: &Upgrade) -> Result {
     Ok(())
 }
 
-pub fn kubelet_config(Upgrade { node, .. }: &Upgrade) -> Result {
+pub(crate) fn kubelet_config(Upgrade { node, .. }: &Upgrade) -> Result {
     let backups = dated_directory(node.directory(paths::KUBERNETES), "kubeadm-kubelet-config")?;
     warn(
         "postupgrade.go:105",
@@ -257,7 +257,7 @@ pub fn kubelet_config(Upgrade { node, .. }: &Upgrade) -> Result {
     Ok(())
 }
 
-pub fn bootstrap_token(upgrade: &Upgrade) -> Result {
+pub(crate) fn bootstrap_token(upgrade: &Upgrade) -> Result {
     if upgrade.node.is_dry_run() {
         say!("[dryrun] Would configure bootstrap token and cluster-info RBAC rules");
         return Ok(());
@@ -268,7 +268,7 @@ pub fn bootstrap_token(upgrade: &Upgrade) -> Result {
     upgrade.api.apply_all(&permissions)
 }
 
-pub fn addon(upgrade: &Upgrade, addon: Addon) -> Result {
+pub(crate) fn addon(upgrade: &Upgrade, addon: Addon) -> Result {
     let Upgrade { node, api, .. } = upgrade;
     let is_disabled = match addon {
         Addon::CoreDns => node.config.cluster.dns.disabled,

@@ -8,13 +8,13 @@ use crate::error::Result;
 
 /// A version as it was written. Its build metadata plays no part in comparisons.
 #[derive(Debug, Clone)]
-pub struct Semantic {
+pub(crate) struct Semantic {
     text: String,
     numbers: [u32; 3],
 }
 
 impl Semantic {
-    pub fn parse(text: &str) -> Result<Self> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         let numbers = version_numbers(text).ok_or_else(|| {
             let parts = text.strip_prefix('v').unwrap_or(text).split('.');
             match parts.take_while(|part| part.parse::<u32>().is_ok()).count() {
@@ -28,22 +28,22 @@ impl Semantic {
         })
     }
 
-    pub fn major(&self) -> u32 {
+    pub(crate) fn major(&self) -> u32 {
         self.numbers[0]
     }
 
-    pub fn minor(&self) -> u32 {
+    pub(crate) fn minor(&self) -> u32 {
         self.numbers[1]
     }
 
     /// What follows the hyphen, such as `rc.0`; empty for a release.
-    pub fn pre_release(&self) -> &str {
+    pub(crate) fn pre_release(&self) -> &str {
         let without_build = self.text.split('+').next().unwrap_or_default();
         without_build.split_once('-').map_or("", |(_, rest)| rest)
     }
 
     /// The text without a leading `v`.
-    pub fn bare(&self) -> &str {
+    pub(crate) fn bare(&self) -> &str {
         self.text.trim_start_matches('v')
     }
 }
@@ -85,7 +85,7 @@ impl fmt::Display for Semantic {
 }
 
 /// The tag of an image; empty if it has none.
-pub fn image_tag(image: &str) -> String {
+pub(crate) fn image_tag(image: &str) -> String {
     let name = image.split('@').next().unwrap_or_default();
     let last = name.rsplit('/').next().unwrap_or_default();
     last.split_once(':')

@@ -17,7 +17,7 @@ use kube_api::request::Target;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static EDIT_LAST_APPLIED: Command = Command {
+pub(crate) static EDIT_LAST_APPLIED: Command = Command {
     path: "apply edit-last-applied",
     about: "Edit latest last-applied-configuration annotations of a resource/object",
     usage: "(RESOURCE/NAME | -f FILENAME)",
@@ -33,7 +33,7 @@ pub static EDIT_LAST_APPLIED: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SET_LAST_APPLIED: Command = Command {
+pub(crate) static SET_LAST_APPLIED: Command = Command {
     path: "apply set-last-applied",
     about: "Set the last-applied-configuration annotation on a live object to match the contents of a file",
     usage: "-f FILENAME",
@@ -50,7 +50,7 @@ pub static SET_LAST_APPLIED: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static VIEW_LAST_APPLIED: Command = Command {
+pub(crate) static VIEW_LAST_APPLIED: Command = Command {
     path: "apply view-last-applied",
     about: "View the latest last-applied-configuration annotations of a resource/object",
     usage: "(TYPE [NAME | -l label] | TYPE/NAME | -f FILENAME)",

@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/cmd/apply` of Kubernetes 1.37.
 
 mod last_applied;
-pub mod prune;
+pub(crate) mod prune;
 
 use super::create::{creation_target, save_config};
 use super::{LAST_APPLIED, delete};
@@ -21,7 +21,7 @@ use kube_api::request::Target;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static APPLY: Command = Command {
+pub(crate) static APPLY: Command = Command {
     path: "apply",
     about: "Apply a configuration to a resource by file name or stdin",
     usage: "(-f FILENAME | -k DIRECTORY)",
@@ -180,7 +180,7 @@ fn target(cx: &Cx, path: String, dry_run: DryRun) -> Target {
 ///
 /// # Errors
 /// A request fails.
-pub async fn preview(cx: &Cx, item: &Item, live: &Value) -> Outcome<Value> {
+pub(crate) async fn preview(cx: &Cx, item: &Item, live: &Value) -> Outcome<Value> {
     let (client, target) = (cx.client()?, |path| target(cx, path, DryRun::Server));
     if cx.bool("server-side") {
         let path = target(item.path())

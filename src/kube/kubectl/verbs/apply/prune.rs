@@ -60,7 +60,7 @@ pub(super) fn check(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// An entry isn't GROUP/VERSION/KIND, or the server doesn't have the type.
-pub async fn allowlist(cx: &Cx) -> Outcome<Vec<SharedResource>> {
+pub(crate) async fn allowlist(cx: &Cx) -> Outcome<Vec<SharedResource>> {
     let mut found = Vec::new();
     for word in cx.flags.list("prune-allowlist") {
         let [group, version, kind] = word.split('/').collect::<Vec<_>>()[..] else {
@@ -105,7 +105,7 @@ pub(super) async fn prune(
 }
 
 /// The objects that pruning deletes.
-pub async fn obsolete(
+pub(crate) async fn obsolete(
     cx: &Cx,
     allowed: Vec<SharedResource>,
     applied: &[(&Item, Value)],

@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 
 #[rustfmt::skip]
-pub static DELETE_CLUSTER: Command = Command {
+pub(crate) static DELETE_CLUSTER: Command = Command {
     path: "config delete-cluster",
     about: "Delete the specified cluster from the kubeconfig",
     usage: "NAME",
@@ -23,7 +23,7 @@ pub static DELETE_CLUSTER: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static DELETE_CONTEXT: Command = Command {
+pub(crate) static DELETE_CONTEXT: Command = Command {
     path: "config delete-context",
     about: "Delete the specified context from the kubeconfig",
     usage: "NAME",
@@ -33,7 +33,7 @@ pub static DELETE_CONTEXT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static DELETE_USER: Command = Command {
+pub(crate) static DELETE_USER: Command = Command {
     path: "config delete-user",
     about: "Delete the specified user from the kubeconfig",
     usage: "NAME",
@@ -43,7 +43,7 @@ pub static DELETE_USER: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static RENAME_CONTEXT: Command = Command {
+pub(crate) static RENAME_CONTEXT: Command = Command {
     path: "config rename-context",
     about: "Rename a context from the kubeconfig file",
     usage: "CONTEXT_NAME NEW_NAME",
@@ -53,7 +53,7 @@ pub static RENAME_CONTEXT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static USE_CONTEXT: Command = Command {
+pub(crate) static USE_CONTEXT: Command = Command {
     path: "config use-context",
     aliases: &["use"],
     about: "Set the current-context in a kubeconfig file",

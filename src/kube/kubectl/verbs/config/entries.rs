@@ -20,7 +20,7 @@ const EMBED_CERTS_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static SET_CLUSTER: Command = Command {
+pub(crate) static SET_CLUSTER: Command = Command {
     path: "config set-cluster",
     about: "Set a cluster entry in kubeconfig",
     usage: "NAME [--server=server] [--certificate-authority=path/to/certificate/authority]",
@@ -40,7 +40,7 @@ pub static SET_CLUSTER: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SET_CONTEXT: Command = Command {
+pub(crate) static SET_CONTEXT: Command = Command {
     path: "config set-context",
     about: "Set a context entry in kubeconfig",
     usage: "[NAME | --current] [--cluster=cluster_nickname] [--user=user_nickname] [--namespace=namespace]",
@@ -60,7 +60,7 @@ pub static SET_CONTEXT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SET_CREDENTIALS: Command = Command {
+pub(crate) static SET_CREDENTIALS: Command = Command {
     path: "config set-credentials",
     about: "Set a user entry in kubeconfig",
     usage: "NAME [--client-certificate=path/to/certfile] [--client-key=path/to/keyfile] [--token=bearer_token]",

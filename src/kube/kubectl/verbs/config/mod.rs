@@ -19,7 +19,7 @@ use kube_api::object::{list, text};
 use serde_json::{Map, Value};
 
 #[rustfmt::skip]
-pub static CONFIG: Command = Command {
+pub(crate) static CONFIG: Command = Command {
     path: "config",
     about: "Modify kubeconfig files",
     examples: &[
@@ -47,7 +47,7 @@ pub static CONFIG: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static CURRENT_CONTEXT: Command = Command {
+pub(crate) static CURRENT_CONTEXT: Command = Command {
     path: "config current-context",
     about: "Display the current-context",
     examples: &[
@@ -58,7 +58,7 @@ pub static CURRENT_CONTEXT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static GET_CLUSTERS: Command = Command {
+pub(crate) static GET_CLUSTERS: Command = Command {
     path: "config get-clusters",
     about: "Display clusters defined in the kubeconfig",
     action: Action::Local(|cx| names(&load(cx)?, Section::Clusters, "NAME")),
@@ -66,7 +66,7 @@ pub static GET_CLUSTERS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static GET_CONTEXTS: Command = Command {
+pub(crate) static GET_CONTEXTS: Command = Command {
     path: "config get-contexts",
     about: "Describe one or many contexts",
     usage: "[(-o|--output=)name)]",
@@ -82,7 +82,7 @@ pub static GET_CONTEXTS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static GET_USERS: Command = Command {
+pub(crate) static GET_USERS: Command = Command {
     path: "config get-users",
     about: "Display users defined in the kubeconfig",
     action: Action::Local(|cx| names(&load(cx)?, Section::Users, "NAME")),
@@ -90,7 +90,7 @@ pub static GET_USERS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static VIEW: Command = Command {
+pub(crate) static VIEW: Command = Command {
     path: "config view",
     about: "Display merged kubeconfig settings or a specified kubeconfig file",
     usage: "[flags]",

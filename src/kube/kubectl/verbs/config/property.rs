@@ -12,7 +12,7 @@ use kube_api::kubeconfig::{self, Section};
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static SET: Command = Command {
+pub(crate) static SET: Command = Command {
     path: "config set",
     about: "Set an individual value in a kubeconfig file",
     usage: "PROPERTY_NAME PROPERTY_VALUE",
@@ -24,7 +24,7 @@ pub static SET: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static UNSET: Command = Command {
+pub(crate) static UNSET: Command = Command {
     path: "config unset",
     about: "Unset an individual value in a kubeconfig file",
     usage: "PROPERTY_NAME",

@@ -19,7 +19,7 @@ const USER_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static CLUSTERROLEBINDING: Command = Command {
+pub(crate) static CLUSTERROLEBINDING: Command = Command {
     path: "create clusterrolebinding",
     about: "Create a cluster role binding for a particular cluster role",
     usage: "NAME --clusterrole=NAME [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname]",
@@ -35,7 +35,7 @@ pub static CLUSTERROLEBINDING: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static ROLEBINDING: Command = Command {
+pub(crate) static ROLEBINDING: Command = Command {
     path: "create rolebinding",
     about: "Create a role binding for a particular role or cluster role",
     usage: "NAME --clusterrole=NAME|--role=NAME [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname]",

@@ -36,7 +36,7 @@ const FROM_LITERAL_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static CONFIGMAP: Command = Command {
+pub(crate) static CONFIGMAP: Command = Command {
     path: "create configmap",
     aliases: &["cm"],
     about: "Create a config map from a local file, directory or literal value",
@@ -54,7 +54,7 @@ pub static CONFIGMAP: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SECRET: Command = Command {
+pub(crate) static SECRET: Command = Command {
     path: "create secret",
     about: "Create a secret using a specified subcommand",
     examples: &[
@@ -69,7 +69,7 @@ pub static SECRET: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SECRET_DOCKER_REGISTRY: Command = Command {
+pub(crate) static SECRET_DOCKER_REGISTRY: Command = Command {
     path: "create secret docker-registry",
     about: "Create a secret for use with a Docker registry",
     usage: "NAME --docker-username=user --docker-password=password --docker-email=email",
@@ -89,7 +89,7 @@ pub static SECRET_DOCKER_REGISTRY: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SECRET_GENERIC: Command = Command {
+pub(crate) static SECRET_GENERIC: Command = Command {
     path: "create secret generic",
     about: "Create a secret from a local file, directory, or literal value",
     usage: "NAME [--type=string] [--from-file=[key=]source] [--from-literal=key1=value1]",
@@ -107,7 +107,7 @@ pub static SECRET_GENERIC: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SECRET_TLS: Command = Command {
+pub(crate) static SECRET_TLS: Command = Command {
     path: "create secret tls",
     about: "Create a TLS secret",
     usage: "NAME --cert=path/to/cert/file --key=path/to/key/file",

@@ -10,7 +10,7 @@ mod network;
 mod policy;
 mod workload;
 
-pub use policy::selector;
+pub(crate) use policy::selector;
 
 use crate::command::{Action, Command};
 use crate::cx::{Cx, write_line};
@@ -27,7 +27,7 @@ use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static CREATE: Command = Command {
+pub(crate) static CREATE: Command = Command {
     path: "create",
     about: "Create a resource from a file or from stdin",
     usage: "-f FILENAME",
@@ -64,7 +64,7 @@ pub static CREATE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static NAMESPACE: Command = Command {
+pub(crate) static NAMESPACE: Command = Command {
     path: "create namespace",
     aliases: &["ns"],
     about: "Create a namespace with the specified name",
@@ -79,7 +79,7 @@ pub static NAMESPACE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICEACCOUNT: Command = Command {
+pub(crate) static SERVICEACCOUNT: Command = Command {
     path: "create serviceaccount",
     aliases: &["sa"],
     about: "Create a service account with the specified name",
@@ -94,7 +94,7 @@ pub static SERVICEACCOUNT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static TOKEN: Command = Command {
+pub(crate) static TOKEN: Command = Command {
     path: "create token",
     about: "Request a service account token",
     usage: "SERVICE_ACCOUNT_NAME",
@@ -140,7 +140,7 @@ fn skeleton(api_version: &str, kind: &str, name: &str) -> Value {
 }
 
 /// Query parameters of a creation.
-pub fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
+pub(crate) fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
     let validation = match cx.text("validate") {
         "ignore" | "false" => "Ignore",
         "warn" => "Warn",
@@ -198,7 +198,7 @@ async fn create_and_print(cx: &Cx, mut object: Value, failure: &str) -> Outcome 
 }
 
 /// Puts the configuration itself into the annotation that `apply` compares with.
-pub fn save_config(object: &mut Value) {
+pub(crate) fn save_config(object: &mut Value) {
     let mut bare = object.clone();
     let annotations = bare
         .get_mut("metadata")
@@ -210,7 +210,7 @@ pub fn save_config(object: &mut Value) {
 }
 
 /// Like [`save_config`], for a generated object, whose fields are in struct order.
-pub fn save_typed_config(object: &mut Value) {
+pub(crate) fn save_typed_config(object: &mut Value) {
     let pretty = kube_api::struct_order::json_pretty(object);
     let lines = pretty
         .lines()
@@ -230,7 +230,7 @@ pub fn save_typed_config(object: &mut Value) {
 
 /// The text of the annotation: the object on one line, as upstream's encoder ends
 /// it, with a line break.
-pub fn last_applied(object: &Value) -> String {
+pub(crate) fn last_applied(object: &Value) -> String {
     let mut object = object.clone();
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.entry("annotations").or_insert_with(|| json!({}));
@@ -283,7 +283,7 @@ async fn create_item(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
 }
 
 /// Sends the file to the path in `--raw`.
-pub async fn raw(cx: &Cx, method: Method) -> Outcome {
+pub(crate) async fn raw(cx: &Cx, method: Method) -> Outcome {
     let files = cx.flags.list("filename");
     let [_] = files[..] else {
         return fail("--raw can only use a single local file or stdin");

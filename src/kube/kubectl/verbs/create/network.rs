@@ -17,7 +17,7 @@ const TCP_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static INGRESS: Command = Command {
+pub(crate) static INGRESS: Command = Command {
     path: "create ingress",
     aliases: &["ing"],
     about: "Create an ingress with the specified name",
@@ -38,7 +38,7 @@ pub static INGRESS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICE: Command = Command {
+pub(crate) static SERVICE: Command = Command {
     path: "create service",
     aliases: &["svc"],
     about: "Create a service using a specified subcommand",
@@ -55,7 +55,7 @@ pub static SERVICE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICE_CLUSTERIP: Command = Command {
+pub(crate) static SERVICE_CLUSTERIP: Command = Command {
     path: "create service clusterip",
     about: "Create a ClusterIP service",
     usage: "NAME [--tcp=<port>:<targetPort>]",
@@ -72,7 +72,7 @@ pub static SERVICE_CLUSTERIP: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICE_EXTERNALNAME: Command = Command {
+pub(crate) static SERVICE_EXTERNALNAME: Command = Command {
     path: "create service externalname",
     about: "Create an ExternalName service",
     usage: "NAME --external-name external.name",
@@ -88,7 +88,7 @@ pub static SERVICE_EXTERNALNAME: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICE_LOADBALANCER: Command = Command {
+pub(crate) static SERVICE_LOADBALANCER: Command = Command {
     path: "create service loadbalancer",
     about: "Create a LoadBalancer service",
     usage: "NAME [--tcp=port:targetPort]",
@@ -103,7 +103,7 @@ pub static SERVICE_LOADBALANCER: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICE_NODEPORT: Command = Command {
+pub(crate) static SERVICE_NODEPORT: Command = Command {
     path: "create service nodeport",
     about: "Create a NodePort service",
     usage: "NAME [--tcp=port:targetPort]",

@@ -32,7 +32,7 @@ const VERB_FLAG: Flag = Flag::new(
 );
 
 #[rustfmt::skip]
-pub static CLUSTERROLE: Command = Command {
+pub(crate) static CLUSTERROLE: Command = Command {
     path: "create clusterrole",
     about: "Create a cluster role",
     usage: "NAME --verb=verb --resource=resource.group [--resource-name=resourcename]",
@@ -51,7 +51,7 @@ pub static CLUSTERROLE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static PODDISRUPTIONBUDGET: Command = Command {
+pub(crate) static PODDISRUPTIONBUDGET: Command = Command {
     path: "create poddisruptionbudget",
     aliases: &["pdb"],
     about: "Create a pod disruption budget with the specified name",
@@ -70,7 +70,7 @@ pub static PODDISRUPTIONBUDGET: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static PRIORITYCLASS: Command = Command {
+pub(crate) static PRIORITYCLASS: Command = Command {
     path: "create priorityclass",
     aliases: &["pc"],
     about: "Create a priority class with the specified name",
@@ -90,7 +90,7 @@ pub static PRIORITYCLASS: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static QUOTA: Command = Command {
+pub(crate) static QUOTA: Command = Command {
     path: "create quota",
     aliases: &["resourcequota"],
     about: "Create a quota with the specified name",
@@ -108,7 +108,7 @@ pub static QUOTA: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static ROLE: Command = Command {
+pub(crate) static ROLE: Command = Command {
     path: "create role",
     about: "Create a role with single rule",
     usage: "NAME --verb=verb --resource=resource.group/subresource [--resource-name=resourcename]",
@@ -381,7 +381,7 @@ async fn priority_class(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// The selector is invalid, or can't be expressed as a `LabelSelector`.
-pub fn selector(text: &str) -> Outcome<Value> {
+pub(crate) fn selector(text: &str) -> Outcome<Value> {
     kube_api::selector::LabelSelector::parse(text).map_err(|e| {
         Error::Message(format!(
             "couldn't parse the selector string {}: {e}",

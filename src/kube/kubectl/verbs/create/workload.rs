@@ -10,7 +10,7 @@ use kube_api::object::set_nonempty;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static CRONJOB: Command = Command {
+pub(crate) static CRONJOB: Command = Command {
     path: "create cronjob",
     aliases: &["cj"],
     about: "Create a cron job with the specified name",
@@ -27,7 +27,7 @@ pub static CRONJOB: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static DEPLOYMENT: Command = Command {
+pub(crate) static DEPLOYMENT: Command = Command {
     path: "create deployment",
     aliases: &["deploy"],
     about: "Create a deployment with the specified name",
@@ -47,7 +47,7 @@ pub static DEPLOYMENT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static JOB: Command = Command {
+pub(crate) static JOB: Command = Command {
     path: "create job",
     about: "Create a job with the specified name",
     usage: "NAME --image=image [--from=cronjob/name] -- [COMMAND] [args...]",

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 #[rustfmt::skip]
-pub static DEBUG: Command = Command {
+pub(crate) static DEBUG: Command = Command {
     path: "debug",
     about: "Create debugging sessions for troubleshooting workloads and nodes",
     usage: "(POD | TYPE[[.VERSION].GROUP]/NAME) [ -- COMMAND [args...] ]",

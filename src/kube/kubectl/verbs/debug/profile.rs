@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 const CAPABILITIES: &str = "securityContext.capabilities.add";
 const USER: &str = "securityContext.runAsUser";
 
-pub struct Profile<'a> {
+pub(crate) struct Profile<'a> {
     name: &'a str,
     /// A partial container that is merged in last.
     custom: Option<Value>,
 }
 
 impl<'a> Profile<'a> {
-    pub fn from_flags(cx: &'a Cx) -> Outcome<Self> {
+    pub(crate) fn from_flags(cx: &'a Cx) -> Outcome<Self> {
         let name = cx.text("profile");
         match name {
             "general" | "baseline" | "restricted" | "netadmin" | "sysadmin" => {}
@@ -34,7 +34,7 @@ impl<'a> Profile<'a> {
     }
 
     /// Completes a container that is added to `pod`, or to a copy of it.
-    pub fn in_pod(&self, mut container: Value, pod: &Value) -> Outcome<Value> {
+    pub(crate) fn in_pod(&self, mut container: Value, pod: &Value) -> Outcome<Value> {
         if self.name == "general" {
             add_capabilities(&mut container, &["SYS_PTRACE"]);
         }
@@ -52,7 +52,7 @@ impl<'a> Profile<'a> {
     }
 
     /// The spec of a Pod that debugs a node.
-    pub fn node_spec(&self, node: &str, mut container: Value) -> Outcome<Value> {
+    pub(crate) fn node_spec(&self, node: &str, mut container: Value) -> Outcome<Value> {
         let mut spec = json!({"nodeName": node, "restartPolicy": "Never", "tolerations": [{"operator": "Exists"}]});
         if !matches!(self.name, "baseline" | "restricted") {
             for namespace in ["hostIPC", "hostNetwork", "hostPID"] {
@@ -68,7 +68,7 @@ impl<'a> Profile<'a> {
     }
 
     /// Removes what would send traffic to a Pod's copy or restart it.
-    pub fn trim_copy(&self, cx: &Cx, pod: &mut Value) {
+    pub(crate) fn trim_copy(&self, cx: &Cx, pod: &mut Value) {
         if self.name == "legacy" {
             object::remove(pod, "metadata.labels");
             return;

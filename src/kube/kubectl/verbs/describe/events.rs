@@ -79,7 +79,7 @@ pub(super) fn table(page: &mut Page, mut events: Vec<Value>) {
 }
 
 /// `5s`, `2m (x3 over 5m)`
-pub fn interval(event: &Value) -> String {
+pub(crate) fn interval(event: &Value) -> String {
     let first = match text(event, "eventTime") {
         "" => since(text(event, "firstTimestamp")),
         time => since(time),

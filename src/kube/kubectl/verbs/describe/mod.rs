@@ -32,12 +32,12 @@ use kube_api::object::{controller_of, list, text};
 use kube_api::request::Target;
 use serde_json::Value;
 
-pub use events::interval;
-pub use page::{Page, since};
-pub use pod::template as pod_template;
+pub(crate) use events::interval;
+pub(crate) use page::{Page, since};
+pub(crate) use pod::template as pod_template;
 
 #[rustfmt::skip]
-pub static DESCRIBE: Command = Command {
+pub(crate) static DESCRIBE: Command = Command {
     path: "describe",
     about: "Show details of a specific resource or group of resources",
     usage: "(-f FILENAME | TYPE [NAME_PREFIX | -l label] | TYPE/NAME)",

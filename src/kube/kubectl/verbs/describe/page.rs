@@ -4,7 +4,7 @@ use crate::print::tabwriter::DESCRIBE;
 use component::now;
 use kube_api::object::text;
 use kube_api::quantity;
-pub use kube_api::table::{format_labels as all_pairs, label_pairs as pairs};
+pub(crate) use kube_api::table::{format_labels as all_pairs, label_pairs as pairs};
 use serde_json::Value;
 use std::fmt::{Display, Write as _};
 
@@ -13,7 +13,7 @@ const MAX_INLINE_ANNOTATION: usize = 140;
 
 /// Titles are given with their indentation: `page.field("    Image", …)`.
 #[derive(Debug, Default)]
-pub struct Page {
+pub(crate) struct Page {
     text: String,
     /// Text that is already aligned: later lines do not widen its columns.
     done: String,
@@ -21,7 +21,7 @@ pub struct Page {
 
 impl Page {
     /// Adds a line, escaping terminal control characters.
-    pub fn line(&mut self, line: impl Display) {
+    pub(crate) fn line(&mut self, line: impl Display) {
         let line = line.to_string();
         let shown = line.replace('\u{1b}', "^[").replace('\r', "\\r");
         // Writing to a String cannot fail.
@@ -29,19 +29,19 @@ impl Page {
     }
 
     /// `Title:  value`
-    pub fn field(&mut self, title: &str, value: impl Display) {
+    pub(crate) fn field(&mut self, title: &str, value: impl Display) {
         self.line(format_args!("{title}:\t{value}"));
     }
 
     /// Adds a field unless the value is missing.
-    pub fn optional_field(&mut self, title: &str, value: &Value) {
+    pub(crate) fn optional_field(&mut self, title: &str, value: &Value) {
         if !value.is_null() && value != "" {
             self.field(title, go::fmt::verb_v(value));
         }
     }
 
     /// A table's header: the titles, and dashes below them.
-    pub fn table_header(&mut self, titles: &str) {
+    pub(crate) fn table_header(&mut self, titles: &str) {
         self.line(titles);
         let indentation = titles.len() - titles.trim_start_matches(' ').len();
         let below = titles[indentation..].replace(|c: char| c != '\t', "-");
@@ -49,7 +49,7 @@ impl Page {
     }
 
     /// A titled list, one entry a line, the first beside the title.
-    pub fn rows(&mut self, title: &str, rows: &[String]) {
+    pub(crate) fn rows(&mut self, title: &str, rows: &[String]) {
         match rows {
             [] => self.field(title, "<none>"),
             [first, rest @ ..] => {
@@ -62,29 +62,29 @@ impl Page {
     }
 
     /// Labels (or another map of texts), one per line.
-    pub fn labels(&mut self, title: &str, labels: &Value) {
+    pub(crate) fn labels(&mut self, title: &str, labels: &Value) {
         self.rows(title, &pairs(labels));
     }
 
     /// Annotations, without the one in which `apply` keeps its configuration.
-    pub fn annotations(&mut self, title: &str, annotations: &Value) {
+    pub(crate) fn annotations(&mut self, title: &str, annotations: &Value) {
         self.rows(title, &annotation_rows(annotations));
     }
 
     /// Name and namespace.
-    pub fn name(&mut self, object: &Value) {
+    pub(crate) fn name(&mut self, object: &Value) {
         self.field("Name", kube_api::object::name(object));
         self.field("Namespace", kube_api::object::namespace(object));
     }
 
     /// Labels and annotations of an object.
-    pub fn meta(&mut self, object: &Value) {
+    pub(crate) fn meta(&mut self, object: &Value) {
         self.labels("Labels", &object["metadata"]["labels"]);
         self.annotations("Annotations", &object["metadata"]["annotations"]);
     }
 
     /// Adds the creation timestamp.
-    pub fn created(&mut self, object: &Value) {
+    pub(crate) fn created(&mut self, object: &Value) {
         self.field(
             "CreationTimestamp",
             date(text(object, "metadata.creationTimestamp")),
@@ -92,25 +92,25 @@ impl Page {
     }
 
     /// Lays out what was added so far.
-    pub fn flush(&mut self) {
+    pub(crate) fn flush(&mut self) {
         self.done.push_str(&DESCRIBE.format(&self.text));
         self.text.clear();
     }
 
     /// The text with tabs between its columns.
-    pub fn unaligned(self) -> String {
+    pub(crate) fn unaligned(self) -> String {
         self.done + &self.text
     }
 
     /// The laid out text.
-    pub fn finish(mut self) -> String {
+    pub(crate) fn finish(mut self) -> String {
         self.flush();
         self.done
     }
 }
 
 /// The value as Go prints it, or the text for a missing one.
-pub fn value_or(value: &Value, missing: &str) -> String {
+pub(crate) fn value_or(value: &Value, missing: &str) -> String {
     if value.is_null() {
         missing.to_owned()
     } else {
@@ -119,18 +119,18 @@ pub fn value_or(value: &Value, missing: &str) -> String {
 }
 
 /// A count; a missing one is 0.
-pub fn count(object: &Value, path: &str) -> i64 {
+pub(crate) fn count(object: &Value, path: &str) -> i64 {
     kube_api::object::int(object, path).unwrap_or(0)
 }
 
 /// A quantity in its canonical form; a missing one is 0.
-pub fn amount(value: &Value) -> String {
+pub(crate) fn amount(value: &Value) -> String {
     let written = value_or(value, "0");
     quantity::canonical(&written).unwrap_or(written)
 }
 
 /// Annotations one per line; long ones and those of several lines begin below their key.
-pub fn annotation_rows(annotations: &Value) -> Vec<String> {
+pub(crate) fn annotation_rows(annotations: &Value) -> Vec<String> {
     let mut rows = Vec::new();
     for (key, value) in annotations.as_object().into_iter().flatten() {
         if key == crate::verbs::LAST_APPLIED {
@@ -152,13 +152,13 @@ pub fn annotation_rows(annotations: &Value) -> Vec<String> {
 }
 
 /// The texts of a list, joined; `<none>` for an empty one.
-pub fn joined(texts: &[Value], between: &str) -> String {
+pub(crate) fn joined(texts: &[Value], between: &str) -> String {
     let texts: Vec<&str> = texts.iter().filter_map(Value::as_str).collect();
     or_none(texts.join(between))
 }
 
 /// Replaces an empty string with `<none>`.
-pub fn or_none(text: String) -> String {
+pub(crate) fn or_none(text: String) -> String {
     if text.is_empty() {
         "<none>".to_owned()
     } else {
@@ -167,26 +167,26 @@ pub fn or_none(text: String) -> String {
 }
 
 /// The time since then in one or two units.
-pub fn since(time: &str) -> String {
+pub(crate) fn since(time: &str) -> String {
     kube_api::time::age(time, now())
 }
 
 /// `Mon, 02 Jan 2006 15:04:05 -0700` in the local zone; Go's zero time when
 /// there is none.
-pub fn date(time: &str) -> String {
+pub(crate) fn date(time: &str) -> String {
     local_time(time, "%a, %d %b %Y %H:%M:%S %z")
         .unwrap_or_else(|| "Mon, 01 Jan 0001 00:00:00 +0000".to_owned())
 }
 
 /// A time of the API in the local zone; `None` if it can't be read.
-pub fn local_time(time: &str, format: &str) -> Option<String> {
+pub(crate) fn local_time(time: &str, format: &str) -> Option<String> {
     let at = time.parse::<jiff::Timestamp>().ok()?;
     let zoned = at.to_zoned(jiff::tz::TimeZone::system());
     Some(zoned.strftime(format).to_string())
 }
 
 /// The first bytes of a long text.
-pub fn shorten(text: &str, most: usize) -> String {
+pub(crate) fn shorten(text: &str, most: usize) -> String {
     if text.len() <= most {
         return text.to_owned();
     }
@@ -195,6 +195,6 @@ pub fn shorten(text: &str, most: usize) -> String {
 }
 
 /// `True` or `False`.
-pub fn capitalized_bool(value: bool) -> &'static str {
+pub(crate) fn capitalized_bool(value: bool) -> &'static str {
     if value { "True" } else { "False" }
 }

@@ -93,7 +93,7 @@ pub(super) fn controlled_by(page: &mut Page, object: &Value) {
 }
 
 /// A Pod template below the line `Pod Template:`.
-pub fn template(page: &mut Page, template: &Value) {
+pub(crate) fn template(page: &mut Page, template: &Value) {
     let (meta, spec) = (&template["metadata"], &template["spec"]);
     page.line("Pod Template:");
     page.labels("  Labels", &meta["labels"]);

@@ -15,7 +15,7 @@ use kube_api::resources;
 use serde_json::Value;
 
 #[rustfmt::skip]
-pub static HISTORY: Command = Command {
+pub(crate) static HISTORY: Command = Command {
     path: "rollout history",
     about: "View rollout history",
     usage: "(TYPE NAME | TYPE/NAME) [flags]",

@@ -22,7 +22,7 @@ use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static ROLLOUT: Command = Command {
+pub(crate) static ROLLOUT: Command = Command {
     path: "rollout",
     about: "Manage the rollout of a resource",
     examples: &[
@@ -41,7 +41,7 @@ pub static ROLLOUT: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static PAUSE: Command = Command {
+pub(crate) static PAUSE: Command = Command {
     path: "rollout pause",
     about: "Mark the provided resource as paused",
     usage: "RESOURCE",
@@ -57,7 +57,7 @@ pub static PAUSE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static RESTART: Command = Command {
+pub(crate) static RESTART: Command = Command {
     path: "rollout restart",
     about: "Restart a resource",
     usage: "RESOURCE",
@@ -74,7 +74,7 @@ pub static RESTART: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static RESUME: Command = Command {
+pub(crate) static RESUME: Command = Command {
     path: "rollout resume",
     about: "Resume a paused resource",
     usage: "RESOURCE",
@@ -90,7 +90,7 @@ pub static RESUME: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static UNDO: Command = Command {
+pub(crate) static UNDO: Command = Command {
     path: "rollout undo",
     about: "Undo a previous rollout",
     usage: "(TYPE NAME | TYPE/NAME) [flags]",
@@ -107,7 +107,7 @@ pub static UNDO: Command = Command {
     ..Command::EMPTY
 };
 
-pub const REVISION: &str = "deployment.kubernetes.io/revision";
+pub(crate) const REVISION: &str = "deployment.kubernetes.io/revision";
 
 /// The checks of the command line that all subcommands share.
 fn check_usage(cx: &Cx) -> Outcome {
@@ -335,7 +335,7 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
 }
 
 /// Whether two Pod templates differ only in the label with their hash.
-pub fn same_template(a: &Value, b: &Value) -> bool {
+pub(crate) fn same_template(a: &Value, b: &Value) -> bool {
     let bare = |t: &Value| {
         let mut t = t.clone();
         if let Some(labels) = t["metadata"]["labels"].as_object_mut() {

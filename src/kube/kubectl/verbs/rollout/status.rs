@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 #[rustfmt::skip]
-pub static STATUS: Command = Command {
+pub(crate) static STATUS: Command = Command {
     path: "rollout status",
     about: "Show the status of the rollout",
     usage: "(TYPE NAME | TYPE/NAME) [flags]",

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 #[rustfmt::skip]
-pub static ENV: Command = Command {
+pub(crate) static ENV: Command = Command {
     path: "set env",
     about: "Update environment variables on a pod template",
     usage: "RESOURCE/NAME KEY_1=VAL_1 ... KEY_N=VAL_N",

@@ -18,7 +18,7 @@ use kube_api::request::Target;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static SET: Command = Command {
+pub(crate) static SET: Command = Command {
     path: "set",
     about: "Set specific features on objects",
     examples: &[

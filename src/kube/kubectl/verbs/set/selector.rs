@@ -9,7 +9,7 @@ use crate::verbs::create::selector as selector_of;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static SELECTOR: Command = Command {
+pub(crate) static SELECTOR: Command = Command {
     path: "set selector",
     about: "Set the selector on a resource",
     usage: "(-f FILENAME | TYPE NAME) EXPRESSIONS [--resource-version=version]",

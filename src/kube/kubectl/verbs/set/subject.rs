@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 #[rustfmt::skip]
-pub static SUBJECT: Command = Command {
+pub(crate) static SUBJECT: Command = Command {
     path: "set subject",
     about: "Update the user, group, or service account in a role binding or cluster role binding",
     usage: "(-f FILENAME | TYPE NAME) [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname] [--dry-run=server|client|none]",

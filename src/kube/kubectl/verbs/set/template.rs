@@ -11,7 +11,7 @@ use go::pflag::{Flag, Kind};
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
-pub static IMAGE: Command = Command {
+pub(crate) static IMAGE: Command = Command {
     path: "set image",
     about: "Update the image of a pod template",
     usage: "(-f FILENAME | TYPE NAME) CONTAINER_NAME_1=CONTAINER_IMAGE_1 ... CONTAINER_NAME_N=CONTAINER_IMAGE_N",
@@ -29,7 +29,7 @@ pub static IMAGE: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static RESOURCES: Command = Command {
+pub(crate) static RESOURCES: Command = Command {
     path: "set resources",
     about: "Update resource requests/limits on objects with pod templates",
     usage: "(-f FILENAME | TYPE NAME) ([--limits=LIMITS & --requests=REQUESTS]",
@@ -48,7 +48,7 @@ pub static RESOURCES: Command = Command {
 };
 
 #[rustfmt::skip]
-pub static SERVICEACCOUNT: Command = Command {
+pub(crate) static SERVICEACCOUNT: Command = Command {
     path: "set serviceaccount",
     aliases: &["sa"],
     about: "Update the service account of a resource",

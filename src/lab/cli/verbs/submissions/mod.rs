@@ -16,7 +16,7 @@ use crate::{
     print, render,
 };
 
-pub use run::{practice_verb, run};
+pub(crate) use run::{practice_verb, run};
 
 fn summary(graded: &Graded) -> String {
     match &graded.report {
@@ -127,14 +127,14 @@ fn annotations(graded: &Graded) -> String {
 }
 
 /// Escapes the message of a GitHub Actions workflow command.
-pub fn workflow_data(text: &str) -> String {
+pub(crate) fn workflow_data(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
 /// Escapes a property of a workflow command, where `:` and `,` are special too.
-pub fn workflow_property(text: &str) -> String {
+pub(crate) fn workflow_property(text: &str) -> String {
     workflow_data(text).replace(':', "%3A").replace(',', "%2C")
 }
 

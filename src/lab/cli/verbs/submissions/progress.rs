@@ -13,7 +13,7 @@ use crate::progress_line::ProgressLine;
 const BAR_COLUMNS: usize = 20;
 
 /// Shows the events of a batch. Dropping it erases the bar.
-pub struct Progress {
+pub(crate) struct Progress {
     /// `None` unless standard error is a terminal.
     bar: Option<ProgressLine>,
     /// Whether to print a line for each grade.
@@ -29,7 +29,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub fn new(lists_grades: bool) -> Self {
+    pub(crate) fn new(lists_grades: bool) -> Self {
         let is_terminal = io::stderr().is_terminal();
         Self {
             bar: is_terminal.then(|| ProgressLine::on_stderr("grading")),
@@ -43,7 +43,7 @@ impl Progress {
         }
     }
 
-    pub fn show(&mut self, event: BatchEvent<'_>) {
+    pub(crate) fn show(&mut self, event: BatchEvent<'_>) {
         match event {
             BatchEvent::Planned { results, jobs } => {
                 (self.total, self.begun) = (results, Instant::now());

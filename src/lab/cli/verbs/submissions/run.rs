@@ -31,7 +31,7 @@ use crate::{
     secret,
 };
 
-pub fn run(args: &Grade) -> Result<u8, Error> {
+pub(crate) fn run(args: &Grade) -> Result<u8, Error> {
     if args.job.print_job {
         return super::job::run(args);
     }
@@ -187,7 +187,7 @@ fn exit_on_signal(is_interrupted: &Arc<AtomicBool>, is_saved: bool) -> Result<()
 }
 
 /// The command with which a student practises.
-pub fn practice_verb(target: &Target) -> &'static str {
+pub(crate) fn practice_verb(target: &Target) -> &'static str {
     match target {
         Target::Lab(_) => "start",
         Target::Pack(_) => "exam",

@@ -12,7 +12,7 @@ use crate::{error::status, page::Page};
 const MAX_NAME_COLUMNS: usize = 28;
 
 /// `graded` has each student's labs next to each other.
-pub fn render(graded: &[Graded], assignment: &LoadedAssignment, page: Page) -> String {
+pub(crate) fn render(graded: &[Graded], assignment: &LoadedAssignment, page: Page) -> String {
     let students = graded.chunk_by(|one, other| one.student == other.student);
     let mut rows = vec![["STUDENT", "SCORE", "UNSOLVED"].map(str::to_owned)];
     let (mut solved, mut ungraded) = (0, 0);

@@ -9,7 +9,7 @@ use crate::script;
 
 /// A test case: a script and the grade it must get.
 #[derive(Debug, Clone)]
-pub struct Scenario {
+pub(crate) struct Scenario {
     pub name: String,
     pub script: String,
     pub expectation: Expectation,
@@ -21,7 +21,7 @@ pub struct Scenario {
 
 impl Scenario {
     /// Whether it must get full marks.
-    pub fn is_solution(&self) -> bool {
+    pub(crate) fn is_solution(&self) -> bool {
         matches!(&self.expectation, Expectation::Loses(tasks) if tasks.is_empty())
     }
 }
@@ -35,7 +35,7 @@ pub struct Optional {
 
 /// One scenario per command of each solution, with that command left out. Optional commands are
 /// added to `aside` instead.
-pub fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
+pub(crate) fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
     let mut scenarios = Vec::new();
     for solution in &lab.solutions {
         let steps = script::steps(&solution.text);
@@ -108,7 +108,7 @@ fn first_line(command: &str) -> String {
 pub const LEFT_OUT: &str = " without: ";
 
 /// The untouched case, then the solutions, then the wrong turns.
-pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
+pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let mut scenarios = vec![Scenario {
         name: "untouched".into(),
         script: String::new(),
@@ -142,7 +142,7 @@ fn exports(lab: &Lab, script: &Script) -> String {
 }
 
 /// A scenario's name: the script, its changes, and its fixed variables.
-pub fn scenario_name(script: &Script) -> String {
+pub(crate) fn scenario_name(script: &Script) -> String {
     let mut name = script.file.clone();
     if script.changed {
         name += &format!(" but {}", script.title);
@@ -151,7 +151,7 @@ pub fn scenario_name(script: &Script) -> String {
 }
 
 /// The end of a name, which shows the fixed variables.
-pub fn with(given: &BTreeMap<String, String>) -> String {
+pub(crate) fn with(given: &BTreeMap<String, String>) -> String {
     let values = given.iter();
     let values: Vec<String> = values
         .map(|(name, value)| format!("{name}={value}"))

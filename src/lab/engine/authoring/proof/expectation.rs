@@ -4,7 +4,7 @@ use grade::{Report, TaskReport, verdict::points};
 
 /// The expected result of a scenario.
 #[derive(Debug, Clone)]
-pub enum Expectation {
+pub(crate) enum Expectation {
     /// Every task fails, and none earns partial credit.
     Untouched,
     /// These tasks are lost, all others are solved.
@@ -21,7 +21,7 @@ pub enum Expectation {
 
 impl Expectation {
     /// How the report of a single run differs from this; `None` if it matches.
-    pub fn mismatch(&self, report: &Report) -> Option<String> {
+    pub(crate) fn mismatch(&self, report: &Report) -> Option<String> {
         let must_lose = |task: &TaskReport| match self {
             Self::Untouched => true,
             Self::Loses(tasks) => tasks.contains(&task.id),
@@ -58,7 +58,7 @@ impl Expectation {
 }
 
 /// The findings of all checks that didn't pass.
-pub fn findings(report: &Report) -> String {
+pub(crate) fn findings(report: &Report) -> String {
     let findings: Vec<String> = report.tasks.iter().flat_map(TaskReport::findings).collect();
     findings.join("; ")
 }

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The first solution for each set of fixed values.
-pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
+pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let mut seen = BTreeSet::new();
     let mut scenarios = cases::scenarios(lab);
     scenarios.retain(|one| one.is_solution() && seen.insert(one.given.clone()));
@@ -34,7 +34,11 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
 }
 
 /// Solves the lab in a child process, which then tries the mutations.
-pub fn run(lab: &Lab, script: &[u8], overrides: &BinaryOverrides) -> Result<Run<Mutants>, Error> {
+pub(crate) fn run(
+    lab: &Lab,
+    script: &[u8],
+    overrides: &BinaryOverrides,
+) -> Result<Run<Mutants>, Error> {
     let limits = Limits {
         time_limit: super::TIME_LIMIT,
         ..Limits::default()
@@ -48,7 +52,7 @@ pub fn run(lab: &Lab, script: &[u8], overrides: &BinaryOverrides) -> Result<Run<
 }
 
 /// Fails `proof` if the solution didn't get full marks, or a mutant did that isn't declared free.
-pub fn judge(lab: &Lab, run: Run<Mutants>, proof: &mut CaseResult) {
+pub(crate) fn judge(lab: &Lab, run: Run<Mutants>, proof: &mut CaseResult) {
     let Mutants { report, mutants } = run.report;
     proof.record(&report, run.took);
     let is_undeclared = |mutant: &&Mutant| {

@@ -52,7 +52,7 @@ const KEYWORDS: &[&str] = &[
 
 /// Why omitting `command` can't affect the grade: it only looks, or it only waits. `None` if any
 /// part of it may have side effects, including in a loop, in a pipeline or over ssh.
-pub fn read_only_reason(command: &str) -> Option<&'static str> {
+pub(crate) fn read_only_reason(command: &str) -> Option<&'static str> {
     match classify_parts(&crate::script::eventually::as_loops(command))? {
         Part::Nothing => None,
         Part::Looks => Some(READS),

@@ -49,7 +49,7 @@ const STAGES: [Stage; 4] = [
 
 /// Runs the stages until one gets a wrong grade. Returns the last grade with the output of all
 /// stages, and what is wrong with it, if anything.
-pub fn prove(
+pub(crate) fn prove(
     lab: &Lab,
     solution: &[u8],
     limits: &Limits,

@@ -16,7 +16,7 @@ type Given = BTreeMap<String, String>;
 const ACROSS_BREAKS: &str = " across breaks";
 
 /// Like [`cases::scenarios`], but for every value in [`Lab::selectors`], and across breaks.
-pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
+pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let mut plain = cases::scenarios(lab).into_iter();
     let mut all = Vec::new();
     if let Some(untouched) = plain.next() {

@@ -35,7 +35,7 @@ struct Score {
 pub(super) struct Results<'a>(BTreeMap<&'a str, Vec<Score>>);
 
 impl<'a> Results<'a> {
-    pub fn new(catalog: &'a Catalog) -> Self {
+    pub(crate) fn new(catalog: &'a Catalog) -> Self {
         let mut all: BTreeMap<&str, Vec<Score>> = BTreeMap::new();
         for (source, entry) in catalog.entries.iter().enumerate() {
             for attempt in counted_attempts(entry) {
@@ -67,12 +67,12 @@ impl<'a> Results<'a> {
     }
 
     /// When `competency` last had a result.
-    pub fn latest(&self, competency: &str) -> Option<Timestamp> {
+    pub(crate) fn latest(&self, competency: &str) -> Option<Timestamp> {
         Some(self.0.get(competency)?.first()?.at)
     }
 
     /// The level of `competency` as it was at `now`.
-    pub fn level(&self, competency: &str, now: Timestamp) -> u32 {
+    pub(crate) fn level(&self, competency: &str, now: Timestamp) -> u32 {
         let mut counted: Vec<&Score> = Vec::new();
         let scores = self.0.get(competency).into_iter().flatten();
         for score in scores.filter(|score| score.at <= now) {
@@ -90,13 +90,13 @@ impl<'a> Results<'a> {
         u32::try_from(sum / weights.max(MIN_RESULTS * full_weight)).unwrap_or(0)
     }
 
-    pub fn domain_level(&self, domain: Domain, now: Timestamp) -> u32 {
+    pub(crate) fn domain_level(&self, domain: Domain, now: Timestamp) -> u32 {
         let levels = domain.competencies().map(|one| self.level(one.id, now));
         let (sum, count) = levels.fold((0, 0), |(sum, count), level| (sum + level, count + 1));
         sum / count
     }
 
-    pub fn day(&self, now: Timestamp) -> Day {
+    pub(crate) fn day(&self, now: Timestamp) -> Day {
         let domains = Domain::ALL.map(|domain| self.domain_level(domain, now));
         let weighted = Domain::ALL.into_iter().zip(domains);
         let weighted = weighted.map(|(domain, level)| domain.weight() * level);
@@ -107,7 +107,7 @@ impl<'a> Results<'a> {
         }
     }
 
-    pub fn history(&self, now: Timestamp) -> Vec<Day> {
+    pub(crate) fn history(&self, now: Timestamp) -> Vec<Day> {
         const DAY_SECONDS: i64 = 86_400;
         let Some(first) = self.0.values().flatten().map(|score| score.at).min() else {
             return Vec::new();

@@ -16,7 +16,7 @@ enum Context {
 
 /// The values of one run. Where a value can't take the place of its variable, as in `${name%.db}`,
 /// the variable stays, and [`Values::export`] defines it.
-pub struct Values<'a> {
+pub(crate) struct Values<'a> {
     all: &'a BTreeMap<String, String>,
     /// The variables that the script changes.
     assigned: BTreeSet<&'a str>,
@@ -24,7 +24,7 @@ pub struct Values<'a> {
 }
 
 impl<'a> Values<'a> {
-    pub fn new(all: &'a BTreeMap<String, String>, script: &str) -> Self {
+    pub(crate) fn new(all: &'a BTreeMap<String, String>, script: &str) -> Self {
         let is_assigned = |name: &&str| {
             occurrences(script, name).any(|(before, after)| {
                 let last = before.trim_end_matches(' ');
@@ -43,7 +43,7 @@ impl<'a> Values<'a> {
     }
 
     /// Remembers the variables that `command` may still need.
-    pub fn note_remaining(&mut self, command: &str) {
+    pub(crate) fn note_remaining(&mut self, command: &str) {
         let is_used = |name: &&str| {
             occurrences(command, name).any(|(before, _)| {
                 let line = before.rsplit('\n').next().unwrap_or_default();
@@ -56,18 +56,18 @@ impl<'a> Values<'a> {
     }
 
     /// The command that defines the remaining variables, if there are any.
-    pub fn export(&self) -> Option<String> {
+    pub(crate) fn export(&self) -> Option<String> {
         let define = |name: &&str| format!(" {name}={}", quoted(&self.all[*name]));
         let definitions: String = self.remaining.iter().map(define).collect();
         (!definitions.is_empty()).then(|| format!("export{definitions}"))
     }
 
-    pub fn in_prose(&self, text: &str) -> String {
+    pub(crate) fn in_prose(&self, text: &str) -> String {
         self.in_text(text, Context::Prose)
     }
 
     /// Replaces the variables that bash would expand in `command`.
-    pub fn in_command(&self, command: &str) -> String {
+    pub(crate) fn in_command(&self, command: &str) -> String {
         let (mut out, mut rest) = (String::new(), command);
         // The contexts to return to at each closing parenthesis.
         let (mut context, mut outer) = (Context::Unquoted, Vec::new());

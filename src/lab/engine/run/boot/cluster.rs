@@ -19,7 +19,7 @@ use crate::{
 const RETRY: &str = include_str!("retry.sh");
 
 /// A lab's nodes while they start.
-pub struct Starting<'a> {
+pub(crate) struct Starting<'a> {
     pub sandbox: &'a Sandbox,
     pub topology: &'a Topology,
     pub cluster: Cluster,
@@ -28,7 +28,7 @@ pub struct Starting<'a> {
 impl Starting<'_> {
     /// After the first boot: waits until etcd, the API servers and the nodes are up, and installs
     /// the add-ons.
-    pub fn initialize(&self, lab: &Lab, session: &Session) -> Result<(), Error> {
+    pub(crate) fn initialize(&self, lab: &Lab, session: &Session) -> Result<(), Error> {
         self.await_etcd()?;
         let cluster = self.cluster;
         let Some(config) = provision::initial_config(lab) else {
@@ -49,7 +49,7 @@ impl Starting<'_> {
     }
 
     /// Stops the kubelets and resets the statuses of all Pods, so that the nodes can be copied.
-    pub fn prepare_copy(&self) -> Result<(), Error> {
+    pub(crate) fn prepare_copy(&self) -> Result<(), Error> {
         // The setup may have let further machines join.
         let cluster = self.cluster;
         for node in [cluster.control_plane_names(), cluster.worker_names()].concat() {
@@ -64,7 +64,7 @@ impl Starting<'_> {
     }
 
     /// After booting a copy: waits until all that worked before [`Self::prepare_copy`] works again.
-    pub fn start_copy(&self) -> Result<(), Error> {
+    pub(crate) fn start_copy(&self) -> Result<(), Error> {
         self.await_etcd()?;
         let resume = Step {
             name: "starting a copy of the cluster".into(),
@@ -128,7 +128,7 @@ impl Starting<'_> {
 
 /// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
 /// student may be in the middle of a repair.
-pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) {
+pub(crate) fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         [ -e $KUBECONFIG ] || KUBECONFIG=/etc/kubernetes/admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0

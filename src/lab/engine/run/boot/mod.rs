@@ -8,7 +8,7 @@ use grade::topology::Topology;
 use lab_format::{Lab, model::Cluster};
 use sandbox::{Sandbox, SandboxSpec};
 
-pub use self::cluster::{Starting, await_api};
+pub(crate) use self::cluster::{Starting, await_api};
 use crate::{
     Error, StartStep,
     host::{Home, Requirements, prerequisites, tools},
@@ -23,7 +23,7 @@ use crate::{
 ///
 /// # Errors
 /// Names what is missing.
-pub fn can_run(lab: &Lab) -> Result<(), Error> {
+pub(crate) fn can_run(lab: &Lab) -> Result<(), Error> {
     sandbox::preflight()?;
     if lab.cluster.awaits_addons {
         sandbox::check_kernel_features()?;
@@ -41,7 +41,7 @@ pub fn can_run(lab: &Lab) -> Result<(), Error> {
 }
 
 /// Locks and empties the session and calls `build`. Removes the session if that fails.
-pub fn in_empty_session<T>(
+pub(crate) fn in_empty_session<T>(
     session: &Session,
     cluster: Cluster,
     build: impl FnOnce(Lock) -> Result<T, Error>,
@@ -60,7 +60,7 @@ pub fn in_empty_session<T>(
 }
 
 /// Boots the nodes of a new session, and waits for their cluster.
-pub fn start_cluster(
+pub(crate) fn start_cluster(
     lab: &Lab,
     session: &Session,
     spec: &SandboxSpec,
@@ -102,7 +102,7 @@ fn load_images(lab: &Lab, session: &Session) -> Result<(), Error> {
 }
 
 /// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
-pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
+pub(crate) fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
     let mut spec = spec.clone();
     tools::install(lab, &mut spec)?;
     // These paths may come from saved state, and nodes can read what they lead to.
@@ -128,7 +128,7 @@ pub fn boot(lab: &Lab, spec: &SandboxSpec, session: &Session) -> Result<Sandbox,
     Ok(Sandbox::start(&node_program::substitute(&spec, session)?)?)
 }
 
-pub fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
+pub(crate) fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
     let addresses: BTreeMap<String, Ipv4Addr> = spec
         .nodes
         .iter()

@@ -36,7 +36,7 @@ pub struct DrillSeries {
 }
 
 /// Answers `solution`, and marks the attempt as helped unless the lab is already solved.
-pub fn solution(
+pub(crate) fn solution(
     task: Option<&Task>,
     can_ask: bool,
     running_lab: &RunningLab,
@@ -65,7 +65,7 @@ pub fn solution(
 }
 
 /// Answers `next`: grades the lab, and leaves the rest to the thread that runs it.
-pub fn next(
+pub(crate) fn next(
     can_ask: bool,
     running_lab: &RunningLab,
     control: &LabControl,

@@ -15,7 +15,11 @@ const DAY: i64 = 86_400;
 ///
 /// # Errors
 /// The files are not as the lab file assumes.
-pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Contents>, FaultError> {
+pub(crate) fn apply(
+    kind: &FaultKind,
+    read: &[Vec<u8>],
+    now: i64,
+) -> Result<Vec<Contents>, FaultError> {
     let bytes = |at: usize| read.get(at).map_or(&[][..], Vec::as_slice);
     match kind {
         FaultKind::Flag {

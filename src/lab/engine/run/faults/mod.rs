@@ -27,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(45);
 ///
 /// # Errors
 /// A fault can't be applied to its node, or the process it should end keeps running.
-pub fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error> {
+pub(crate) fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         tracing::debug!(number = number + 1, fault.node, "injecting a fault");
         if fault.removes(&fault.node) {

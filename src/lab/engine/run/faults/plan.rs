@@ -6,11 +6,11 @@ use pki::certificate;
 use super::relay;
 
 /// The size limit for the files that faults change, which are held in memory.
-pub const MAX_FILE_BYTES: usize = 512 << 20;
+pub(crate) const MAX_FILE_BYTES: usize = 512 << 20;
 
 /// A change to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Contents {
+pub(crate) enum Contents {
     /// Replaces the file.
     Whole(Vec<u8>),
     /// Overwrites bytes in place, keeping the file's owner and length.
@@ -19,7 +19,7 @@ pub enum Contents {
 
 /// A script to run on the node as root after the fault's files are written.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Step {
+pub(crate) struct Step {
     /// For `bash -c`.
     pub script: &'static str,
     /// Its `$1`, `$2`…
@@ -28,7 +28,7 @@ pub struct Step {
 
 /// Why a fault can't be injected: the node is not as the lab file assumes.
 #[derive(Debug, thiserror::Error)]
-pub enum FaultError {
+pub(crate) enum FaultError {
     #[error("{file} has no flag {flag}")]
     NoFlag { file: String, flag: String },
     #[error("{file} does not contain {text:?}")]
@@ -50,7 +50,7 @@ pub enum FaultError {
 
 /// The files that a fault reads and writes on its node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Files {
+pub(crate) struct Files {
     /// Absolute paths.
     pub reads: Vec<String>,
     /// Paths in the order of [`apply`]'s results, each with the mode it gets if it is replaced.
@@ -74,7 +74,7 @@ fn key_path(certificate: &str) -> String {
 }
 
 /// Which files a fault reads and writes.
-pub fn files(kind: &FaultKind) -> Files {
+pub(crate) fn files(kind: &FaultKind) -> Files {
     let one = |file: &String, mode| Files {
         reads: vec![file.clone()],
         writes: vec![(file.clone(), mode)],
@@ -119,7 +119,7 @@ pub fn files(kind: &FaultKind) -> Files {
 }
 
 /// The script to run after the files are written, if any. `kills` is the fault's key of that name.
-pub fn step(kind: &FaultKind, kills: &str) -> Option<Step> {
+pub(crate) fn step(kind: &FaultKind, kills: &str) -> Option<Step> {
     let step = |script, words: &[&str]| {
         let words = words.iter().map(|word| (*word).to_owned()).collect();
         Some(Step { script, words })

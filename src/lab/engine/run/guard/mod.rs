@@ -36,7 +36,7 @@ const MIN_ATTEMPTS: u32 = 3;
 type Finding = Result<Option<Exceeded>, Error>;
 
 /// The memory and disk limits of a lab. If it has a cgroup, dropping it switches the nodes off.
-pub struct Guard<'a> {
+pub(crate) struct Guard<'a> {
     lab: &'a RunningLab,
     limits: Limits,
     cgroup: Option<MemoryCgroup>,
@@ -47,7 +47,11 @@ impl<'a> Guard<'a> {
     ///
     /// # Errors
     /// The host has a cgroup for it, but that can't be set up.
-    pub fn new(lab: &'a RunningLab, limits: Limits, script: &mut Command) -> Result<Self, Error> {
+    pub(crate) fn new(
+        lab: &'a RunningLab,
+        limits: Limits,
+        script: &mut Command,
+    ) -> Result<Self, Error> {
         let cgroup = match mib(limits.memory_limit) {
             0 => None,
             bytes => {
@@ -68,7 +72,7 @@ impl<'a> Guard<'a> {
     ///
     /// # Errors
     /// `work` failed, or measuring did for a reason that is not the script's.
-    pub fn watch<T>(
+    pub(crate) fn watch<T>(
         &self,
         work: impl FnOnce() -> Result<T, Error>,
     ) -> Result<Result<T, Exceeded>, Error> {

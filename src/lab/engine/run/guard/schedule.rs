@@ -20,7 +20,7 @@ pub(super) struct Schedule {
 
 impl Schedule {
     /// `host_bytes` is from before the last measurement, which found `used_bytes`.
-    pub fn new(host_bytes: u64, used_bytes: u64, limit_bytes: Option<u64>) -> Self {
+    pub(crate) fn new(host_bytes: u64, used_bytes: u64, limit_bytes: Option<u64>) -> Self {
         Self {
             deadline: Instant::now() + MAX_INTERVAL,
             host_bytes,
@@ -28,7 +28,7 @@ impl Schedule {
         }
     }
 
-    pub fn is_due(&mut self, host_bytes: u64, now: Instant) -> bool {
+    pub(crate) fn is_due(&mut self, host_bytes: u64, now: Instant) -> bool {
         let grown_bytes = host_bytes.saturating_sub(self.host_bytes);
         self.host_bytes = host_bytes;
         self.spare_bytes = self.spare_bytes.saturating_sub(grown_bytes);

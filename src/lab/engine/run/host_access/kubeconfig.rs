@@ -15,11 +15,15 @@ const API_PORT: u16 = 6443;
 
 /// The port of the host that leads to a lab's API server, once it was asked for.
 #[derive(Default)]
-pub struct ApiPort(Option<(Port, Forwarder)>);
+pub(crate) struct ApiPort(Option<(Port, Forwarder)>);
 
 impl ApiPort {
     /// Opens the port if necessary, and returns the kubeconfig.
-    pub fn kubeconfig(&mut self, lab: &RunningLab, wanted: Option<u16>) -> Result<String, Error> {
+    pub(crate) fn kubeconfig(
+        &mut self,
+        lab: &RunningLab,
+        wanted: Option<u16>,
+    ) -> Result<String, Error> {
         let nodes = lab.topology.ranked_control_planes(&lab.sandbox);
         let Some(node) = nodes.first() else {
             let message = format!("the lab `{}` has no Kubernetes cluster", lab.session.name);

@@ -13,7 +13,7 @@ use crate::{Error, RunningLab, host::PARENT, run::socket};
 
 /// Serves requests until the other end of `done` is closed. The processes that they have started end
 /// then too.
-pub fn serve(listener: &UnixListener, lab: &RunningLab, done: &io::PipeReader) {
+pub(crate) fn serve(listener: &UnixListener, lab: &RunningLab, done: &io::PipeReader) {
     let is_graded = env::var_os(PARENT).is_some();
     let refusal =
         is_graded.then_some("this lab is being graded, so it can't be reached from the host");

@@ -22,14 +22,14 @@ const MAX_DEPTH: usize = 100;
 const MAX_HEADER_BYTES: u64 = 64 << 10;
 
 /// A copy that is not in its place yet. Dropping it removes what has arrived.
-pub struct Staged {
+pub(crate) struct Staged {
     dir: TempDir,
     target: PathBuf,
 }
 
 impl Staged {
     /// Makes room for a copy on the file system of `target`.
-    pub fn beside(target: &Path) -> io::Result<Self> {
+    pub(crate) fn beside(target: &Path) -> io::Result<Self> {
         let target = std::path::absolute(target)?;
         let near = target.parent().unwrap_or(&target);
         let near = near.canonicalize()?;
@@ -44,12 +44,12 @@ impl Staged {
     }
 
     /// Whether nothing has been unpacked.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !self.root().exists()
     }
 
     /// Reads an archive of one file or directory, whatever its name. Returns what was left out.
-    pub fn unpack(&mut self, mut from: impl Read) -> io::Result<Vec<String>> {
+    pub(crate) fn unpack(&mut self, mut from: impl Read) -> io::Result<Vec<String>> {
         let allowed_bytes = &Cell::new(MAX_HEADER_BYTES);
         let mut archive = tar::Archive::new(Limited {
             from: &mut from,
@@ -99,7 +99,7 @@ impl Staged {
     }
 
     /// Moves the copy into place. Files of the same name are replaced, and directories merged.
-    pub fn commit(self) -> io::Result<()> {
+    pub(crate) fn commit(self) -> io::Result<()> {
         let mut moves = Vec::new();
         plan(self.root(), self.target.clone(), &mut moves)?;
         moves

@@ -13,7 +13,7 @@ use super::{Result, spare_key};
 const AGE_SECONDS: i64 = (45 * 24 + 5) * 3600;
 
 /// What all machines share.
-pub struct Authorities {
+pub(crate) struct Authorities {
     kubernetes: Pair,
     front_proxy: Pair,
     etcd: Pair,
@@ -23,14 +23,14 @@ pub struct Authorities {
 }
 
 /// The key of any certificate but the cluster's CA.
-pub fn new_key() -> Result<KeyPair> {
+pub(crate) fn new_key() -> Result<KeyPair> {
     Algorithm::EcdsaP256.generate()
 }
 
 impl Authorities {
     /// If there is a cluster, its CA has an RSA key, which kubeadm's documentation assumes when
     /// it computes the discovery hash. `now` is in Unix seconds.
-    pub fn new(cluster: Cluster, now: i64) -> Result<Self> {
+    pub(crate) fn new(cluster: Cluster, now: i64) -> Result<Self> {
         let created = now - AGE_SECONDS;
         // CAs don't depend on a machine.
         let config = Config::new(cluster.kubernetes.0, "", "");
@@ -49,7 +49,7 @@ impl Authorities {
     }
 
     /// `cert` itself if it is a CA, and otherwise the one that signs it.
-    pub fn of(&self, cert: Cert) -> &Pair {
+    pub(crate) fn of(&self, cert: Cert) -> &Pair {
         match cert.authority().unwrap_or(cert) {
             Cert::EtcdCa => &self.etcd,
             Cert::FrontProxyCa => &self.front_proxy,
@@ -58,7 +58,7 @@ impl Authorities {
     }
 
     /// The key and the certificate on the configuration's machine.
-    pub fn files(&self, cert: Cert, config: &Config) -> Result<[File; 2]> {
+    pub(crate) fn files(&self, cert: Cert, config: &Config) -> Result<[File; 2]> {
         let authority = self.of(cert);
         let pair = match cert.authority() {
             Some(_) => &cert.issue(config, &new_key()?, Some(authority), self.created)?,
@@ -68,23 +68,23 @@ impl Authorities {
     }
 
     /// The certificate of a CA, for a machine that doesn't get its key.
-    pub fn public_file(&self, authority: Cert) -> File {
+    pub(crate) fn public_file(&self, authority: Cert) -> File {
         let [_, certificate] = authority.files(PKI, self.of(authority));
         certificate
     }
 
-    pub fn service_account_files(&self) -> [File; 2] {
+    pub(crate) fn service_account_files(&self) -> [File; 2] {
         certs::service_account_files(PKI, &self.service_accounts)
     }
 
     /// A certificate that has the age and the lifetime of kubeadm's.
-    pub fn issue(&self, subject: Subject, authority: Option<&Pair>) -> Result<Pair> {
+    pub(crate) fn issue(&self, subject: Subject, authority: Option<&Pair>) -> Result<Pair> {
         let issued = subject.issue(authority, Validity::days_from(self.created, 365));
         issued.map_err(|error| error.to_string())
     }
 
     /// The serving certificate that a kubelet creates, followed by that of its single-use CA.
-    pub fn kubelet_server(&self, node: &str) -> Result<Pair> {
+    pub(crate) fn kubelet_server(&self, node: &str) -> Result<Pair> {
         let named = |name: &str| Subject {
             name: format!("{name}@{}", self.created),
             ..Subject::default()
@@ -101,7 +101,7 @@ impl Authorities {
     }
 
     /// The texts of [`grade::runner::CERTIFICATE_FILES`].
-    pub fn for_grader(&self) -> Result<Vec<String>> {
+    pub(crate) fn for_grader(&self) -> Result<Vec<String>> {
         let mut texts = Vec::new();
         for (authority, groups) in [
             (&self.etcd, &[][..]),

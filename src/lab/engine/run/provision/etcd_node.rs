@@ -15,7 +15,7 @@ const UNIT: &str = "etcd.service";
 
 /// The highest free system UID, as `useradd --system` picks it. Nodes inherit the host's system
 /// users.
-pub fn free_uid(passwd: &str, group: &str) -> u32 {
+pub(crate) fn free_uid(passwd: &str, group: &str) -> u32 {
     let taken: Vec<u32> = passwd
         .lines()
         .chain(group.lines())
@@ -33,7 +33,7 @@ pub fn free_uid(passwd: &str, group: &str) -> u32 {
 ///
 /// # Errors
 /// Certificates can't be made.
-pub fn prepare(
+pub(crate) fn prepare(
     node: &mut NodeSpec,
     authorities: &Authorities,
     config: &Config,
@@ -63,7 +63,7 @@ pub fn prepare(
 }
 
 /// Configures a prepared machine to boot as one of `members`, which are written `NAME=PEER_URL`.
-pub fn enable(node: &mut NodeSpec, members: &[String], has_users: bool) {
+pub(crate) fn enable(node: &mut NodeSpec, members: &[String], has_users: bool) {
     let unit = unit(&node.name, node.address, members, has_users);
     node.files
         .push(File::new(format!("/etc/systemd/system/{UNIT}"), unit));

@@ -16,7 +16,7 @@ use super::{Result, node_file};
 const CLIENT_CERTIFICATE: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
 
 /// A machine that is part of the cluster when the lab starts.
-pub struct Joined<'a> {
+pub(crate) struct Joined<'a> {
     layout: &'a Layout<'a>,
     authorities: &'a Authorities,
     config: Config,
@@ -25,7 +25,11 @@ pub struct Joined<'a> {
 }
 
 impl<'a> Joined<'a> {
-    pub fn new(layout: &'a Layout<'a>, authorities: &'a Authorities, machine: &Machine) -> Self {
+    pub(crate) fn new(
+        layout: &'a Layout<'a>,
+        authorities: &'a Authorities,
+        machine: &Machine,
+    ) -> Self {
         Self {
             layout,
             authorities,
@@ -34,7 +38,7 @@ impl<'a> Joined<'a> {
         }
     }
 
-    pub fn add_files(&self, node: &mut NodeSpec) -> Result<()> {
+    pub(crate) fn add_files(&self, node: &mut NodeSpec) -> Result<()> {
         match Cluster::is_control_plane(&node.name) {
             true => self.make_control_plane(node),
             false => self.make_worker(node),

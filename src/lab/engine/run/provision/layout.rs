@@ -18,13 +18,13 @@ const FIRST_WORKER: u32 = 160;
 const FIRST_ETCD: u32 = 171;
 
 /// A machine of a lab.
-pub struct Machine {
+pub(crate) struct Machine {
     pub name: String,
     pub address: Ipv4Addr,
 }
 
 /// A lab's machines by role, including those that haven't joined.
-pub struct Layout<'a> {
+pub(crate) struct Layout<'a> {
     pub lab: &'a Lab,
     pub control_planes: Vec<Machine>,
     pub workers: Vec<Machine>,
@@ -32,7 +32,7 @@ pub struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    pub fn new(lab: &'a Lab) -> Self {
+    pub(crate) fn new(lab: &'a Lab) -> Self {
         let place = |names: Vec<String>, first: u32| {
             let machine = |(name, number)| Machine {
                 name,
@@ -49,12 +49,12 @@ impl<'a> Layout<'a> {
     }
 
     /// The control planes that are part of the cluster at the start. The first one created it.
-    pub fn joined_control_planes(&self) -> &[Machine] {
+    pub(crate) fn joined_control_planes(&self) -> &[Machine] {
         &self.control_planes[..self.lab.cluster.joined_control_planes().len()]
     }
 
     /// The machines that run an etcd member at the start.
-    pub fn members(&self) -> &[Machine] {
+    pub(crate) fn members(&self) -> &[Machine] {
         match self.lab.cluster.etcd {
             0 => self.joined_control_planes(),
             external => &self.etcd[..external.into()],
@@ -62,13 +62,13 @@ impl<'a> Layout<'a> {
     }
 
     /// `NAME=PEER_URL` of each member.
-    pub fn initial_cluster(&self) -> Vec<String> {
+    pub(crate) fn initial_cluster(&self) -> Vec<String> {
         let entry = |one: &Machine| format!("{}=https://{}:2380", one.name, one.address);
         self.members().iter().map(entry).collect()
     }
 
     /// kubeadm's configuration on one of the machines.
-    pub fn config(&self, machine: &Machine) -> Config {
+    pub(crate) fn config(&self, machine: &Machine) -> Config {
         let shape = self.lab.cluster;
         let address = machine.address.to_string();
         let mut config = Config::new(shape.kubernetes.0, &machine.name, &address);

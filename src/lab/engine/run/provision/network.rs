@@ -9,13 +9,13 @@ use sandbox::{Balancer, File, NodeSpec, SandboxSpec, Subnet};
 pub const POD_CIDR_FILE: &str = "/var/lib/kubedrill/pod-cidr";
 
 /// The name of the load balancer.
-pub const BALANCER: &str = "cluster-endpoint";
+pub(crate) const BALANCER: &str = "cluster-endpoint";
 /// The last octet of the load balancer's address.
 const BALANCER_HOST: u32 = 100;
 const API_PORT: u16 = 6443;
 
 /// Puts a load balancer in front of `servers`, and its name into every `/etc/hosts`.
-pub fn add_balancer(sandbox: &mut SandboxSpec, servers: Vec<Ipv4Addr>) {
+pub(crate) fn add_balancer(sandbox: &mut SandboxSpec, servers: Vec<Ipv4Addr>) {
     let address = sandbox.subnet.host(BALANCER_HOST);
     for node in &mut sandbox.nodes {
         node.hosts.push((address, vec![BALANCER.into()]));
@@ -38,7 +38,7 @@ fn pod_subnet(index: u8) -> Subnet {
 
 /// Plans the Pod CIDRs of the nodes that have joined. With `ptp`, all machines get one, a network
 /// configuration and routes to the others' Pods, so that those work that join later.
-pub fn install(machines: &mut [NodeSpec], cluster: Cluster) {
+pub(crate) fn install(machines: &mut [NodeSpec], cluster: Cluster) {
     let joined = cluster.joined_nodes();
     let is_static = cluster.network == Network::Ptp;
     let mut planned: Vec<&mut NodeSpec> = (machines.iter_mut())

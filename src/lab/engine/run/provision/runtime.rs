@@ -39,7 +39,12 @@ pub(super) fn install_package_manager(node: &mut NodeSpec) {
 }
 
 /// Installs the software of a control plane or a worker, and gives it the user's images.
-pub fn install(node: &mut NodeSpec, session: &Session, version: Version, installed: Installed) {
+pub(crate) fn install(
+    node: &mut NodeSpec,
+    session: &Session,
+    version: Version,
+    installed: Installed,
+) {
     node.programs
         .extend(Place::Kubernetes.programs().map(str::to_owned));
     node.binds.push(images_bind(session));

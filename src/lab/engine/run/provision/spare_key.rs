@@ -18,7 +18,7 @@ pub(super) fn take() -> Result<KeyPair> {
 }
 
 /// Creates the next lab's key in the background. If that fails, the lab creates its own.
-pub fn replace() {
+pub(crate) fn replace() {
     let _ = thread::Builder::new().spawn(|| private_cache().map(|cache| put_into(&cache)));
 }
 

@@ -14,7 +14,7 @@ mod pipes;
 /// Writes standard input to the file `$1`.
 const COPY: &str = r#"mkdir -p "${1%/*}/" && cat >"$1""#;
 
-pub fn run_setup_steps(
+pub(crate) fn run_setup_steps(
     sandbox: &Sandbox,
     lab: &Lab,
     reach: &dyn Fn(StartStep),
@@ -28,7 +28,7 @@ pub fn run_setup_steps(
     Ok(())
 }
 
-pub fn environment(lab: &Lab) -> Vec<(String, String)> {
+pub(crate) fn environment(lab: &Lab) -> Vec<(String, String)> {
     lab.vars
         .iter()
         .map(|(name, value)| (name.clone(), value.clone()))
@@ -78,7 +78,7 @@ fn run_setup(
 }
 
 /// Runs one of kubedrill's own setup commands, with the default timeout.
-pub fn run_builtin_step(
+pub(crate) fn run_builtin_step(
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -88,7 +88,7 @@ pub fn run_builtin_step(
 }
 
 /// The default timeout: more than any built-in step takes on a busy machine.
-pub const TIMEOUT_SECONDS: u32 = 600;
+pub(crate) const TIMEOUT_SECONDS: u32 = 600;
 
 /// How much of a failed step's output is shown.
 const QUOTED_BYTES: usize = 16 << 10;
@@ -97,7 +97,7 @@ const QUOTED_BYTES: usize = 16 << 10;
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
 /// Runs a setup command, and kills it after `seconds`.
-pub fn run_step(
+pub(crate) fn run_step(
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -109,7 +109,12 @@ pub fn run_step(
 }
 
 /// Runs a command with the default timeout, and returns its standard output.
-pub fn output_of(sandbox: &Sandbox, node: &str, exec: &Exec, input: &str) -> Result<String, Error> {
+pub(crate) fn output_of(
+    sandbox: &Sandbox,
+    node: &str,
+    exec: &Exec,
+    input: &str,
+) -> Result<String, Error> {
     let step = format!("`{}`", exec.argv.join(" "));
     let io_error = Error::io("run a command on", node);
     let stdout = Output::new(MAX_OUTPUT_BYTES).map_err(io_error)?;

@@ -25,7 +25,7 @@ pub(super) struct Output {
 }
 
 impl Output {
-    pub fn new(max_bytes: usize) -> io::Result<Self> {
+    pub(crate) fn new(max_bytes: usize) -> io::Result<Self> {
         let tail = Arc::new(Mutex::new(VecDeque::new()));
         let wanted = Arc::downgrade(&tail);
         let (pipe, writer) = OutputPipe::new(move |chunk| {
@@ -42,12 +42,12 @@ impl Output {
         Ok(Self { writer, pipe, tail })
     }
 
-    pub fn writer(&self) -> io::Result<PipeWriter> {
+    pub(crate) fn writer(&self) -> io::Result<PipeWriter> {
         self.writer.try_clone()
     }
 
     /// What has been written so far. Doesn't wait for background processes that keep the pipe open.
-    pub fn finish(self) -> String {
+    pub(crate) fn finish(self) -> String {
         self.pipe.drain();
         let mut tail = self.tail.lock().unwrap_or_else(PoisonError::into_inner);
         String::from_utf8_lossy(tail.make_contiguous()).into_owned()

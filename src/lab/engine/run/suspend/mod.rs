@@ -59,7 +59,7 @@ pub(crate) struct Nodes<'a> {
 
 impl Nodes<'_> {
     /// Records what works, right before the nodes are stopped.
-    pub fn leave(&self, lab: &Lab, baseline: &Baseline) -> Result<(), Error> {
+    pub(crate) fn leave(&self, lab: &Lab, baseline: &Baseline) -> Result<(), Error> {
         // A signal's handler and the main thread may both get here.
         static LEAVING: Mutex<()> = Mutex::new(());
         let _leaving = LEAVING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -77,7 +77,7 @@ impl Nodes<'_> {
     }
 
     /// After booting: brings back what worked on leaving, and adds the break to `baseline`.
-    pub fn resume(
+    pub(crate) fn resume(
         &self,
         baseline: &mut Baseline,
         booted_at: SystemTime,

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// A shell that reads its commands from standard input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shell {
+pub(crate) enum Shell {
     /// Through `ssh`.
     Remote,
     /// Through `sudo` or `su`.
@@ -16,7 +16,7 @@ pub enum Shell {
 
 /// A simple command. Positions are byte offsets in its line.
 #[derive(Default)]
-pub struct Command {
+pub(crate) struct Command {
     pub start: usize,
     /// Its `<<WORD`.
     pub document: Option<Range<usize>>,
@@ -29,7 +29,7 @@ pub struct Command {
 
 /// What decides whether a command runs.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
-pub enum Condition {
+pub(crate) enum Condition {
     #[default]
     None,
     /// It follows `&&` and a command that is meant to succeed.
@@ -42,7 +42,7 @@ pub enum Condition {
 const MAX_WORDS: usize = 200;
 
 /// The commands of a complete line; `None` if it has a compound command.
-pub fn split(line: &str) -> Option<Vec<Command>> {
+pub(crate) fn split(line: &str) -> Option<Vec<Command>> {
     let (mut commands, mut tokens) = (vec![Command::default()], tokens(line).into_iter());
     while let Some(span) = tokens.next() {
         let command = commands.last_mut()?;
@@ -123,13 +123,13 @@ fn word_length(text: &str) -> usize {
 
 impl Command {
     /// The shell that it opens, unless that has other input than a here-document.
-    pub fn shell(&self) -> Option<Shell> {
+    pub(crate) fn shell(&self) -> Option<Shell> {
         let words = Vec::from_iter(self.words.iter().map(String::as_str));
         let may_get_lines = self.condition != Condition::Test || self.document.is_some();
         (may_get_lines && !self.has_input && words.len() <= MAX_WORDS).then(|| shell(&words))?
     }
 
-    pub fn exits(&self) -> bool {
+    pub(crate) fn exits(&self) -> bool {
         // `COMMAND && exit 1` handles an error.
         let is_planned = self.condition == Condition::None || self.words.len() == 1;
         is_planned && matches!(self.words[0].as_str(), "exit" | "logout")
@@ -142,7 +142,7 @@ impl Command {
         self.condition == Condition::Test || self.words.first().is_some_and(is_test)
     }
 
-    pub fn shuts_down(&self) -> bool {
+    pub(crate) fn shuts_down(&self) -> bool {
         let words = self.words.iter().map(String::as_str);
         let words = words.skip_while(|word| matches!(*word, "sudo" | "systemctl"));
         matches!(

@@ -11,8 +11,8 @@
 //!                  these paths in their mount tables.
 //! ```
 
-pub mod view;
-pub mod work;
+pub(crate) mod view;
+pub(crate) mod work;
 
 use std::{
     path::{Path, PathBuf},

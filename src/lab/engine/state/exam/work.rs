@@ -38,7 +38,7 @@ pub(crate) struct Visit {
 }
 
 impl Visit {
-    pub fn new(now_ms: u64, user: &str, login: &Login) -> Self {
+    pub(crate) fn new(now_ms: u64, user: &str, login: &Login) -> Self {
         let script = || "# a script on standard input".to_owned();
         let command = login.command.as_deref().map(printable);
         Self {
@@ -50,7 +50,7 @@ impl Visit {
     }
 
     /// What was given to `ssh` itself, which logs in on `node`.
-    pub fn command(&self, node: &str) -> Option<TypedCommand> {
+    pub(crate) fn command(&self, node: &str) -> Option<TypedCommand> {
         Some(TypedCommand {
             after_ms: self.from_ms,
             node: node.to_owned(),

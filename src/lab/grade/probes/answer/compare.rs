@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 /// The correct answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Expected {
+pub(crate) enum Expected {
     Text(String),
     /// Text that the lab chose, in upper or lower case.
     Fixed(String),
@@ -46,7 +46,7 @@ const SIZE_TOLERANCE_PERCENT: i64 = 15;
 
 /// The answer after `label` and a colon, an equals sign or white space; the last one
 /// counts. Upper case and quotes don't matter.
-pub fn labelled_answer(text: &str, label: &str) -> Option<String> {
+pub(crate) fn labelled_answer(text: &str, label: &str) -> Option<String> {
     let plain = |text: &str| text.to_lowercase().replace(['-', '_'], " ");
     let wanted = plain(label);
     text.lines().rev().find_map(|line| {
@@ -89,7 +89,7 @@ fn is_id(word: &str, id: u64) -> bool {
 }
 
 /// The host of a URL.
-pub fn host(text: &str) -> String {
+pub(crate) fn host(text: &str) -> String {
     let rest = go::url::strip_scheme(text);
     let end = rest.rfind(':').unwrap_or(rest.len());
     rest[..end].to_owned()
@@ -126,7 +126,7 @@ fn quote_answer(answer: &str) -> String {
 
 impl Expected {
     /// Describes what was expected without revealing the answer.
-    pub fn describe_expected(&self) -> String {
+    pub(crate) fn describe_expected(&self) -> String {
         match self {
             Self::Text(_) => "the current value".into(),
             Self::Fixed(_) => "the answer to the task's question".into(),
@@ -155,7 +155,7 @@ impl Expected {
 }
 
 /// Why `answer` is wrong; `None` if it is right.
-pub fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
+pub(crate) fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
     let right = match truth {
         Expected::Text(text) => unquoted(answer) == *text,
         Expected::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),

@@ -32,7 +32,10 @@ pub(super) fn was_right(probe: &AnswerProbe, context: &ProbeContext<'_>, answer:
 }
 
 /// What to remember about `check` on leaving; `None` unless it is such an answer, and right.
-pub async fn fingerprint_if_right(check: &Check, context: &ProbeContext<'_>) -> Option<String> {
+pub(crate) async fn fingerprint_if_right(
+    check: &Check,
+    context: &ProbeContext<'_>,
+) -> Option<String> {
     let probe = AnswerProbe::deserialize(check.probe.get(AnswerProbe::KEY)?).ok()?;
     let context = ProbeContext {
         node: Node {

@@ -17,13 +17,13 @@ use crate::{
     verdict::Outcome,
 };
 use compare::Expected;
-pub use kept::fingerprint_if_right;
+pub(crate) use kept::fingerprint_if_right;
 
 const ETCD_URL_PORT: u16 = 2379;
 
 /// Compares the student's written answer with the live cluster.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct AnswerProbe {
+pub(crate) struct AnswerProbe {
     /// The path of the file that the student writes.
     #[serde(rename = "answer")]
     path: String,

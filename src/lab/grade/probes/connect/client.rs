@@ -24,7 +24,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BODY_BYTES: usize = 1 << 20;
 
 /// What the client saw.
-pub enum Observation {
+pub(crate) enum Observation {
     Answer(Reply),
     Refused,
     Silence(SocketAddr),
@@ -37,7 +37,7 @@ pub enum Observation {
 
 /// An answer. What the protocol doesn't have, or the check doesn't need, is empty or zero.
 #[derive(Default)]
-pub struct Reply {
+pub(crate) struct Reply {
     pub addresses: Vec<String>,
     pub tls_version: &'static str,
     pub certificate: Option<Certificate>,
@@ -76,7 +76,7 @@ impl fmt::Display for Reply {
 }
 
 /// Contacts `address`, or else the URL's host. An error is the grader's own, not the lab's.
-pub fn observe(
+pub(crate) fn observe(
     probe: &ConnectProbe,
     url: &Url,
     network: &NetworkView,

@@ -14,7 +14,7 @@ use crate::{
     verdict::Outcome,
 };
 
-pub struct Source {
+pub(crate) struct Source {
     pub label: String,
     pub network: NetworkView,
     /// Calico knows a guest for as long as these connections are open.
@@ -30,7 +30,7 @@ impl Source {
         }
     }
 
-    pub fn node(context: &ProbeContext<'_>, name: &str) -> Result<Self> {
+    pub(crate) fn node(context: &ProbeContext<'_>, name: &str) -> Result<Self> {
         match context.node.sandbox.node_network(name) {
             Ok(network) => Ok(Self::new(name, network)),
             Err(error) => Err(Outcome::sandbox_error(name, &error)),
@@ -55,7 +55,7 @@ impl Source {
 }
 
 #[derive(Default)]
-pub struct Target {
+pub(crate) struct Target {
     /// What follows the URL in messages.
     pub label: String,
     /// `None` means the URL's host.
@@ -82,7 +82,7 @@ fn not_running(pod: &Value) -> Outcome {
 }
 
 /// Null if there is no such object.
-pub async fn get(context: &ProbeContext<'_>, path: &str) -> Result<Value> {
+pub(crate) async fn get(context: &ProbeContext<'_>, path: &str) -> Result<Value> {
     match Box::pin(context.api.get(path)).await {
         Ok(Found::Object(object)) => Ok(*object),
         Ok(Found::Missing) => Ok(Value::Null),
@@ -91,7 +91,7 @@ pub async fn get(context: &ProbeContext<'_>, path: &str) -> Result<Value> {
 }
 
 /// The matching Pods that are neither finished nor terminating. Fails if there are none.
-pub async fn pods(
+pub(crate) async fn pods(
     context: &ProbeContext<'_>,
     namespace: &str,
     selector: &str,
@@ -120,7 +120,10 @@ pub async fn pods(
 }
 
 /// At least one client, for a check without `from_labels`.
-pub async fn sources(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Vec<Source>> {
+pub(crate) async fn sources(
+    context: &ProbeContext<'_>,
+    probe: &ConnectProbe,
+) -> Result<Vec<Source>> {
     let namespace = probe.source_namespace();
     if probe.from_outside {
         Ok(vec![Source::new(
@@ -136,7 +139,7 @@ pub async fn sources(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result
 }
 
 /// At least one target.
-pub async fn targets(
+pub(crate) async fn targets(
     context: &ProbeContext<'_>,
     probe: &ConnectProbe,
     port: u16,

@@ -29,7 +29,7 @@ const ADDRESS_COUNT: u32 = 16;
 
 /// Waits, once per grading, until Calico enforces the policies that the API has. Otherwise a policy
 /// that was just applied might not count.
-pub fn await_policies(context: &ProbeContext<'_>) -> Result<()> {
+pub(crate) fn await_policies(context: &ProbeContext<'_>) -> Result<()> {
     static IS_DONE: AtomicBool = AtomicBool::new(false);
     if IS_DONE.load(Ordering::Relaxed) {
         return Ok(());
@@ -59,7 +59,7 @@ fn send_request(node: &str, socket: io::Result<UnixStream>, request: &Value) -> 
 }
 
 /// Creates a guest on the check's node. It lasts until the result is dropped.
-pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Source> {
+pub(crate) async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Source> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let (sandbox, home, namespace) = (
         context.node.sandbox,

@@ -10,7 +10,7 @@ const RULE: &str = "lab::connect";
 /// Sends traffic from a node or a Pod, and checks what comes back. By default the client is the
 /// check's node, and resolves names with its own `/etc/hosts` and `/etc/resolv.conf`.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ConnectProbe {
+pub(crate) struct ConnectProbe {
     /// `http://HOST/PATH`, `https://HOST/PATH`, `tcp://HOST:PORT` or `udp://HOST:PORT`.
     /// `dns://NAME` only looks up the name, and ignores `/etc/hosts`.
     pub connect: String,
@@ -76,7 +76,7 @@ pub struct ConnectProbe {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Expect {
+pub(crate) enum Expect {
     /// The server answers. This is the default.
     #[default]
     Answers,
@@ -92,7 +92,7 @@ pub enum Expect {
 
 #[derive(Debug, Clone, Copy, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Via {
+pub(crate) enum Via {
     /// Its cluster IP. This is the default.
     #[default]
     ClusterIp,
@@ -103,7 +103,7 @@ pub enum Via {
 }
 
 #[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
-pub enum TlsVersion {
+pub(crate) enum TlsVersion {
     #[serde(rename = "1.2")]
     V12,
     #[serde(rename = "1.3")]
@@ -111,7 +111,7 @@ pub enum TlsVersion {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Scheme {
+pub(crate) enum Scheme {
     Http,
     Https,
     Tcp,
@@ -119,7 +119,7 @@ pub enum Scheme {
     Dns,
 }
 
-pub struct Url {
+pub(crate) struct Url {
     pub scheme: Scheme,
     pub host: String,
     pub port: u16,
@@ -127,7 +127,7 @@ pub struct Url {
 }
 
 impl Url {
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let uri: http::Uri = text.parse().ok()?;
         let (scheme, default_port) = match uri.scheme_str()? {
             "http" => (Scheme::Http, Some(80)),
@@ -153,7 +153,7 @@ impl Url {
 }
 
 impl ConnectProbe {
-    pub fn source_namespace(&self) -> &str {
+    pub(crate) fn source_namespace(&self) -> &str {
         match self.from_namespace.as_str() {
             "" => &self.namespace,
             other => other,
@@ -161,7 +161,7 @@ impl ConnectProbe {
     }
 }
 
-pub fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster) {
+pub(crate) fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster) {
     for group in [
         &["from_pods", "from_labels", "from_outside"][..],
         &["to_pods", "to_service"],

@@ -20,7 +20,7 @@ use crate::{
 };
 use client::{Observation, Reply};
 use endpoints::{Source, Target};
-pub use keys::ConnectProbe;
+pub(crate) use keys::ConnectProbe;
 use keys::{Expect, Scheme, Url};
 
 /// How much of a response is quoted.

@@ -10,7 +10,7 @@ use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE, rdata::
 const UDP_ATTEMPTS: u32 = 4;
 
 /// The address of `name` in a hosts file.
-pub fn look_up_in_hosts(hosts: &str, name: &str) -> Option<Ipv4Addr> {
+pub(crate) fn look_up_in_hosts(hosts: &str, name: &str) -> Option<Ipv4Addr> {
     hosts.lines().find_map(|line| {
         let mut words = line.split('#').next()?.split_whitespace();
         let address = words.next()?.parse().ok()?;
@@ -42,7 +42,7 @@ fn candidates(resolv_conf: &str, name: &str) -> Vec<String> {
 }
 
 /// The result of a DNS lookup.
-pub enum Lookup {
+pub(crate) enum Lookup {
     Found(Vec<Ipv4Addr>),
     /// This server says that there is no address.
     Unknown(Ipv4Addr),
@@ -50,7 +50,7 @@ pub enum Lookup {
     Failed(String),
 }
 
-pub fn look_up_in_dns(resolv_conf: &str, name: &str) -> io::Result<Lookup> {
+pub(crate) fn look_up_in_dns(resolv_conf: &str, name: &str) -> io::Result<Lookup> {
     let servers = values(resolv_conf, "nameserver").into_iter();
     let servers: Vec<_> = servers
         .filter_map(|server| server.parse().ok())
@@ -108,7 +108,7 @@ fn query(server: Ipv4Addr, name: &str) -> io::Result<Lookup> {
 }
 
 /// Sends `request` and returns the reply, or fails with [`ErrorKind::TimedOut`].
-pub fn exchange_datagram(
+pub(crate) fn exchange_datagram(
     socket: &UdpSocket,
     server: SocketAddr,
     request: &[u8],

@@ -28,7 +28,7 @@ const KUBE_PROXY_METRICS: (Ipv4Addr, u16) = (Ipv4Addr::LOCALHOST, 10249);
 ///
 /// # Errors
 /// A kube-proxy hangs, so that its rules may still change.
-pub async fn await_rules(context: &ProbeContext<'_>) -> Result<()> {
+pub(crate) async fn await_rules(context: &ProbeContext<'_>) -> Result<()> {
     static RESULT: OnceLock<Result<()>> = OnceLock::new();
     if let Some(result) = RESULT.get() {
         return result.clone();

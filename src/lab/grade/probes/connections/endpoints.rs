@@ -24,7 +24,7 @@ const NEW_NAMESPACE: &str = "(new)";
 
 /// What the cluster consists of.
 #[derive(Default)]
-pub struct Objects {
+pub(crate) struct Objects {
     pub policies: Vec<Value>,
     pub namespaces: Vec<Value>,
     pub pods: Vec<Value>,
@@ -34,7 +34,7 @@ pub struct Objects {
 }
 
 /// A Pod, real or not, or an address outside the Pod network.
-pub struct Endpoint<'a> {
+pub(crate) struct Endpoint<'a> {
     /// `None` unless it is a Pod.
     pub namespace: Option<&'a Value>,
     /// The name of a real Pod or a machine; otherwise empty.
@@ -79,16 +79,16 @@ impl<'a> Endpoint<'a> {
         }
     }
 
-    pub fn has_labels(&self, labels: &Labels) -> bool {
+    pub(crate) fn has_labels(&self, labels: &Labels) -> bool {
         labels.iter().all(|(key, value)| self.labels[key] == *value)
     }
 
-    pub fn is_real_pod(&self) -> bool {
+    pub(crate) fn is_real_pod(&self) -> bool {
         self.namespace.is_some() && !self.name.is_empty()
     }
 
     /// Whether it is a real Pod in this namespace with at least these labels.
-    pub fn is_instance(&self, namespace: &Value, labels: &Labels) -> bool {
+    pub(crate) fn is_instance(&self, namespace: &Value, labels: &Labels) -> bool {
         self.is_real_pod()
             && self.namespace.map(name) == Some(name(namespace))
             && self.has_labels(labels)
@@ -116,7 +116,7 @@ impl fmt::Display for Endpoint<'_> {
 }
 
 /// Real Pods, then imagined ones, then addresses. The Pods are in the order of `namespaces`.
-pub fn all<'a>(
+pub(crate) fn all<'a>(
     objects: &'a Objects,
     namespaces: &[&'a Value],
     parties: &[&Party],
@@ -172,7 +172,7 @@ pub fn all<'a>(
 
 /// Namespaces that could be created: one without labels of its own, and one for each set of labels
 /// that a policy mentions and no real namespace has.
-pub fn new_namespaces(objects: &Objects) -> Vec<Value> {
+pub(crate) fn new_namespaces(objects: &Objects) -> Vec<Value> {
     let is_used = |labels: &Labels| {
         let has = |one: &Value| {
             labels

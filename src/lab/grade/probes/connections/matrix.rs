@@ -20,10 +20,10 @@ const MAX_NAMESPACES: usize = 100;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// What was found, and what was expected.
-pub type Violation = (String, &'static str);
+pub(crate) type Violation = (String, &'static str);
 
 /// Some connections. An empty list stands for everything.
-pub struct Cells {
+pub(crate) struct Cells {
     pub from: Vec<Party>,
     pub to: Vec<Party>,
     pub ports: Vec<PortRange>,
@@ -48,7 +48,7 @@ impl Cells {
 }
 
 /// What a lab asks for.
-pub struct Matrix {
+pub(crate) struct Matrix {
     pub direction: Direction,
     pub of: Vec<Party>,
     pub required: Vec<Cells>,
@@ -62,7 +62,7 @@ fn too_large() -> Violation {
 
 impl Matrix {
     /// A required connection that is blocked, or else one that is allowed but shouldn't be.
-    pub fn violation(&self, objects: &Objects) -> Option<Violation> {
+    pub(crate) fn violation(&self, objects: &Objects) -> Option<Violation> {
         let specs = objects.policies.iter().map(|policy| &policy["spec"]);
         let bytes: usize = specs.map(|spec| spec.to_string().len()).sum();
         if bytes > MAX_POLICY_BYTES || objects.namespaces.len() > MAX_NAMESPACES {

@@ -26,7 +26,7 @@ const LOCATION: &str = "the NetworkPolicies";
 /// Checks that the NetworkPolicies allow exactly these connections to or from some Pods, and no
 /// others. It sends no packets, so add a `connect` check to see that they are enforced.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct ConnectionsProbe {
+pub(crate) struct ConnectionsProbe {
     /// Which connections are checked.
     #[serde(rename = "connections")]
     direction: Direction,

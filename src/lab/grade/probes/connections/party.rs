@@ -9,13 +9,13 @@ use serde_json::{Map, Value};
 use super::endpoints::Endpoint;
 
 /// The protocols that NetworkPolicies know.
-pub const PROTOCOLS: [&str; 3] = ["TCP", "UDP", "SCTP"];
+pub(crate) const PROTOCOLS: [&str; 3] = ["TCP", "UDP", "SCTP"];
 
-pub type Labels = Map<String, Value>;
+pub(crate) type Labels = Map<String, Value>;
 
 /// Some clients or servers.
 #[derive(Debug)]
-pub enum Party {
+pub(crate) enum Party {
     Pods {
         /// `None` means any.
         namespace: Option<String>,
@@ -27,7 +27,7 @@ pub enum Party {
 
 impl Party {
     /// Parses `NAMESPACE[/KEY=VALUE,…]`, an address or a CIDR.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let address = text.parse::<Ipv4Addr>().map(Ipv4Net::from);
         if let Some(cidr) = address.ok().or_else(|| text.parse().ok()) {
             return Some(Self::Addresses(cidr));
@@ -50,7 +50,7 @@ impl Party {
         Some(Self::Pods { namespace, labels })
     }
 
-    pub fn includes(&self, endpoint: &Endpoint<'_>) -> bool {
+    pub(crate) fn includes(&self, endpoint: &Endpoint<'_>) -> bool {
         match (self, endpoint.namespace) {
             (Self::Pods { namespace, labels }, Some(home)) => {
                 let name = kube_api::object::name(home);
@@ -63,7 +63,7 @@ impl Party {
     }
 
     /// Whether a Pod could belong to both.
-    pub fn overlaps(&self, other: &Self) -> bool {
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
         let (Some((one, ours)), Some((other, theirs))) = (self.pods(), other.pods()) else {
             return false;
         };
@@ -72,7 +72,7 @@ impl Party {
     }
 
     /// The namespace and the labels, unless this names addresses.
-    pub fn pods(&self) -> Option<(Option<&str>, &Labels)> {
+    pub(crate) fn pods(&self) -> Option<(Option<&str>, &Labels)> {
         match self {
             Self::Pods { namespace, labels } => Some((namespace.as_deref(), labels)),
             Self::Addresses(_) => None,
@@ -82,20 +82,20 @@ impl Party {
 
 /// A port of a server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Port {
+pub(crate) struct Port {
     pub protocol: &'static str,
     pub number: u16,
 }
 
 /// Consecutive ports of one protocol.
-pub struct PortRange {
+pub(crate) struct PortRange {
     pub protocol: &'static str,
     pub numbers: RangeInclusive<u16>,
 }
 
 impl PortRange {
     /// Parses `FIRST[-LAST][/PROTOCOL]`.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let (numbers, protocol) = text.split_once('/').unwrap_or((text, "TCP"));
         let mut known = PROTOCOLS.into_iter();
         let protocol = known.find(|known| known.eq_ignore_ascii_case(protocol))?;
@@ -104,7 +104,7 @@ impl PortRange {
         (!numbers.is_empty() && *numbers.start() > 0).then_some(Self { protocol, numbers })
     }
 
-    pub fn includes(&self, port: Port) -> bool {
+    pub(crate) fn includes(&self, port: Port) -> bool {
         self.protocol == port.protocol && self.numbers.contains(&port.number)
     }
 }

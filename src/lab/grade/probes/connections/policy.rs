@@ -22,7 +22,7 @@ impl Direction {
 }
 
 /// The ports on which one end lets `client` connect to `server`; `None` means all.
-pub fn open_ports(
+pub(crate) fn open_ports(
     policies: &[Value],
     direction: Direction,
     client: &Endpoint<'_>,
@@ -77,17 +77,17 @@ fn selects(peer: &Value, home: &str, endpoint: &Endpoint<'_>) -> bool {
 }
 
 /// The protocol of a policy's or a container's port.
-pub fn protocol(port: &Value) -> &'static str {
+pub(crate) fn protocol(port: &Value) -> &'static str {
     let named = PROTOCOLS.into_iter().find(|one| port["protocol"] == *one);
     named.unwrap_or("TCP")
 }
 
-pub fn number(port: &Value, field: &str) -> Option<u16> {
+pub(crate) fn number(port: &Value, field: &str) -> Option<u16> {
     int(port, field)?.try_into().ok()
 }
 
 /// The numbers behind a rule's port. Those of a name depend on the server.
-pub fn resolve(port: &Value, server: Option<&Endpoint<'_>>) -> Vec<PortRange> {
+pub(crate) fn resolve(port: &Value, server: Option<&Endpoint<'_>>) -> Vec<PortRange> {
     let protocol = protocol(port);
     let range = |numbers| PortRange { protocol, numbers };
     match (port["port"].as_str(), number(port, "port")) {
@@ -104,12 +104,12 @@ pub fn resolve(port: &Value, server: Option<&Endpoint<'_>>) -> Vec<PortRange> {
 }
 
 /// The rules of both directions.
-pub fn rules(policy: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn rules(policy: &Value) -> impl Iterator<Item = &Value> {
     let ingress = list(policy, "spec.ingress").iter();
     ingress.chain(list(policy, "spec.egress"))
 }
 
 /// The peers of all rules.
-pub fn peers(policy: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn peers(policy: &Value) -> impl Iterator<Item = &Value> {
     rules(policy).flat_map(|rule| list(rule, "from").iter().chain(list(rule, "to")))
 }

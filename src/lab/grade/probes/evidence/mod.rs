@@ -33,7 +33,7 @@ const MAX_POD_PREFIX_CHARS: usize = 50;
 
 /// Fails if a check with this `ready` and these JSONPaths relies on a status that the nodes
 /// contradict. `objects` are of one kind, and in one namespace.
-pub async fn corroborate(
+pub(crate) async fn corroborate(
     context: &ProbeContext<'_>,
     objects: &[Value],
     ready: &str,

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Fails if the machine contradicts what `node` says about being Ready or about its version.
-pub fn corroborate(context: &ProbeContext<'_>, node: &Value, paths: &[&str]) -> Result<()> {
+pub(crate) fn corroborate(context: &ProbeContext<'_>, node: &Value, paths: &[&str]) -> Result<()> {
     let location = format!("node/{}", name(node));
     let processes = match context.node.sandbox.node_processes(name(node)) {
         Err(sandbox::Error::NodeDown(_) | sandbox::Error::NoSuchNode { .. }) => Vec::new(),

@@ -15,7 +15,7 @@ use crate::{logs, probe::ProbeContext, probe::Result, verdict::Outcome};
 const EXIT_MARK: &str = "Container ";
 
 #[derive(Default)]
-pub struct Runtime {
+pub(crate) struct Runtime {
     /// By node and Pod UID, how often each running container was restarted.
     running: BTreeMap<(String, String), BTreeMap<String, i64>>,
     /// By Pod UID.
@@ -34,7 +34,7 @@ struct Exits {
 
 impl Runtime {
     /// Nothing runs on a node that is switched off.
-    pub fn read(context: &ProbeContext<'_>) -> Result<Self> {
+    pub(crate) fn read(context: &ProbeContext<'_>) -> Result<Self> {
         let mut runtime = Self::default();
         for node in context.nodes() {
             let processes = match node.sandbox.node_processes(node.name) {
@@ -62,7 +62,7 @@ impl Runtime {
 
     /// The kubelet mounts `…/UID/containers/NAME/ATTEMPT` into each container, for its termination
     /// message. Returns `None` for any other `source`.
-    pub fn add_mount(&mut self, node: &str, source: &str) -> Option<()> {
+    pub(crate) fn add_mount(&mut self, node: &str, source: &str) -> Option<()> {
         let (pod, container) = source.rsplit_once("/containers/")?;
         let (container, attempt) = container.trim_end_matches("//deleted").split_once('/')?;
         let attempt = i64::from_str_radix(attempt, 16).ok()?;
@@ -73,7 +73,7 @@ impl Runtime {
     }
 
     /// Returns `None` unless the line reports an exit.
-    pub fn add_log_line(&mut self, line: &str) -> Option<()> {
+    pub(crate) fn add_log_line(&mut self, line: &str) -> Option<()> {
         let words: Vec<_> = line.split_once(EXIT_MARK)?.1.splitn(8, ' ').collect();
         let [container, "of", "Pod", pod, uid, "exited", "with", status] = words[..] else {
             return None;
@@ -93,22 +93,22 @@ impl Runtime {
     }
 
     /// How often a container was restarted; `None` unless it runs.
-    pub fn attempt(&self, pod: &Value, container: &str) -> Option<i64> {
+    pub(crate) fn attempt(&self, pod: &Value, container: &str) -> Option<i64> {
         self.containers(pod)?.get(container).copied()
     }
 
     /// Whether any of a Pod's containers runs.
-    pub fn is_running(&self, pod: &Value) -> bool {
+    pub(crate) fn is_running(&self, pod: &Value) -> bool {
         self.containers(pod).is_some()
     }
 
     /// Whether any of a Pod's containers runs or has run.
-    pub fn has_started(&self, pod: &Value) -> bool {
+    pub(crate) fn has_started(&self, pod: &Value) -> bool {
         self.is_running(pod) || self.exited.contains_key(uid_on_node(pod))
     }
 
     /// Whether each of these containers of the Pod with this UID has exited with 0.
-    pub fn has_succeeded(&self, uid: &str, containers: &[&str]) -> bool {
+    pub(crate) fn has_succeeded(&self, uid: &str, containers: &[&str]) -> bool {
         self.exited.get(uid).is_some_and(|exits| {
             let has = |wanted: &&str| exits.succeeded.iter().any(|one| one == wanted);
             containers.iter().all(has)
@@ -116,7 +116,7 @@ impl Runtime {
     }
 
     /// The UIDs of the Pods with an exit whose `NAMESPACE/NAME` starts with `prefix`.
-    pub fn exited_pods(&self, prefix: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn exited_pods(&self, prefix: &str) -> impl Iterator<Item = &str> {
         let all = self.exited.iter();
         all.filter(move |(_, exits)| exits.pod.starts_with(prefix))
             .map(|(uid, _)| uid.as_str())

@@ -23,7 +23,7 @@ const MAX_SHOWN_CHARS: usize = 200;
 
 // A doc comment would become part of the probes' descriptions.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct Condition {
+pub(crate) struct Condition {
     /// A JSONPath, such as `.data.name`. Requires one of `value`, `one_of`, `values`, `contains`,
     /// `matches` and `set`, or `min` and/or `max`.
     #[serde(default, rename = "field")]
@@ -155,7 +155,7 @@ impl Selection {
 
 impl Condition {
     /// Reports a missing, malformed or contradictory condition.
-    pub fn validate(&self, table: &Table<'_>) {
+    pub(crate) fn validate(&self, table: &Table<'_>) {
         let error =
             |key, message: &str, label: &str| table.error(key, "lab::object", message, label);
         let path = &self.path;
@@ -215,7 +215,7 @@ impl Condition {
     }
 
     /// What reports call the field.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         match self.label.as_str() {
             "" => path::describe(&self.path),
             label => label.to_owned(),
@@ -223,7 +223,7 @@ impl Condition {
     }
 
     /// Completes a sentence about the field, as in `is at least 3`.
-    pub fn predicate(&self) -> String {
+    pub(crate) fn predicate(&self) -> String {
         match &self.matches {
             Some(pattern) => format!("matches `{pattern}`"),
             None if self.contains.is_empty() => format!("is {}", self.expected()),
@@ -298,7 +298,7 @@ impl Condition {
     }
 
     /// Fails unless `object` meets the condition. Returns what was seen, as a sentence.
-    pub fn check(&self, location: &str, object: &Value) -> Result<String> {
+    pub(crate) fn check(&self, location: &str, object: &Value) -> Result<String> {
         let label = self.label();
         let found = self
             .select(object)

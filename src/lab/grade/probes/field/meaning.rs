@@ -9,7 +9,7 @@ use super::path;
 
 /// What kind of value a field holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FieldKind {
+pub(crate) enum FieldKind {
     Text,
     /// A path in a file system. In a URL, a trailing slash matters.
     Path,
@@ -21,7 +21,7 @@ pub enum FieldKind {
 
 impl FieldKind {
     /// The meaning of the field at a JSONPath.
-    pub fn of(field: &str) -> Self {
+    pub(crate) fn of(field: &str) -> Self {
         let keys = path::keys(field);
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
         let has = |any: &[&str]| keys.iter().any(|key| any.contains(key));
@@ -46,7 +46,7 @@ impl FieldKind {
     }
 
     /// Whether `found` means the same as `wanted`. What can't be parsed is compared as text.
-    pub fn same(self, found: &str, wanted: &str) -> bool {
+    pub(crate) fn same(self, found: &str, wanted: &str) -> bool {
         if found == wanted || found.is_empty() || wanted.is_empty() {
             return found == wanted;
         }
@@ -68,7 +68,7 @@ impl FieldKind {
 }
 
 /// A path without `.` and needless slashes. `..` stays, because links decide where it leads.
-pub fn clean_path(path: &str) -> String {
+pub(crate) fn clean_path(path: &str) -> String {
     let names = path.split('/').filter(|name| !matches!(*name, "" | "."));
     let root = if path.starts_with('/') { "/" } else { "" };
     format!("{root}{}", Vec::from_iter(names).join("/"))
@@ -159,7 +159,7 @@ const EMPTY_SELECTOR: &str = "{}";
 
 /// A label selector or a plain map of labels, as `kubectl get -l` takes it. `None` for anything
 /// else.
-pub fn selector_as_text(value: &Value) -> Option<String> {
+pub(crate) fn selector_as_text(value: &Value) -> Option<String> {
     let map = value.as_object()?;
     let is_part = |key: &String| key == "matchLabels" || key == "matchExpressions";
     let text = if map.values().all(Value::is_string) {
@@ -176,7 +176,7 @@ pub fn selector_as_text(value: &Value) -> Option<String> {
 }
 
 /// The requirements in the text of a selector.
-pub fn requirements(selector: &str) -> Vec<&str> {
+pub(crate) fn requirements(selector: &str) -> Vec<&str> {
     let mut in_set = false;
     let separates = |letter| {
         in_set = letter == '(' || (in_set && letter != ')');

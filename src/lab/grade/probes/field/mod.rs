@@ -15,12 +15,12 @@ use serde_json::Value;
 use crate::{probe::Result, verdict::Outcome};
 use condition::Condition;
 use meaning::FieldKind;
-pub use meaning::clean_path;
-pub use path::describe;
+pub(crate) use meaning::clean_path;
+pub(crate) use path::describe;
 
 // A doc comment would become part of the probes' descriptions.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct Fields {
+pub(crate) struct Fields {
     #[serde(flatten)]
     single: Condition,
     /// Several conditions, which must all hold. A report shows the first that doesn't.
@@ -42,7 +42,7 @@ struct Item {
 
 impl Fields {
     /// Reports missing, malformed or contradictory conditions on the object `reference`.
-    pub fn validate(&self, table: &Table<'_>, reference: &str) {
+    pub(crate) fn validate(&self, table: &Table<'_>, reference: &str) {
         self.single.validate(table);
         for (item, table) in self.fields.iter().zip(table.children("fields")) {
             match item.condition.path.is_empty() {
@@ -79,17 +79,17 @@ impl Fields {
     }
 
     /// Whether there is nothing to check.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.image.is_empty() && self.conditions().next().is_none()
     }
 
     /// The JSONPaths of all conditions.
-    pub fn paths(&self) -> Vec<&str> {
+    pub(crate) fn paths(&self) -> Vec<&str> {
         self.conditions().map(|one| one.path.as_str()).collect()
     }
 
     /// What passing means for the object `reference`.
-    pub fn default_name(&self, reference: &str) -> String {
+    pub(crate) fn default_name(&self, reference: &str) -> String {
         match (&Vec::from_iter(self.conditions())[..], self.image.as_str()) {
             ([], "") => format!("{reference} exists"),
             ([], image) => format!("{reference} uses {}", describe_image(image)),
@@ -100,7 +100,7 @@ impl Fields {
 
     /// Fails unless `object` meets all conditions. `container` narrows `image`, unless it is empty.
     /// Returns what was seen if there is just one condition, and otherwise nothing.
-    pub fn check(&self, location: &str, object: &Value, container: &str) -> Result<String> {
+    pub(crate) fn check(&self, location: &str, object: &Value, container: &str) -> Result<String> {
         let mut seen = Vec::new();
         if !self.image.is_empty() {
             seen.push(self.check_image(location, object, container)?);
@@ -162,7 +162,7 @@ fn pod_spec_path(kind: &str) -> Option<&'static str> {
 ///
 /// # Errors
 /// `field` is not a valid JSONPath.
-pub fn value_at(object: &Value, field: &str) -> std::result::Result<String, JsonPathError> {
+pub(crate) fn value_at(object: &Value, field: &str) -> std::result::Result<String, JsonPathError> {
     JsonPath::parse(&expand_relaxed(field)?)?
         .allow_missing_keys(true)
         .render(object)

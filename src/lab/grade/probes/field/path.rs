@@ -42,12 +42,12 @@ fn steps(path: &str) -> Vec<Step> {
 }
 
 /// The keys along `path`, without subscripts.
-pub fn keys(path: &str) -> Vec<String> {
+pub(crate) fn keys(path: &str) -> Vec<String> {
     steps(path).into_iter().map(|step| step.key).collect()
 }
 
 /// Whether `path` asks for several values, however many there are. A filter doesn't.
-pub fn is_list(path: &str) -> bool {
+pub(crate) fn is_list(path: &str) -> bool {
     let is_several = |step: &Step| {
         let is_range = !step.subscript.starts_with('?') && step.subscript.contains(['*', ':', ',']);
         is_range || step.key == "*" || step.key.contains(',')
@@ -56,7 +56,7 @@ pub fn is_list(path: &str) -> bool {
 }
 
 /// Names the field, as in `the memory limit of container cache`.
-pub fn describe(path: &str) -> String {
+pub(crate) fn describe(path: &str) -> String {
     let steps = steps(path);
     let (mut phrases, mut run) = (Vec::new(), Vec::new());
     for (at, step) in steps.iter().enumerate() {

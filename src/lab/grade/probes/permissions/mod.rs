@@ -20,7 +20,7 @@ use rbac::{Difference, Grant, Subject};
 /// Checks that a user has exactly these permissions, counting every RoleBinding and
 /// ClusterRoleBinding. What any authenticated user can do in a new cluster is ignored.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub struct PermissionsProbe {
+pub(crate) struct PermissionsProbe {
     /// The user, such as `jane` or `system:serviceaccount:shop:robot`.
     #[serde(rename = "permissions")]
     user: String,

@@ -10,14 +10,14 @@ use serde_json::{Value, json};
 const MAX_EXPANDED_BYTES: usize = 32 << 20;
 
 /// A user with all of their groups.
-pub struct Subject<'a> {
+pub(crate) struct Subject<'a> {
     pub user: &'a str,
     pub groups: Vec<String>,
 }
 
 /// A `PolicyRule`, and where it applies.
 #[derive(Clone)]
-pub struct Grant {
+pub(crate) struct Grant {
     /// Empty for the whole cluster.
     pub namespace: String,
     pub rule: Value,
@@ -25,7 +25,7 @@ pub struct Grant {
 
 /// Why a user's permissions are wrong. Permissions are phrases such as `get pods in shop`.
 #[derive(Debug)]
-pub enum Difference {
+pub(crate) enum Difference {
     Missing(String),
     Extra { what: String, binding: String },
     TooLarge,
@@ -33,7 +33,7 @@ pub enum Difference {
 
 /// The first permission in `required` that `subject` lacks, or else the first that it has beyond
 /// `required`, `optional` and the defaults. `roles` and `bindings` include the cluster-wide kinds.
-pub fn compare(
+pub(crate) fn compare(
     subject: &Subject<'_>,
     roles: &[Value],
     bindings: &[Value],
@@ -145,7 +145,7 @@ fn plural(resource: &str) -> &str {
 }
 
 /// Whether this is a built-in resource, or a subresource of one, that has no namespace.
-pub fn is_cluster_scoped(group: &str, resource: &str) -> bool {
+pub(crate) fn is_cluster_scoped(group: &str, resource: &str) -> bool {
     let mut all = Registry::builtin().iter();
     all.any(|one| one.group == group && one.plural == plural(resource) && !one.namespaced)
 }

@@ -23,7 +23,7 @@ const ENABLED: &[&str] = &["--enable-v2"];
 
 /// A response: its status, relevant headers and body.
 #[derive(Debug, PartialEq)]
-pub struct Answer {
+pub(crate) struct Answer {
     status: u16,
     headers: Vec<(String, String)>,
     pub body: String,
@@ -40,7 +40,7 @@ impl fmt::Display for Answer {
 }
 
 /// Sends the request that a row describes.
-pub fn ask(port: u16, row: &str) -> Answer {
+pub(crate) fn ask(port: u16, row: &str) -> Answer {
     exchange(connect(port), port, row)
 }
 

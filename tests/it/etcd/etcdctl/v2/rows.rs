@@ -2,7 +2,7 @@
 
 /// Requests to a member with `--enable-v2`: the method, the path, and the body's type (`form` or
 /// `json`). A leading `@name:password` adds basic authorization, and a bare `@` an invalid one.
-pub const HTTP: &str = r##"
+pub(crate) const HTTP: &str = r##"
 GET /v2/keys
 GET /v2/keys/
 GET /v2/keys/a
@@ -222,7 +222,7 @@ GET /v2/stats/store
 "##;
 
 /// Command lines with a member that has `--enable-v2`.
-pub const COMMANDS: &str = r##"
+pub(crate) const COMMANDS: &str = r##"
 ETCDCTL_API=2 etcdctl ls
 ETCDCTL_API=2 etcdctl get
 ETCDCTL_API=2 etcdctl get nope
@@ -436,7 +436,7 @@ ETCDCTL_API=2 etcdctl auth disable
 "##;
 
 /// Command lines with a member that serves no v2 API.
-pub const WITHOUT: &str = r##"
+pub(crate) const WITHOUT: &str = r##"
 ETCDCTL_API=2 etcdctl ls
 ETCDCTL_API=2 etcdctl get a
 ETCDCTL_API=2 etcdctl set a 1
@@ -459,7 +459,7 @@ ETCDCTL_API=2 etcdctl --no-sync get a
 "##;
 
 /// The requests that fill a directory before the other implementation opens it.
-pub const HISTORY: &[&str] = &[
+pub(crate) const HISTORY: &[&str] = &[
     "PUT /v2/keys/a form value=1",
     "PUT /v2/keys/dir/b form value=2",
     "PUT /v2/keys/dir/_hidden form value=3",

@@ -8,7 +8,7 @@ use crate::{
     error::status,
 };
 
-pub const RESULTS_DIR: &str = "/results";
+pub(crate) const RESULTS_DIR: &str = "/results";
 const SUBMISSIONS_DIR: &str = "/submissions";
 
 /// `KUBEDRILL_HOME` and the user in the Containerfile.
@@ -26,7 +26,7 @@ const EXTRA_DISK_MIB: u64 = 1024;
 
 /// What a Job runs.
 #[derive(Debug)]
-pub struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     pub name: String,
     /// The arguments of `grade`, except `--shard`.
     pub arguments: Vec<String>,
@@ -40,7 +40,7 @@ pub struct Plan<'a> {
 
 impl Plan<'_> {
     /// An Indexed Job with one shard for each index.
-    pub fn manifest(&self) -> Value {
+    pub(crate) fn manifest(&self) -> Value {
         let shards = self.options.shards;
         let labels = json!({"app.kubernetes.io/name": "kubedrill"});
         json!({

@@ -24,7 +24,7 @@ use crate::{
     find, secret,
 };
 
-pub fn run(args: &Grade) -> Result<u8, Error> {
+pub(crate) fn run(args: &Grade) -> Result<u8, Error> {
     refuse_local_options(args, secret::read(None)?.is_some())?;
     // Report errors in the lab and in --set here, and not in a Pod's log.
     let target = find::assignment(&args.lab)?;
