@@ -7,5 +7,6 @@ mod lab;
 mod network;
 mod node;
 // Public, so that what only the other tier uses doesn't count as dead code.
+#[expect(missing_docs, reason = "no other crate can use a test's modules")]
 #[path = "../support/mod.rs"]
 pub mod support;

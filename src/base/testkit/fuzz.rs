@@ -1,6 +1,6 @@
 //! Repeatable mutations of test input.
 
-use std::{env, fs, panic, path::Path};
+use std::{env, fs, panic};
 
 /// The largest 64-bit varint; its prefixes are also extreme fixed-width numbers.
 const EXTREME: [u8; 10] = [255, 255, 255, 255, 255, 255, 255, 255, 255, 1];
@@ -8,12 +8,7 @@ const EXTREME: [u8; 10] = [255, 255, 255, 255, 255, 255, 255, 255, 255, 1];
 /// Runs a fuzz target on `tests/fuzz/corpus/NAME` and on mutations of it, whose number
 /// `KUBEDRILL_FUZZ_RUNS` overrides. The target returns whether the input reached its last stage.
 pub fn run(name: &str, target: fn(&[u8]) -> bool, default_runs: u64) {
-    let package = env::var("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
-    let files = fs::read_dir(
-        Path::new(&package)
-            .join("../../../tests/fuzz/corpus")
-            .join(name),
-    );
+    let files = fs::read_dir(crate::repository().join("tests/fuzz/corpus").join(name));
     let mut corpus = Vec::from_iter(
         files
             .unwrap()

@@ -52,3 +52,12 @@ pub fn reset_signals_for_children() {
         }
     });
 }
+
+/// The root of the checkout.
+fn repository() -> std::path::PathBuf {
+    // Cargo's value at run time stays right when a built checkout is moved.
+    let package = std::env::var("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
+    let mut parents = std::path::Path::new(&package).ancestors();
+    let root = parents.find(|dir| dir.join("Cargo.lock").exists());
+    root.expect("a checkout").into()
+}

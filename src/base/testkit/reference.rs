@@ -40,11 +40,7 @@ pub fn is_live() -> bool {
 
 /// The path of a file in `fixtures/`.
 pub(crate) fn fixture(file: &str) -> PathBuf {
-    // Cargo's value at run time stays right when a built checkout is moved.
-    let package = var("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
-    let mut parents = Path::new(&package).ancestors();
-    let root = parents.find(|dir| dir.join("Cargo.lock").exists());
-    root.expect("a checkout").join("fixtures").join(file)
+    crate::repository().join("fixtures").join(file)
 }
 
 /// The command that records the fixtures of the calling test. The test harness names each

@@ -10,7 +10,7 @@ use crate::support::member::Member;
 use crate::support::side::{SIDES, Side};
 
 fn run(line: &str) -> Assert {
-    Command::new(env!("CARGO_BIN_EXE_kubedrill"))
+    Command::new(crate::support::program())
         .args(line.split(' '))
         .assert()
 }
@@ -88,7 +88,7 @@ fn components_say_why_they_cannot_start() {
 fn flags_depend_on_the_version() {
     let line = "kubelet --containerd=a --version";
     assert!(error_of(line).contains("unknown flag"));
-    Command::new(env!("CARGO_BIN_EXE_kubedrill"))
+    Command::new(crate::support::program())
         .args(line.split(' '))
         .env(kube_api::version::VARIABLE, "v1.36.1")
         .assert()

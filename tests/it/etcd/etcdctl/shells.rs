@@ -45,13 +45,13 @@ const PROGRAMS: [&str; 3] = ["etcdctl", "etcdutl", "kubectl"];
 fn prepare(shell: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     for program in PROGRAMS {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
+        let mut command = Command::new(crate::support::program());
         let script = command.args([program, "completion", shell]).output();
         let script = script.expect("our program runs");
         assert!(script.status.success(), "{script:?}");
         std::fs::write(dir.path().join(format!("{program}.{shell}")), script.stdout)
             .expect("a file");
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kubedrill"), dir.path().join(program))
+        std::os::unix::fs::symlink(crate::support::program(), dir.path().join(program))
             .expect("a link");
     }
     dir
