@@ -14,24 +14,39 @@ use crate::error::{Error, fail};
 /// A CEL value. Clones share their contents.
 #[derive(Clone)]
 pub enum Value {
+    /// CEL's `null`.
     Null,
+    /// A `bool`.
     Bool(bool),
+    /// An `int`.
     Int(i64),
+    /// A `uint`, written `1u`.
     Uint(u64),
+    /// A `double`.
     Double(f64),
+    /// A `string`.
     String(Arc<str>),
+    /// A `bytes` value, written `b"…"`.
     Bytes(Arc<[u8]>),
+    /// A list, and how the order of its items counts.
     List(Arc<Nested<Vec<Value>>>, Order),
     /// A map or an object.
     Map(Arc<Nested<BTreeMap<Key, Value>>>),
+    /// `optional.of(value)`, or `optional.none()`.
     Optional(Option<Arc<Nested<Value>>>),
     /// In nanoseconds.
     Duration(i64),
+    /// A `google.protobuf.Timestamp`.
     Timestamp(jiff::Timestamp),
+    /// The name of a type, as `type(value)` returns it.
     Type(Arc<str>),
+    /// The result of `quantity("1Gi")`.
     Quantity(Arc<Quantity>),
+    /// The result of `ip("10.0.0.1")`.
     Ip(IpAddr),
+    /// The result of `cidr("10.0.0.0/8")`.
     Cidr(ipnet::IpNet),
+    /// The result of `url("https://example.com")`.
     Url(Arc<go::url::Url>),
     /// The name of a format of strings.
     Format(Arc<str>),

@@ -14,6 +14,7 @@ use crate::{Error, Result};
 /// The settings of a [`Client`](crate::Client).
 #[derive(Clone)]
 pub struct Config {
+    /// The server's address and the TLS settings.
     pub dialer: Dialer,
     /// Prepended to all paths. Empty, or with a leading and no trailing slash.
     pub base_path: String,

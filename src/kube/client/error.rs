@@ -14,7 +14,12 @@ pub enum Error {
     Config(String),
     /// There was no response. `request` reads `Get "https://…"`.
     #[error("{request}: {cause}")]
-    NoResponse { request: String, cause: net::Error },
+    NoResponse {
+        /// The method and the URL.
+        request: String,
+        /// Why the connection failed.
+        cause: net::Error,
+    },
     /// The connection broke during the response.
     #[error(transparent)]
     Interrupted(#[from] net::Error),
@@ -28,7 +33,12 @@ pub enum Error {
     Malformed(String),
     /// The server reported a failure. `status` is a `Status` object.
     #[error("{}", status["message"].as_str().unwrap_or(code.as_str()))]
-    Status { code: StatusCode, status: Value },
+    Status {
+        /// The HTTP status.
+        code: StatusCode,
+        /// The server's reason, message and details.
+        status: Value,
+    },
 }
 
 impl Error {
@@ -40,6 +50,7 @@ impl Error {
         }
     }
 
+    /// Whether the server answered with status 404.
     pub fn is_not_found(&self) -> bool {
         self.code() == Some(StatusCode::NOT_FOUND)
     }
@@ -53,6 +64,7 @@ impl Error {
         causes.any(|cause| cause["reason"] == "NamespaceTerminating")
     }
 
+    /// Whether the server answered with status 409: the object has changed, or already exists.
     pub fn is_conflict(&self) -> bool {
         self.code() == Some(StatusCode::CONFLICT)
     }

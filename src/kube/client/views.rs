@@ -7,10 +7,15 @@ use serde_json::Value;
 /// A Pod's `status.phase`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
+    /// The Pod has no node yet, or not all of its containers have started.
     Pending,
+    /// At least one container is running or will be restarted.
     Running,
+    /// All containers have exited with status 0, and none will be restarted.
     Succeeded,
+    /// The Pod has ended for good, and not successfully.
     Failed,
+    /// The Pod's state could not be obtained.
     Unknown,
 }
 
@@ -36,8 +41,11 @@ impl Phase {
 /// The `restartPolicy` of a Pod or a container.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum RestartPolicy {
+    /// Restart after every exit.
     Always,
+    /// Restart unless the exit status is 0.
     OnFailure,
+    /// Run only once.
     Never,
 }
 
@@ -55,8 +63,11 @@ impl RestartPolicy {
 /// The `status` of a condition.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum ConditionStatus {
+    /// The condition holds.
     True,
+    /// The condition doesn't hold.
     False,
+    /// The reporter can't tell, or has stopped reporting.
     Unknown,
 }
 
@@ -75,6 +86,7 @@ impl<'a> Pod<'a> {
         object::key(self.0)
     }
 
+    /// `metadata.namespace`; empty if unset.
     pub fn namespace(self) -> &'a str {
         object::namespace(self.0)
     }
@@ -94,6 +106,7 @@ impl<'a> Pod<'a> {
         Some(text(self.0, "spec.nodeName")).filter(|name| !name.is_empty())
     }
 
+    /// `spec.schedulerName`; empty if unset.
     pub fn scheduler_name(self) -> &'a str {
         text(self.0, "spec.schedulerName")
     }
@@ -103,10 +116,12 @@ impl<'a> Pod<'a> {
         !list(self.0, "spec.schedulingGates").is_empty()
     }
 
+    /// `spec.hostNetwork`; false if unset.
     pub fn uses_host_network(self) -> bool {
         flag(self.0, "spec.hostNetwork")
     }
 
+    /// `spec.restartPolicy`; `Always` if unset.
     pub fn restart_policy(self) -> RestartPolicy {
         RestartPolicy::from_spec(&self.0["spec"]).unwrap_or(RestartPolicy::Always)
     }
@@ -122,6 +137,7 @@ impl<'a> Pod<'a> {
         text(self.0, "status.podIP")
     }
 
+    /// `spec.tolerations`; empty if unset.
     pub fn tolerations(self) -> &'a [Value] {
         list(self.0, "spec.tolerations")
     }
@@ -131,6 +147,7 @@ impl<'a> Pod<'a> {
         Phase::from_status(&self.0["status"])
     }
 
+    /// Whether `status.phase` is `phase`. A Pod without a status is in no phase.
     pub fn is_in(self, phase: Phase) -> bool {
         self.phase() == Some(phase)
     }
@@ -158,6 +175,7 @@ impl<'a> Pod<'a> {
         Some(since.filter(|_| min_ready_s > 0).unwrap_or(now) + min_ready_s)
     }
 
+    /// Whether the Pod has been ready for `min_ready_s` at `now`, which is in Unix seconds.
     pub fn is_available(self, min_ready_s: i64, now: i64) -> bool {
         self.available_at(min_ready_s, now)
             .is_some_and(|time| time <= now)
@@ -174,6 +192,7 @@ impl<'a> Node<'a> {
         self.0
     }
 
+    /// `metadata.name`; empty if unset.
     pub fn name(self) -> &'a str {
         object::name(self.0)
     }
@@ -193,6 +212,7 @@ impl<'a> Node<'a> {
         })
     }
 
+    /// `spec.taints`; empty if unset.
     pub fn taints(self) -> &'a [Value] {
         list(self.0, "spec.taints")
     }

@@ -12,6 +12,7 @@ pub enum Change {
     Listed(Vec<Value>),
     /// An object was added or modified.
     Applied(Value),
+    /// An object was deleted, or no longer matches the selector. Holds its last state.
     Deleted(Value),
 }
 

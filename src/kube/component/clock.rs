@@ -8,10 +8,13 @@ use tokio::time::Instant;
 /// Where a component reads the date and time.
 #[derive(Clone, Copy)]
 pub enum Clock {
+    /// The machine's wall clock.
     System,
     /// Shows `start_s` at `start`, and then follows the runtime's time, which a test can pause.
     Simulated {
+        /// The first reading, in Unix seconds.
         start_s: i64,
+        /// The runtime's time at the first reading.
         start: Instant,
     },
 }

@@ -7,12 +7,12 @@ use kube_client::{Config, Lines};
 use serde_json::Value;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-pub use kube_client::{APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
+pub(crate) use kube_client::{APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 
 static WARNINGS: AtomicUsize = AtomicUsize::new(0);
 
 /// Fails if the server has sent any warning.
-pub fn deny_warnings() -> Outcome {
+pub(crate) fn deny_warnings() -> Outcome {
     match WARNINGS.load(Ordering::Relaxed) {
         0 => Ok(()),
         1 => fail("1 warning received"),
@@ -21,7 +21,7 @@ pub fn deny_warnings() -> Outcome {
 }
 
 /// A [`kube_client::Client`] that prints the server's warnings.
-pub struct Client {
+pub(crate) struct Client {
     /// `host:port`, as error messages show it.
     pub host: String,
     /// The underlying client, whose errors are not converted.
@@ -29,7 +29,7 @@ pub struct Client {
 }
 
 impl Client {
-    pub fn new(mut config: Config) -> Self {
+    pub(crate) fn new(mut config: Config) -> Self {
         config.on_warning = Some(|text| {
             WARNINGS.fetch_add(1, Ordering::Relaxed);
             eprintln!("Warning: {text}");
@@ -41,12 +41,12 @@ impl Client {
     }
 
     /// The server's URL.
-    pub fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         self.api.url()
     }
 
     /// The body of a successful response.
-    pub async fn bytes(
+    pub(crate) async fn bytes(
         &self,
         method: Method,
         path: &str,
@@ -59,19 +59,19 @@ impl Client {
             .map_err(|e| self.error(e))
     }
 
-    pub async fn get(&self, path: &str) -> Outcome<Value> {
+    pub(crate) async fn get(&self, path: &str) -> Outcome<Value> {
         self.api.get_path(path).await.map_err(|e| self.error(e))
     }
 
     /// A GET with a custom `Accept` header.
-    pub async fn get_as(&self, path: &str, accept: &str) -> Outcome<Value> {
+    pub(crate) async fn get_as(&self, path: &str, accept: &str) -> Outcome<Value> {
         self.api
             .json(Method::GET, path, &[("accept", accept)], Bytes::new())
             .await
             .map_err(|e| self.error(e))
     }
 
-    pub async fn post(&self, path: &str, value: &Value) -> Outcome<Value> {
+    pub(crate) async fn post(&self, path: &str, value: &Value) -> Outcome<Value> {
         self.api
             .post_path(path, value)
             .await
@@ -79,19 +79,19 @@ impl Client {
     }
 
     /// Creates an object, even one that was exported with its resource version.
-    pub async fn create(&self, path: &str, mut object: Value) -> Outcome<Value> {
+    pub(crate) async fn create(&self, path: &str, mut object: Value) -> Outcome<Value> {
         kube_api::object::remove(&mut object, "metadata.resourceVersion");
         self.post(path, &object).await
     }
 
-    pub async fn put(&self, path: &str, value: &Value) -> Outcome<Value> {
+    pub(crate) async fn put(&self, path: &str, value: &Value) -> Outcome<Value> {
         self.api
             .put_path(path, value)
             .await
             .map_err(|e| self.error(e))
     }
 
-    pub async fn patch(
+    pub(crate) async fn patch(
         &self,
         path: &str,
         media_type: &str,
@@ -108,7 +108,7 @@ impl Client {
             .map_err(|e| self.error(e))
     }
 
-    pub async fn delete(&self, path: &str, options: &Value) -> Outcome<Value> {
+    pub(crate) async fn delete(&self, path: &str, options: &Value) -> Outcome<Value> {
         self.api
             .delete_path(path, options)
             .await
@@ -116,7 +116,7 @@ impl Client {
     }
 
     /// Opens a watch or a log.
-    pub async fn stream(&self, path: &str, accept: &str) -> Outcome<Lines> {
+    pub(crate) async fn stream(&self, path: &str, accept: &str) -> Outcome<Lines> {
         self.api
             .stream(path, accept)
             .await
@@ -124,7 +124,7 @@ impl Client {
     }
 
     /// Switches to another protocol.
-    pub async fn upgrade(
+    pub(crate) async fn upgrade(
         &self,
         path: &str,
         headers: &[(&str, &str)],

@@ -9,7 +9,7 @@ use thiserror::Error;
 
 /// A command's failure.
 #[derive(Debug, Error)]
-pub enum Error {
+pub(crate) enum Error {
     /// The API server answered with a `Status`.
     #[error("{}", text(.0, "message"))]
     Status(Value),
@@ -97,7 +97,7 @@ impl From<kube_client::Error> for Error {
 
 impl Error {
     /// Combines errors: none is success, and a single one is returned as is.
-    pub fn collect(mut errors: Vec<Error>) -> Outcome {
+    pub(crate) fn collect(mut errors: Vec<Error>) -> Outcome {
         match errors.len() {
             0 => Ok(()),
             1 => Err(errors.remove(0)),
@@ -106,7 +106,7 @@ impl Error {
     }
 
     /// The `reason` of a `Status`, otherwise empty.
-    pub fn reason(&self) -> &str {
+    pub(crate) fn reason(&self) -> &str {
         match self {
             Self::Status(status) => text(status, "reason"),
             _ => "",
@@ -114,18 +114,18 @@ impl Error {
     }
 
     /// Whether the server says that the object does not exist.
-    pub fn is_not_found(&self) -> bool {
+    pub(crate) fn is_not_found(&self) -> bool {
         self.reason() == "NotFound"
     }
 
     /// Whether the server reported a conflict.
-    pub fn is_conflict(&self) -> bool {
+    pub(crate) fn is_conflict(&self) -> bool {
         self.reason() == "Conflict"
     }
 
     /// The same error, printed without `error: `.
     #[must_use]
-    pub fn unprefixed(self) -> Self {
+    pub(crate) fn unprefixed(self) -> Self {
         match self {
             Self::Message(text) => Self::Verbatim(text),
             other => other,
@@ -134,13 +134,13 @@ impl Error {
 
     /// Prefixes the message, like error wrapping in Go.
     #[must_use]
-    pub fn context(self, words: &str) -> Self {
+    pub(crate) fn context(self, words: &str) -> Self {
         Self::Message(format!("{words} {self}"))
     }
 
     /// `error when creating "FILE": …`; nothing changes without a source.
     #[must_use]
-    pub fn with_source(self, doing: &str, source: &str) -> Self {
+    pub(crate) fn with_source(self, doing: &str, source: &str) -> Self {
         if source.is_empty() {
             return self;
         }
@@ -156,7 +156,7 @@ impl Error {
     }
 
     /// What stderr gets, and the exit status.
-    pub fn report(&self) -> (String, u8) {
+    pub(crate) fn report(&self) -> (String, u8) {
         match self {
             Self::Exit(code) => (String::new(), *code),
             Self::Command(code) => (self.to_string(), *code),

@@ -5,7 +5,7 @@
 
 #![forbid(unsafe_code)]
 
-pub mod client;
+mod client;
 mod command;
 mod complete;
 mod cx;

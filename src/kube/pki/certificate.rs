@@ -16,14 +16,18 @@ use crate::key::{self, Algorithm, KeyPair};
 /// A certificate and its private key, as PEM text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pair {
+    /// The `CERTIFICATE` block.
     pub cert: String,
+    /// The private key's block, unencrypted.
     pub key: String,
 }
 
 /// A certificate's validity period, in Unix seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Validity {
+    /// X.509's `notBefore`.
     pub from: i64,
+    /// X.509's `notAfter`.
     pub until: i64,
 }
 
@@ -46,6 +50,7 @@ pub struct Subject {
     pub groups: Vec<String>,
     /// The alternative names: DNS names and IP addresses.
     pub hosts: Vec<String>,
+    /// The purposes for which the key may be used.
     pub usages: Vec<Usage>,
 }
 
@@ -55,6 +60,7 @@ pub enum CertificateError {
     /// An invalid input: which one, and why.
     #[error("{0} is invalid: {1}")]
     Unreadable(&'static str, String),
+    /// Creating or signing failed, for this reason.
     #[error("{0}")]
     Issue(String),
 }
@@ -68,8 +74,11 @@ pub(crate) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
 /// A parsed certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
+    /// The holder's names and the key's usages.
     pub subject: Subject,
+    /// The validity period.
     pub valid: Validity,
+    /// Whether the basic constraints allow signing other certificates.
     pub is_ca: bool,
     der: Vec<u8>,
     encoded_subject: Vec<u8>,

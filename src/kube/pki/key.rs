@@ -19,11 +19,17 @@ const NULL: &[u8] = &[5, 0];
 /// A type and size of key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Algorithm {
+    /// RSA with 2048 bits.
     Rsa2048,
+    /// RSA with 3072 bits.
     Rsa3072,
+    /// RSA with 4096 bits.
     Rsa4096,
+    /// ECDSA on the curve P-256.
     EcdsaP256,
+    /// ECDSA on the curve P-384.
     EcdsaP384,
+    /// EdDSA on Curve25519.
     Ed25519,
 }
 

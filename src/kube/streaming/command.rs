@@ -34,18 +34,26 @@ pub(crate) const CLOSE: u8 = 255;
 /// The streams that the client asked for.
 #[derive(Clone, Copy)]
 pub struct Options {
+    /// Whether the client sends input.
     pub stdin: bool,
+    /// Whether the client wants standard output.
     pub stdout: bool,
+    /// Whether the client wants standard error.
     pub stderr: bool,
+    /// Whether the command gets a terminal.
     pub tty: bool,
 }
 
 /// The streams to a client; `None` for those it didn't ask for.
 #[derive(Default)]
 pub struct Streams {
+    /// The client's input.
     pub stdin: Option<Reader>,
+    /// Leads to the client's standard output.
     pub stdout: Option<Writer>,
+    /// Leads to the client's standard error.
     pub stderr: Option<Writer>,
+    /// The sizes that the client's terminal reports.
     pub sizes: Sizes,
 }
 

@@ -64,6 +64,7 @@ impl Default for FakeApi {
 }
 
 impl FakeApi {
+    /// A clock that starts at a fixed date and follows the runtime's time.
     pub fn clock(&self) -> Clock {
         Clock::Simulated {
             start_s: START_S,
@@ -71,6 +72,7 @@ impl FakeApi {
         }
     }
 
+    /// A client whose requests this fake answers.
     pub fn client(&self) -> Client {
         let api = self.clone();
         let handler: Handler = Arc::new(move |request| Box::pin(api.clone().serve(request)));
@@ -104,6 +106,7 @@ impl FakeApi {
         self.store(&kind.plural, found);
     }
 
+    /// The first object of this kind and name, in any namespace.
     pub fn get(&self, kind: &Resource, name: &str) -> Option<Value> {
         self.list(kind)
             .into_iter()

@@ -18,11 +18,17 @@ use crate::{
 
 /// The exit statuses.
 pub mod status {
+    /// The command succeeded. If it graded a lab, the lab is solved.
     pub const DONE: u8 = 0;
+    /// The command worked, but what it examined did not pass.
     pub const NOT_SOLVED: u8 = 1;
+    /// The arguments or the lab's files are wrong.
     pub const USAGE: u8 = 2;
+    /// The grader could not reach a verdict.
     pub const COULD_NOT_CHECK: u8 = 3;
+    /// This machine lacks something that labs need.
     pub const HOST: u8 = 4;
+    /// Any other failure.
     pub const FAILED: u8 = 5;
 }
 
@@ -40,14 +46,19 @@ pub fn grade_status(report: &Report) -> u8 {
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
+    /// The request can't be met as it was made. Holds the message for the user.
     #[error("{0}")]
     Usage(String),
+    /// A text is not a valid name for a lab or an exam.
     #[error(transparent)]
     Name(#[from] InvalidName),
+    /// A lab or a pack could not be loaded.
     #[error(transparent)]
     Load(#[from] LoadError),
+    /// A session is missing, in use or inaccessible.
     #[error(transparent)]
     Session(#[from] session::Error),
+    /// A file with saved state could not be loaded or saved.
     #[error(transparent)]
     State(#[from] state::Error),
     /// A session's state could not be read, so the session was moved out of the way.
@@ -57,21 +68,30 @@ pub enum Error {
         to.dir().display(), to.name
     )]
     MovedAside {
+        /// Why the state could not be read.
         cause: state::Error,
+        /// The session in its new place.
         to: Box<Session>,
     },
+    /// The cluster's certificates could not be created, for this reason.
     #[error("could not create the cluster's certificates: {0}")]
     Certificates(String),
+    /// An operation on the nodes failed.
     #[error(transparent)]
     Sandbox(#[from] sandbox::Error),
+    /// The grader failed, so there is no grade.
     #[error(transparent)]
     Grade(#[from] grade::GradeError),
     /// A setup step failed.
     #[error("{step} failed on {node}, with {status}\n{output}")]
     Setup {
+        /// The step, as the subject of a sentence.
         step: String,
+        /// The node that ran the step.
         node: String,
+        /// How the process ended, as text.
         status: String,
+        /// What the step printed.
         output: String,
     },
     /// A setup step timed out and was killed.
@@ -80,9 +100,13 @@ pub enum Error {
         if output.is_empty() { "(nothing)" } else { output.as_str() }
     )]
     SetupTimeout {
+        /// The step, as the subject of a sentence.
         step: String,
+        /// The node that ran the step.
         node: String,
+        /// The step's time limit.
         seconds: u32,
+        /// What the step printed.
         output: String,
     },
     /// A lab, or an exam with such labs, needs more users than this host can map.
@@ -96,7 +120,12 @@ pub enum Error {
     Host(#[from] HostError),
     /// A lab's scripts use programs that aren't installed.
     #[error("{what} requires programs that are not installed: {}", missing.advice())]
-    NoTools { what: String, missing: Missing },
+    NoTools {
+        /// What needs the programs, as the subject of a sentence.
+        what: String,
+        /// The programs and their packages.
+        missing: Missing,
+    },
     /// A program in a lab's `tools` is missing, or can't be downloaded.
     #[error(transparent)]
     Tool(#[from] ToolError),
@@ -106,13 +135,23 @@ pub enum Error {
          program in your PATH, or download it with `kubedrill tools fetch {tool}`. To practise \
          without that lab, leave out --assignment"
     )]
-    NoAssignmentTool { lab: String, tool: &'static str },
+    NoAssignmentTool {
+        /// The lab's name.
+        lab: String,
+        /// The program's name.
+        tool: &'static str,
+    },
+    /// An operation on a file failed.
     #[error("could not {what} {}: {source}", path.display())]
     Io {
+        /// The operation, as a verb such as `open`.
         what: &'static str,
+        /// What the operation was applied to.
         path: PathBuf,
+        /// The system's error.
         source: io::Error,
     },
+    /// Any other failure. Holds the message for the user.
     #[error("{0}")]
     Failed(String),
 }
@@ -136,6 +175,7 @@ impl Error {
         }
     }
 
+    /// The exit status for this error: one of those in [`status`].
     pub fn status(&self) -> u8 {
         match self {
             Self::Usage(_) | Self::Name(_) | Self::Load(_) | Self::Tool(ToolError::NoCache) => {

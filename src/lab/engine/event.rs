@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 /// Receives events, possibly on another thread than the caller's.
 pub type OnEvent<'a> = &'a (dyn Fn(Event) + Sync);
 
+/// What the engine reports while it works, for a front end to show.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     /// A lab that is starting has reached this step.
@@ -67,15 +68,20 @@ pub(crate) fn notify_if_slow<T>(
 /// The steps of starting a lab, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StartStep {
+    /// The nodes boot.
     Nodes,
+    /// The cluster comes up.
     Cluster,
     /// One of the lab's own steps. `number` starts at 1.
     Setup {
+        /// The position of the step that is running.
         number: usize,
+        /// How many setup steps there are.
         total: usize,
     },
     /// The grader records the original state.
     Baseline,
+    /// The lab's faults are injected.
     Faults,
 }
 
@@ -93,12 +99,17 @@ impl fmt::Display for StartStep {
     }
 }
 
+/// A change in a node's power state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeChange {
+    /// The node is stopping its services.
     ShuttingDown,
+    /// The node has stopped, and is booting again.
     Rebooting,
+    /// The node has stopped, and doesn't boot again by itself.
     SwitchedOff,
     /// The student's shell runs there, so it can't stay off.
     SwitchingOn,
+    /// The node has booted.
     Up,
 }

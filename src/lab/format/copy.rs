@@ -17,9 +17,13 @@ const DEFAULT_MODE: u32 = 0o666;
 /// Something in a lab's directory.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Entry {
+    /// A directory. Its contents have their own entries.
     Directory,
+    /// A regular file.
     File {
+        /// The file's contents.
         bytes: Vec<u8>,
+        /// The Unix permission bits.
         mode: u32,
     },
     /// A symbolic link. Its target is relative, and inside the lab.

@@ -11,10 +11,15 @@ use crate::diagnostic::{list, nearest};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Domain {
+    /// Finding and repairing faults in nodes, components and applications.
     Troubleshooting,
+    /// Installing, upgrading and configuring a cluster.
     ClusterArchitecture,
+    /// Services, DNS, network policies and incoming traffic.
     ServicesNetworking,
+    /// Workloads and their scheduling.
     Workloads,
+    /// Volumes, claims and storage classes.
     Storage,
 }
 

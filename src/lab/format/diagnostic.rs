@@ -5,8 +5,14 @@ use std::{fmt, io, ops::Range, path::PathBuf, sync::Arc};
 /// Why a lab, a pack or `order.toml` could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
+    /// The file doesn't exist, or can't be read.
     #[error("could not read {}: {source}", path.display())]
-    Missing { path: PathBuf, source: io::Error },
+    Missing {
+        /// The file that was to be loaded.
+        path: PathBuf,
+        /// The system's error.
+        source: io::Error,
+    },
     /// All errors in the file, in order. Never empty.
     #[error("{} {} in {}", .0.len(), if .0.len() == 1 { "error" } else { "errors" }, .0.first().map_or("", |first| first.file()))]
     Invalid(Vec<Diagnostic>),

@@ -14,6 +14,7 @@ pub struct Fault {
     /// The node to break. Defaults to the first node.
     #[serde(default)]
     pub node: String,
+    /// What to break, with the keys of that kind.
     #[schemars(skip)]
     pub kind: FaultKind,
     /// A process name. The lab opens only after the running processes of that name have exited.

@@ -40,6 +40,7 @@ pub struct Lab {
     pub minutes: u32,
     /// The CKA competencies it covers, as `domain/topic`.
     pub competencies: Vec<String>,
+    /// The machines, and the cluster that they start with.
     pub cluster: Cluster,
     /// The minor release of etcd's programs on all nodes.
     pub etcd: etcd_version::Minor,
@@ -232,7 +233,9 @@ pub struct Check {
 pub struct Script {
     /// Its path, relative to the lab's directory.
     pub file: String,
+    /// What the script does, in one line.
     pub title: String,
+    /// The file's contents.
     pub text: String,
     /// Whether `changes` were applied to the file's text.
     pub changed: bool,
@@ -243,6 +246,7 @@ pub struct Script {
 /// A wrong turn: a script that must lose exactly the given tasks.
 #[derive(Debug, Clone)]
 pub struct WrongTurn {
+    /// The script that makes the mistake.
     pub script: Script,
     /// The line of its table in `lab.toml`, starting at 1.
     pub line: usize,

@@ -56,6 +56,7 @@ impl Name {
         Self(format!("{:.MAX_LENGTH$}", format!("play-{self}")))
     }
 
+    /// The name as text, which is safe to print and to use as a file name.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -14,6 +14,7 @@ pub const FILE: &str = "order.toml";
 /// Empty if there is no file.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 pub struct Order {
+    /// The courses, in order.
     #[serde(default, rename = "track")]
     pub tracks: Vec<Track>,
     /// Those outside any track.
@@ -34,6 +35,7 @@ pub struct Track {
     /// Whether the drills are part of it.
     #[serde(default)]
     pub drills: bool,
+    /// The track's groups of labs, in order.
     #[serde(default, rename = "group")]
     pub groups: Vec<Group>,
 }

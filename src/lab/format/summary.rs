@@ -15,6 +15,7 @@ use crate::{Name, curriculum::Difficulty, defaults, pack, read::Document, standa
 pub struct Summary {
     /// On one line.
     pub title: String,
+    /// How long a lab should take, or a pack's time limit.
     pub minutes: u32,
     /// The total of a lab's tasks; 0 for a pack.
     pub points: u32,

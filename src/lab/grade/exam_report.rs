@@ -11,19 +11,24 @@ use crate::verdict::{Provenance, Report};
 pub struct ExamReport {
     /// The pack's id.
     pub pack: Name,
+    /// The pack's title.
     pub title: String,
     /// The seed that the labs' variables were drawn from.
     pub seed: u64,
+    /// The pack that was graded, and kubedrill's version.
     #[serde(default)]
     pub provenance: Provenance,
     /// The time limit.
     pub minutes: u32,
+    /// How much of the time limit the candidate used.
     pub used_seconds: u64,
     /// The percentage needed to pass.
     pub pass_percent: u32,
     /// The score, in hundredths of a percent of the exam.
     pub earned_hundredths: u32,
+    /// Whether the score reaches `pass_percent`.
     pub passed: bool,
+    /// One result for each lab, in the exam's order.
     pub items: Vec<ItemReport>,
     /// The drawn labs whose programs were missing, each with the lab that took its place, or null
     /// if it was left out.
@@ -36,8 +41,11 @@ pub struct ExamReport {
 /// The result of one lab in an exam.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ItemReport {
+    /// The lab's name.
     pub lab: Name,
+    /// The lab's title.
     pub title: String,
+    /// The competency that the lab counts towards.
     pub competency: String,
     /// Its percentage of the exam.
     pub weight: u32,
@@ -50,6 +58,7 @@ pub struct ItemReport {
 /// The score for a competency, over all labs that count towards it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CompetencyReport {
+    /// The competency, as `domain/topic`.
     pub competency: String,
     /// Its percentage of the exam.
     pub weight: u32,

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
-pub type Certificates = BTreeMap<String, String>;
+pub(crate) type Certificates = BTreeMap<String, String>;
 
 /// The lab's initial state, recorded after the setup and before the faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,7 @@ pub struct Baseline {
     /// Raft's term; 0 if no member ran.
     #[serde(default)]
     pub raft_term: u64,
+    /// etcd's revision; 0 if no member ran.
     pub revision: i64,
     /// The UID of the namespace kube-system, which identifies the cluster. Empty if the lab
     /// started without one.
@@ -42,7 +43,7 @@ pub struct Baseline {
 
 /// The input of the grader process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct GradeRequest {
+pub(crate) struct GradeRequest {
     /// The sandbox's directory.
     pub sandbox_dir: PathBuf,
     /// The grader's certificates. They are passed along because the process may run as a host user
@@ -69,7 +70,7 @@ pub struct GradeRequest {
 
 /// A line of the grader process's output.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum GraderMessage {
+pub(crate) enum GraderMessage {
     Baseline(Baseline),
     Left(Checkpoint),
     Resumed(Breaks),

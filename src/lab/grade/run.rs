@@ -17,7 +17,7 @@ const MAX_OUTPUT_BYTES: u64 = 1 << 16;
 
 /// The result of a probe's command.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum CommandOutput {
+pub(crate) enum CommandOutput {
     Exited {
         /// 128 and more: a signal; 127: no such program.
         status: i32,

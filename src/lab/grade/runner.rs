@@ -39,10 +39,13 @@ pub const CERTIFICATE_FILES: [&str; 6] = [
 /// Why a lab could not be graded.
 #[derive(Debug, thiserror::Error)]
 pub enum GradeError {
+    /// The lab's nodes could not be reached.
     #[error("could not access the lab: {0}")]
     Sandbox(#[from] sandbox::Error),
+    /// The grader's process could not be started.
     #[error("could not start the grader: {0}")]
     Process(#[from] io::Error),
+    /// The grader gave no result, for this reason.
     #[error("could not check: {0}")]
     Failed(String),
 }

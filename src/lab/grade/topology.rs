@@ -20,6 +20,7 @@ const AUTHORITIES: [(&str, Option<&str>, &str); 2] = [
 /// What the grader knows of a lab's machines.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Topology {
+    /// Each machine's address, by its name.
     pub addresses: BTreeMap<String, Ipv4Addr>,
     /// The machines whose API servers may stand for the cluster. Empty in an etcd-only lab.
     pub control_planes: Vec<String>,

@@ -22,7 +22,7 @@ use crate::{
     retry_budget::RetryBudget,
 };
 
-/// The entry point: reads an [`GradeRequest`] from standard input and writes [`GraderMessage`]s to standard
+/// The entry point: reads a `GradeRequest` from standard input and writes `GraderMessage`s to standard
 /// output, as lines of JSON. With [`inspect::ARGUMENT`], it answers an inspector's queries instead.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     if args.get(1).is_some_and(|word| word == inspect::ARGUMENT) {

@@ -32,13 +32,26 @@ pub use crate::note::{Kind, Note};
 pub enum Error {
     /// The scenario can't be read, or can't become a lab.
     #[error("could not import {}: {reason}", path.display())]
-    Scenario { path: PathBuf, reason: String },
+    Scenario {
+        /// The scenario, or the file in it that is at fault.
+        path: PathBuf,
+        /// What is wrong.
+        reason: String,
+    },
+    /// The output directory's name is not a valid name for a lab.
     #[error("{0}; choose another directory with --output")]
     Name(#[from] InvalidName),
+    /// The output directory already exists.
     #[error("{} already exists; choose another directory with --output", .0.display())]
     Exists(PathBuf),
+    /// The lab could not be written.
     #[error("could not write {}: {source}", path.display())]
-    Write { path: PathBuf, source: io::Error },
+    Write {
+        /// The file or directory that was being written.
+        path: PathBuf,
+        /// The system's error.
+        source: io::Error,
+    },
 }
 
 /// A lab that was written.
@@ -46,9 +59,11 @@ pub enum Error {
 pub struct Imported {
     /// Its directory.
     pub lab: String,
+    /// How many tasks the lab has.
     pub tasks: usize,
     /// How many of the tasks have a verifier. The others can't be passed.
     pub graded_tasks: usize,
+    /// Whether a solution could be made from the scenario.
     pub has_solution: bool,
     /// What could not be carried over, or works differently.
     pub notes: Vec<Note>,

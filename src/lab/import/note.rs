@@ -36,6 +36,7 @@ pub enum Kind {
 /// One thing that is missing from the lab, or works differently there.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Note {
+    /// The category of the difference.
     pub kind: Kind,
     /// The scenario's file that it is about.
     pub file: String,

@@ -80,6 +80,7 @@ impl Gradebook {
 /// One student's grade.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Student {
+    /// The name of the student's folder, or of their file without its extension.
     pub student: String,
     /// The worst status of the student's labs.
     pub status: Status,
@@ -94,6 +95,7 @@ pub struct Student {
 /// A complete grade.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
 pub struct Score {
+    /// The points that were earned, out of `max_points`.
     pub points: Hundredths,
     /// The lab's points, or 100 for a pack.
     pub max_points: u32,
@@ -106,9 +108,11 @@ pub struct Score {
 /// One student's grade for one lab.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct LabGrade {
+    /// The lab's name.
     pub lab: String,
     /// The lab's percentage of the assignment.
     pub weight: u32,
+    /// Whether the lab has a grade, or why not.
     pub status: Status,
     /// How much of its weight the lab earned. Null unless the status is `graded`.
     pub earned_weight: Option<Hundredths>,

@@ -7,9 +7,11 @@ use serde::Serialize;
 /// Something that is wrong with the results, or worth knowing about them.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 pub struct Problem {
+    /// The category, for programs to act on.
     pub kind: ProblemKind,
     /// Null if it doesn't concern one student.
     pub student: Option<String>,
+    /// The explanation, for people to read.
     pub message: String,
 }
 

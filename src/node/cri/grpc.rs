@@ -61,6 +61,7 @@ pub struct Messages {
 }
 
 impl Messages {
+    /// Reads length-prefixed gRPC messages from `body`.
     pub fn new(body: Incoming) -> Self {
         Self {
             body,

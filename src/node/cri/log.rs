@@ -20,6 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Options {
     /// Applied before the other limits.
     pub tail_lines: Option<usize>,
+    /// Lines from before this time are skipped.
     pub since: Option<Timestamp>,
     /// Includes the timestamps, and can end the output in the middle of a character.
     pub limit_bytes: Option<usize>,
@@ -29,6 +30,7 @@ pub struct Options {
 
 /// A line of output.
 pub struct Line {
+    /// Whether the line went to standard error instead of standard output.
     pub is_stderr: bool,
     /// Ends with a newline, unless the line is partial.
     pub text: Vec<u8>,

@@ -13,7 +13,8 @@ pub struct Method<Q, R> {
 
 macro_rules! service {
     ($service:literal $($constant:ident = $name:ident($request:ty) -> $response:ty;)*) => {
-        $(pub const $constant: Method<$request, $response> = Method {
+        $(#[doc = concat!("The call `", stringify!($name), "` of the CRI's `", $service, "`.")]
+        pub const $constant: Method<$request, $response> = Method {
             path: concat!("/runtime.v1.", $service, "/", stringify!($name)),
             types: PhantomData,
         };)*

@@ -50,6 +50,7 @@ pub struct SizeBudget {
 }
 
 impl SizeBudget {
+    /// A budget of which nothing is used yet.
     pub fn new(max_bytes: u64) -> Self {
         Self {
             max_bytes,

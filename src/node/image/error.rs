@@ -19,6 +19,7 @@ pub enum ErrorKind {
 /// Displays as one line that is safe for a terminal.
 #[derive(Debug)]
 pub struct Error {
+    /// The category, for callers to act on.
     pub kind: ErrorKind,
     message: String,
 }

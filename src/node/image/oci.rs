@@ -169,6 +169,7 @@ pub struct Image {
     pub repo_digests: Vec<String>,
     /// The size of its blobs, not of the unpacked tree.
     pub size_bytes: u64,
+    /// The defaults for containers, taken from `spec`.
     pub config: Config,
     /// The whole OCI configuration.
     pub spec: Value,
@@ -182,15 +183,19 @@ pub struct Image {
 /// An image's defaults for its containers. Empty means unset.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
+    /// The program and its first arguments. A container's `command` replaces them.
     pub entrypoint: Vec<String>,
+    /// The arguments after `entrypoint`. A container's `args` replace them.
     pub cmd: Vec<String>,
     /// `NAME=value`.
     pub env: Vec<String>,
     /// `80/tcp`.
     pub exposed_ports: Vec<String>,
+    /// The paths that the image declares as volumes.
     pub volumes: Vec<String>,
     /// `user` or `user:group`, as names or numbers.
     pub user: String,
+    /// The directory in which the program starts.
     pub working_dir: String,
     /// `SIGQUIT`, or a number.
     pub stop_signal: String,

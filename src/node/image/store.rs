@@ -42,6 +42,7 @@ pub(crate) struct Entry {
 }
 
 impl Store {
+    /// The store in `dir`. Nothing is read or created yet.
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),

@@ -17,10 +17,13 @@ pub struct Manifest {
 
 /// What kubeadm's add-ons need to know about their cluster.
 pub struct Settings<'a> {
+    /// The version of Kubernetes, for kube-proxy's image.
     pub version: &'a str,
+    /// The version for CoreDNS's image.
     pub coredns_version: &'a str,
     /// A URL.
     pub api_server: &'a str,
+    /// The Pods' address range, as a CIDR; empty if none is configured.
     pub pod_subnet: &'a str,
 }
 

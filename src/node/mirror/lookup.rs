@@ -3,7 +3,9 @@
 /// A downloadable file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asset {
+    /// The file's contents.
     pub bytes: Vec<u8>,
+    /// The value for the `Content-Type` header.
     pub media_type: &'static str,
     /// A client that does not follow redirects gets nothing.
     pub redirected: bool,
@@ -20,6 +22,7 @@ pub enum Lookup {
     NotFound,
     /// The file exists upstream but isn't served here, for this reason.
     Refused(String),
+    /// The mirror serves this file.
     Found(Asset),
 }
 

@@ -14,6 +14,7 @@ pub struct Watcher {
 }
 
 impl Watcher {
+    /// A watcher that doesn't watch any resource yet.
     pub fn new(client: Client) -> Self {
         Watcher {
             client,

@@ -6,6 +6,7 @@ use nix::{libc, sys::socket::SockProtocol};
 use sandbox::netlink::transport;
 pub use sandbox::netlink::transport::{Attribute, Messages, Record};
 
+/// The protocol family that nft calls `ip`.
 pub const IPV4: u8 = libc::NFPROTO_IPV4 as u8;
 /// The request for tracked connections (`linux/netfilter/nfnetlink_conntrack.h`).
 pub const CONNTRACK_GET: u16 = 0x101;
@@ -19,6 +20,7 @@ pub fn head(family: u8) -> [u8; 4] {
 pub struct Socket(transport::Socket);
 
 impl Socket {
+    /// Opens a netfilter socket in the current network namespace.
     pub fn open() -> io::Result<Self> {
         Ok(Self(transport::Socket::open(
             SockProtocol::NetlinkNetFilter,

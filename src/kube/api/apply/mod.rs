@@ -18,6 +18,7 @@ use layout::{Diff, Layout};
 use owners::Owner;
 use set::FieldSet;
 
+/// The annotation in which a client-side `kubectl apply` keeps the applied object, as JSON.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Fields that never have an owner.

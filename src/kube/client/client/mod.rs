@@ -49,6 +49,7 @@ struct Shared {
 }
 
 impl Client {
+    /// Creates a client, which connects when it sends its first request.
     pub fn new(config: Config) -> Self {
         let dialer = Arc::new(Mutex::new(config.dialer.clone()));
         let transport = if config.http2 && config.dialer.tls.is_some() {
@@ -177,14 +178,17 @@ impl Client {
         })
     }
 
+    /// Sends a GET request, and decodes the JSON response.
     pub fn get_path<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Value>> {
         self.json(Method::GET, path, &[], Bytes::new())
     }
 
+    /// Sends `object` in a POST request, and decodes the JSON response.
     pub fn post_path<'a>(&'a self, path: &'a str, object: &Value) -> BoxFuture<'a, Result<Value>> {
         self.write(Method::POST, path, JSON, object)
     }
 
+    /// Sends `object` in a PUT request, and decodes the JSON response.
     pub fn put_path<'a>(&'a self, path: &'a str, object: &Value) -> BoxFuture<'a, Result<Value>> {
         self.write(Method::PUT, path, JSON, object)
     }

@@ -8,7 +8,7 @@ use crate::error::Result;
 
 /// Where a value is in its document.
 #[derive(Clone, Default)]
-pub struct Place {
+pub(crate) struct Place {
     /// The Go struct that has the field.
     owner: &'static str,
     /// The names of the fields that lead to it.
@@ -18,7 +18,7 @@ pub struct Place {
 }
 
 impl Place {
-    pub fn field(&self, owner: &'static str, name: &str) -> Self {
+    pub(crate) fn field(&self, owner: &'static str, name: &str) -> Self {
         let join = |start: &str| format!("{start}.{name}").trim_start_matches('.').to_owned();
         // In Go, the API server has these fields from an embedded struct.
         let is_embedded = owner == "APIServer" && name.starts_with("extra");
@@ -34,11 +34,11 @@ impl Place {
         }
     }
 
-    pub fn unknown(&self) -> String {
+    pub(crate) fn unknown(&self) -> String {
         format!("unknown field {:?}", self.path)
     }
 
-    pub fn mismatch<T: Field>(&self, value: &Value) -> String {
+    pub(crate) fn mismatch<T: Field>(&self, value: &Value) -> String {
         let found = match value {
             Value::Array(_) => "array",
             Value::Object(_) => "object",
@@ -54,7 +54,7 @@ impl Place {
 }
 
 /// A type that occurs in the configuration.
-pub trait Field: Sized {
+pub(crate) trait Field: Sized {
     fn go_type() -> String;
 
     /// Reads a value, and adds a message to `unknown` for each field that doesn't exist.
@@ -104,8 +104,13 @@ macro_rules! structs {
     })*) => {$(
         $(#[$doc])*
         #[derive(Debug, Clone, PartialEq)]
+        #[doc = concat!("\n\nkubeadm's `v1beta4.", stringify!($name), "`.")]
         pub struct $name {
-            $($(#[$field_doc])* pub $field: $kind,)*
+            $(
+                $(#[$field_doc])*
+                #[doc = concat!("\n\nThe key `", $json, "` in a configuration file.")]
+                pub $field: $kind,
+            )*
         }
 
         #[allow(clippy::derivable_impls)]
@@ -186,15 +191,15 @@ scalar!(
 pub struct Duration(pub i64);
 
 impl Duration {
-    pub const fn minutes(minutes: i64) -> Self {
+    pub(crate) const fn minutes(minutes: i64) -> Self {
         Self(minutes * 60_000_000_000)
     }
 
-    pub const fn hours(hours: i64) -> Self {
+    pub(crate) const fn hours(hours: i64) -> Self {
         Self::minutes(hours * 60)
     }
 
-    pub const fn seconds(self) -> i64 {
+    pub(crate) const fn seconds(self) -> i64 {
         self.0 / 1_000_000_000
     }
 }

@@ -2,9 +2,9 @@
 
 pub mod components;
 mod field;
-pub mod secrets;
+pub(crate) mod secrets;
 mod types;
-pub mod validate;
+pub(crate) mod validate;
 
 use std::fmt;
 use std::net::IpAddr;
@@ -13,7 +13,8 @@ use kube_api::version::Version;
 use pki::key::Algorithm;
 use serde_json::Value;
 
-pub use field::{Duration, Field};
+pub use field::Duration;
+pub(crate) use field::Field;
 pub use types::*;
 
 use crate::paths::CRI_SOCKET;
@@ -38,7 +39,9 @@ const ALGORITHMS: [(&str, Algorithm); 5] = [
 pub struct Config {
     /// kubeadm's own version, which decides the tags of etcd, CoreDNS and pause.
     pub kubeadm: Version,
+    /// The settings of this node.
     pub init: InitConfiguration,
+    /// The settings that all nodes share.
     pub cluster: ClusterConfiguration,
     /// The user's KubeletConfiguration, or null. [`components::kubelet`] adds the defaults.
     pub kubelet: Value,
@@ -155,6 +158,7 @@ impl fmt::Display for Taint {
 }
 
 impl Arg {
+    /// The flag `--name=value`.
     pub fn new(name: &str, value: impl ToString) -> Self {
         Self {
             name: name.into(),
@@ -201,12 +205,12 @@ pub fn version_numbers(text: &str) -> Option<[u32; 3]> {
 }
 
 /// The name of a configuration's kind.
-pub fn kind<T: Field>() -> String {
+pub(crate) fn kind<T: Field>() -> String {
     T::go_type().replace("v1beta4.", "")
 }
 
 /// A configuration as a YAML document.
-pub fn to_yaml<T: Field>(configuration: &T) -> String {
+pub(crate) fn to_yaml<T: Field>(configuration: &T) -> String {
     let mut value = configuration.encode();
     value["apiVersion"] = API_VERSION.into();
     value["kind"] = kind::<T>().into();

@@ -3,10 +3,10 @@
 use crate::error::Result;
 
 /// The format of a token, as messages quote it.
-pub const PATTERN: &str = r#""\\A([a-z0-9]{6})\\.([a-z0-9]{16})\\z""#;
+pub(crate) const PATTERN: &str = r#""\\A([a-z0-9]{6})\\.([a-z0-9]{16})\\z""#;
 
 /// Whether `text` consists of this many lower-case letters and digits.
-pub fn is_part(text: &str, length: usize) -> bool {
+pub(crate) fn is_part(text: &str, length: usize) -> bool {
     text.len() == length
         && text
             .bytes()
@@ -14,7 +14,7 @@ pub fn is_part(text: &str, length: usize) -> bool {
 }
 
 /// A token's ID and its secret.
-pub fn split(token: &str) -> Result<(&str, &str)> {
+pub(crate) fn split(token: &str) -> Result<(&str, &str)> {
     let parts = token
         .split_once('.')
         .filter(|(id, secret)| is_part(id, 6) && is_part(secret, 16));
@@ -22,7 +22,7 @@ pub fn split(token: &str) -> Result<(&str, &str)> {
 }
 
 /// Reads hexadecimal digits, with Go's errors.
-pub fn decode_hex(text: &str) -> Result<Vec<u8>> {
+pub(crate) fn decode_hex(text: &str) -> Result<Vec<u8>> {
     let digit = |c: char| {
         c.to_digit(16)
             .ok_or_else(|| format!("encoding/hex: invalid byte: U+{:04X} {c:?}", u32::from(c)))

@@ -9,10 +9,13 @@ use crate::error::{Context as _, Result};
 
 /// What the add-ons' manifests need to know about their cluster.
 pub struct AddonSettings<'a> {
+    /// The version of Kubernetes, for kube-proxy's image.
     pub version: &'a str,
+    /// The version for CoreDNS's image.
     pub coredns_version: &'a str,
     /// A URL.
     pub api_server: &'a str,
+    /// The Pods' address range, as a CIDR; empty if none is configured.
     pub pod_subnet: &'a str,
 }
 
@@ -22,7 +25,9 @@ pub type RenderAddon = fn(&str, &AddonSettings<'_>) -> Vec<String>;
 /// An add-on that every cluster gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Addon {
+    /// The cluster's DNS server.
     CoreDns,
+    /// The DaemonSet that routes traffic to Services.
     KubeProxy,
 }
 

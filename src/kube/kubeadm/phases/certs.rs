@@ -14,15 +14,25 @@ use crate::paths::join;
 /// A certificate that kubeadm creates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cert {
+    /// `ca.crt`: the cluster's CA.
     Ca,
+    /// `apiserver.crt`: the API server's serving certificate.
     ApiServer,
+    /// `apiserver-kubelet-client.crt`: the API server as a client of kubelets.
     KubeletClient,
+    /// `front-proxy-ca.crt`: the CA of the aggregation layer.
     FrontProxyCa,
+    /// `front-proxy-client.crt`: the API server as a client of aggregated servers.
     FrontProxyClient,
+    /// `etcd/ca.crt`: etcd's CA.
     EtcdCa,
+    /// `etcd/server.crt`: a member's serving certificate.
     EtcdServer,
+    /// `etcd/peer.crt`: for connections between members.
     EtcdPeer,
+    /// `etcd/healthcheck-client.crt`: a client certificate for health checks.
     EtcdHealthcheck,
+    /// `apiserver-etcd-client.crt`: the API server as a client of etcd.
     EtcdClient,
 }
 

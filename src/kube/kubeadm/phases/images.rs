@@ -9,13 +9,13 @@ fn or<'a>(given: &'a str, default: &'a str) -> &'a str {
 }
 
 /// The image of a component such as `kube-proxy`.
-pub fn kubernetes(config: &Config, name: &str) -> String {
+pub(crate) fn kubernetes(config: &Config, name: &str) -> String {
     let tag = config.cluster.kubernetes_version.replace('+', "_");
     format!("{}/{name}:{tag}", config.cluster.image_repository)
 }
 
 /// The tag of etcd's image.
-pub fn etcd_tag(config: &Config) -> &str {
+pub(crate) fn etcd_tag(config: &Config) -> &str {
     let given = config
         .cluster
         .etcd
@@ -25,7 +25,7 @@ pub fn etcd_tag(config: &Config) -> &str {
     or(given, config.kubeadm.release.etcd)
 }
 
-pub fn etcd(config: &Config) -> String {
+pub(crate) fn etcd(config: &Config) -> String {
     let given = config
         .cluster
         .etcd
@@ -39,7 +39,7 @@ pub fn etcd(config: &Config) -> String {
     )
 }
 
-pub fn coredns(config: &Config) -> String {
+pub(crate) fn coredns(config: &Config) -> String {
     let dns = &config.cluster.dns;
     let tag = or(&dns.image_tag, config.kubeadm.release.coredns);
     match or(&dns.image_repository, &config.cluster.image_repository) {
@@ -48,7 +48,7 @@ pub fn coredns(config: &Config) -> String {
     }
 }
 
-pub fn pause(config: &Config) -> String {
+pub(crate) fn pause(config: &Config) -> String {
     format!(
         "{}/pause:{}",
         config.cluster.image_repository, config.kubeadm.release.pause
@@ -56,7 +56,7 @@ pub fn pause(config: &Config) -> String {
 }
 
 /// All images that a control plane needs.
-pub fn all(config: &Config) -> Vec<String> {
+pub(crate) fn all(config: &Config) -> Vec<String> {
     let cluster = &config.cluster;
     let mut images = super::manifests::Component::ALL
         .map(|part| kubernetes(config, part.name()))

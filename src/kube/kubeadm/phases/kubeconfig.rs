@@ -11,10 +11,15 @@ use crate::error::{Context as _, Result};
 /// A kubeconfig that kubeadm creates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum User {
+    /// `admin.conf`, whose rights come from a ClusterRoleBinding.
     Admin,
+    /// `super-admin.conf`, whose group `system:masters` bypasses RBAC.
     SuperAdmin,
+    /// `kubelet.conf`.
     Kubelet,
+    /// `controller-manager.conf`.
     ControllerManager,
+    /// `scheduler.conf`.
     Scheduler,
 }
 

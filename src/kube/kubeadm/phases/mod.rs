@@ -3,19 +3,22 @@
 
 pub mod addons;
 pub mod certs;
-pub mod images;
+pub(crate) mod images;
 pub mod kubeconfig;
 pub mod kubelet;
 pub mod manifests;
 pub mod objects;
-pub mod shared_certs;
-pub mod token;
+pub(crate) mod shared_certs;
+pub(crate) mod token;
 
 /// A file on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
+    /// The path as the node sees it.
     pub path: String,
+    /// The file's contents.
     pub text: String,
+    /// The Unix permission bits.
     pub mode: u32,
 }
 

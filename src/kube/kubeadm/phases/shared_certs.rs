@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::paths::join;
 
 /// The files that are shared: their keys in the Secret, and their paths.
-pub fn files(cluster: &ClusterConfiguration, directory: &str) -> Vec<(String, String)> {
+pub(crate) fn files(cluster: &ClusterConfiguration, directory: &str) -> Vec<(String, String)> {
     let own = |name: &str| (name.replace('/', "-"), join(directory, name));
     let mut files = [
         "ca.crt",
@@ -36,7 +36,7 @@ pub fn files(cluster: &ClusterConfiguration, directory: &str) -> Vec<(String, St
 }
 
 /// The Secret, and the right of joining nodes to read it. It is deleted with the token `owner`.
-pub fn objects(data: Value, owner: &Value) -> [Value; 3] {
+pub(crate) fn objects(data: Value, owner: &Value) -> [Value; 3] {
     let (name, uid) = (kube_api::object::name(owner), kube_api::object::uid(owner));
     let owner = json!({ "apiVersion": "v1", "kind": "Secret", "name": name, "uid": uid, "controller": true, "blockOwnerDeletion": true });
     let metadata =
@@ -47,7 +47,7 @@ pub fn objects(data: Value, owner: &Value) -> [Value; 3] {
 }
 
 /// A certificate key made of random bytes.
-pub fn generate_key(random: [u8; 32]) -> String {
+pub(crate) fn generate_key(random: [u8; 32]) -> String {
     random.map(|byte| format!("{byte:02x}")).concat()
 }
 
@@ -59,7 +59,7 @@ fn cipher(key: &str) -> Result<LessSafeKey> {
 }
 
 /// The nonce, followed by the encrypted data. The nonce must be random.
-pub fn encrypt(key: &str, nonce: [u8; NONCE_LEN], mut data: Vec<u8>) -> Result<Vec<u8>> {
+pub(crate) fn encrypt(key: &str, nonce: [u8; NONCE_LEN], mut data: Vec<u8>) -> Result<Vec<u8>> {
     let sealed = cipher(key)?.seal_in_place_append_tag(
         Nonce::assume_unique_for_key(nonce),
         Aad::empty(),
@@ -70,7 +70,7 @@ pub fn encrypt(key: &str, nonce: [u8; NONCE_LEN], mut data: Vec<u8>) -> Result<V
 }
 
 /// The reverse of [`encrypt`].
-pub fn decrypt(key: &str, mut data: Vec<u8>) -> Result<Vec<u8>> {
+pub(crate) fn decrypt(key: &str, mut data: Vec<u8>) -> Result<Vec<u8>> {
     let (nonce, sealed) = data
         .split_first_chunk_mut()
         .ok_or("size of data is less than the nonce")?;

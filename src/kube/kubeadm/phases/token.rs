@@ -5,11 +5,11 @@ use ring::hmac;
 use serde_json::{Value, json};
 
 use crate::config::BootstrapToken;
-pub use crate::config::secrets::{PATTERN, is_part, split};
+pub(crate) use crate::config::secrets::{PATTERN, is_part, split};
 use crate::error::Result;
 
 /// A token made of random bytes.
-pub fn generate(random: [u8; 88]) -> String {
+pub(crate) fn generate(random: [u8; 88]) -> String {
     let digits = random
         .chunks(4)
         .filter_map(|bytes| char::from_digit(u32::from_le_bytes(bytes.try_into().ok()?) % 36, 36));
@@ -19,7 +19,7 @@ pub fn generate(random: [u8; 88]) -> String {
 }
 
 /// The Secret of a token that is created at `now`, in Unix seconds.
-pub fn secret(token: &BootstrapToken, now: i64) -> Result<Value> {
+pub(crate) fn secret(token: &BootstrapToken, now: i64) -> Result<Value> {
     let (id, secret) = split(&token.token)?;
     let expiration = (token.ttl.0 > 0).then(|| kube_api::time::rfc3339(now + token.ttl.seconds()));
     let fields = [
@@ -52,7 +52,7 @@ pub fn secret(token: &BootstrapToken, now: i64) -> Result<Value> {
 }
 
 /// The detached JSON web signature of `content`, as `cluster-info` has one for each token.
-pub fn signature(content: &str, id: &str, secret: &str) -> String {
+pub(crate) fn signature(content: &str, id: &str, secret: &str) -> String {
     let header = URL_SAFE_NO_PAD.encode(format!(r#"{{"alg":"HS256","kid":"{id}"}}"#));
     let signed = format!("{header}.{}", URL_SAFE_NO_PAD.encode(content));
     let tag = hmac::sign(

@@ -44,10 +44,13 @@ impl fmt::Display for Error {
 pub struct Session {
     /// Read by a thread, which may outlive the session.
     pub stdin: Option<Box<dyn Read + Send>>,
+    /// Receives the command's standard output.
     pub stdout: Box<dyn Write + Send>,
+    /// Receives the command's standard error.
     pub stderr: Box<dyn Write + Send>,
     /// Whether to put the terminal into raw mode and report its size.
     pub tty: bool,
+    /// The keys that end the session; `None` passes all input on.
     pub detach_keys: Option<DetachKeys>,
     /// Set once any output has arrived.
     pub has_output: bool,

@@ -52,6 +52,7 @@ pub struct DetachKeys {
 }
 
 impl DetachKeys {
+    /// The sequence to use if the user names none.
     pub const DEFAULT: &str = "ctrl-p,ctrl-q";
 
     /// Parses Docker's notation. An empty text means the default.

@@ -24,7 +24,9 @@ const HEADERS: u32 = 0x8003_0008;
 /// One stream of a session.
 pub struct Stream {
     headers: Vec<(String, String)>,
+    /// The data from the peer.
     pub reader: Reader,
+    /// Sends data to the peer.
     pub writer: Writer,
 }
 

@@ -38,6 +38,7 @@ impl Part {
 /// A lab or a pack, loaded for a class.
 #[derive(Debug)]
 pub struct LoadedAssignment {
+    /// What the manifest records about the assignment.
     pub about: Assignment,
     /// Every lab that a student can get, in the pack's order.
     pub parts: Vec<Part>,

@@ -38,14 +38,19 @@ const JOBS_PER_PROCESSOR: usize = 2;
 /// What to grade, and how.
 #[derive(Debug)]
 pub struct BatchRequest {
+    /// The lab or pack that the class was given.
     pub assignment: LoadedAssignment,
+    /// The whole class, including the students of other shards.
     pub roster: Roster,
+    /// The part of the class that this run grades.
     pub shard: Shard,
     /// How many labs to run at once, if they fit. `None` uses all processors.
     pub jobs: Option<usize>,
     /// The directory in which results are saved and looked for, if any.
     pub results: Option<PathBuf>,
+    /// The limits for each submission's run.
     pub limits: Limits,
+    /// The host's programs that replace built-in ones.
     pub overrides: BinaryOverrides,
     /// Once this is set, nothing more is started or saved: whatever interrupts the batch may have
     /// hit its labs too.
@@ -57,25 +62,34 @@ pub struct BatchRequest {
 pub enum BatchEvent<'a> {
     /// Grading starts. There will be `results` results.
     Planned {
+        /// One for each lab of each student.
         results: usize,
+        /// How many labs run at once.
         jobs: usize,
     },
     /// So many students who were graded before, and are not in this run, stay in the class.
     KeptStudents(usize),
+    /// A saved result still holds, so the lab is not run again.
     Reused {
+        /// The saved result.
         graded: &'a Graded,
+        /// The file that holds the result.
         file: &'a Path,
     },
     /// Its saved result doesn't hold, because of a change to `what`, such as `the lab`.
     Outdated {
+        /// Names the student and the lab.
         graded: &'a Graded,
+        /// What has changed, as a part of a sentence.
         what: &'a str,
     },
     /// A damaged result or manifest has made room for a new one.
     MovedAside(&'a MovedAside),
     /// Other runs may have spoiled this result, so it is graded again at the end, alone.
     Postponed(&'a Graded),
+    /// A new result is final.
     Graded(&'a Graded),
+    /// A result could not be written.
     Unsaved(&'a state::Error),
 }
 

@@ -9,11 +9,15 @@ use serde::{Deserialize, Serialize};
 /// What one shard grades. It is saved before grading starts, so that missing results can be named.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Manifest {
+    /// The lab or pack that the class was given.
     pub assignment: Assignment,
+    /// The version of the kubedrill that graded.
     pub kubedrill_version: String,
     /// A SHA-256, in hexadecimal, that changes with the secret, `--seed` and `--set`.
     pub values_sha256: String,
+    /// The part of the class that this run grades.
     pub shard: Shard,
+    /// The whole class, of which the shard is a part.
     pub class: Class,
     /// The students of this shard, sorted by name.
     pub students: Vec<StudentEntry>,
@@ -22,8 +26,11 @@ pub struct Manifest {
 /// The lab or exam pack that the class was given.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Assignment {
+    /// Whether this is a lab or a pack.
     pub kind: AssignmentKind,
+    /// The name of the lab or pack.
     pub id: String,
+    /// The title of the lab or pack.
     pub title: String,
     /// The SHA-256 of `lab.toml`, or of a pack and its labs, in hexadecimal.
     pub sha256: String,
@@ -36,7 +43,9 @@ pub struct Assignment {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AssignmentKind {
+    /// A single lab, graded in points.
     Lab,
+    /// An exam pack, graded in percent.
     Pack,
 }
 
@@ -62,21 +71,25 @@ impl Class {
 /// What one student is graded on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StudentEntry {
+    /// The name of the student's folder, or of their file without its extension.
     pub student: String,
     /// The path of the file or folder that was handed in. It may differ from machine to machine.
     pub submission: String,
     /// The entries of the folder that belong to none of the labs; at most 20.
     #[serde(default)]
     pub ignored_files: Vec<String>,
+    /// One entry for each lab that the student was given.
     pub labs: Vec<LabEntry>,
 }
 
 /// One result that a student should have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LabEntry {
+    /// The lab's name.
     pub lab: String,
     /// The SHA-256 of `lab.toml`, in hexadecimal.
     pub sha256: String,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// As in the result: the variables that weren't drawn from the seed.
     pub given: BTreeMap<String, String>,
@@ -95,7 +108,9 @@ pub struct LabEntry {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 pub struct Shard {
+    /// From 1 to `count`.
     pub index: usize,
+    /// How many shards the class is divided into.
     pub count: usize,
 }
 

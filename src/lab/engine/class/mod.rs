@@ -40,14 +40,18 @@ pub struct Graded {
     pub submission_sha256: String,
     /// The lab's name.
     pub lab: String,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// The variables that weren't drawn from the seed: those in the lab's text, and those of `--set`.
     #[serde(default)]
     pub given: BTreeMap<String, String>,
+    /// The lab that was graded, and kubedrill's version.
     pub provenance: Provenance,
+    /// The limits that applied to the run.
     pub limits: Limits,
     /// The SHA-256 of each program that replaced a built-in one, such as `etcd`. Usually empty.
     pub programs: BTreeMap<String, String>,
+    /// How long the run took; 0 if there was none.
     pub seconds: f64,
     /// Absent if there is no grade.
     pub report: Option<Report>,

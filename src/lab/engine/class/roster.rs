@@ -30,6 +30,7 @@ pub(super) enum Unusable {
 /// A student, and the file or folder that they handed in.
 #[derive(Debug)]
 pub struct Student {
+    /// The name of the student's folder, or of their file without its extension.
     pub name: String,
     pub(super) path: PathBuf,
     is_folder: bool,
@@ -40,6 +41,7 @@ pub struct Student {
 /// The students of a class, each once, in the order in which they were given.
 #[derive(Debug, Default)]
 pub struct Roster {
+    /// No two students have the same name.
     pub students: Vec<Student>,
     /// Positions in `students`.
     by_name: BTreeMap<String, usize>,

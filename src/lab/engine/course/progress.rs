@@ -59,6 +59,7 @@ impl Best {
 pub struct Attempt {
     /// RFC 3339, UTC. It identifies the run, also after a break.
     pub started_at: String,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// For a lab, excluding breaks.
     pub worked_seconds: u64,
@@ -71,6 +72,7 @@ pub struct Attempt {
     /// For an exam, the result in each competency.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub competencies: Vec<CompetencyReport>,
+    /// The score of this run.
     #[serde(flatten)]
     pub result: Best,
 }
@@ -110,7 +112,9 @@ pub struct History {
 /// Whether a result belongs to a lab or an exam.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
+    /// A lab or a drill.
     Lab,
+    /// An exam pack.
     Exam,
 }
 

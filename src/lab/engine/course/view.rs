@@ -13,9 +13,12 @@ use crate::{
     host,
 };
 
+/// What the learner may see of a lab: no checks, faults or hints.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LabView {
+    /// The lab's name.
     pub id: Name,
+    /// The lab's title.
     pub title: String,
     /// May be empty.
     pub intro: String,
@@ -25,6 +28,7 @@ pub struct LabView {
     pub is_drill: bool,
     /// Never empty.
     pub tasks: Vec<TaskView>,
+    /// Whether `solution` has something to show.
     pub has_solution: bool,
     /// Empty until the lab is solved.
     pub review: String,
@@ -32,12 +36,16 @@ pub struct LabView {
     pub next: Option<Name>,
 }
 
+/// What the learner may see of a task.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TaskView {
+    /// The task's id in `lab.toml`.
     pub id: String,
+    /// What the task is worth.
     pub points: u32,
     /// The node to work on.
     pub node: String,
+    /// The instructions, in Markdown.
     pub text: String,
     /// Links to documentation.
     pub docs: Vec<String>,
@@ -49,6 +57,7 @@ pub struct TaskView {
 }
 
 impl LabView {
+    /// The view of an unsolved lab, without the review and the next lab.
     pub fn new(lab: &Lab) -> Self {
         let task = |task: &Task| TaskView {
             id: task.id.clone(),
@@ -125,14 +134,18 @@ pub struct Progress {
 /// How many of a task's hints are used. Costs are percentages of the task's points.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HintStatus {
+    /// The task's id in `lab.toml`.
     pub task: String,
+    /// How many hints the learner has seen.
     pub taken: usize,
+    /// How many hints the task has.
     pub total: usize,
     /// `None` if all are used.
     pub next_cost_percent: Option<u32>,
 }
 
 impl HintStatus {
+    /// The status after the first `taken` hints of `task`.
     pub fn new(task: &Task, taken: usize) -> Self {
         Self {
             task: task.id.clone(),
@@ -146,6 +159,7 @@ impl HintStatus {
 /// The hint that was just taken.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HintView {
+    /// The hint, with this run's values filled in.
     pub text: String,
     /// `None` if it was shown before, and is free now.
     pub cost_percent: Option<u32>,

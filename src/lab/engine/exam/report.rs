@@ -24,10 +24,12 @@ const DIR: &str = "exams/reports";
 /// The grade of an exam, and what there is to learn from it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
+    /// The scores.
     #[serde(flatten)]
     pub grade: ExamReport,
     /// RFC 3339, UTC.
     pub started_at: String,
+    /// Why the candidate's work ended.
     pub ending: Ending,
     /// The heaviest first.
     pub domains: Vec<DomainReport>,
@@ -38,6 +40,7 @@ pub struct Report {
 /// The score for a domain, over all tasks that count towards it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DomainReport {
+    /// The domain of the curriculum.
     pub domain: String,
     /// Its percentage of the exam.
     pub weight: u32,
@@ -50,10 +53,13 @@ pub struct DomainReport {
 pub struct TaskReport {
     /// Starts at 1.
     pub number: usize,
+    /// The name that the candidate gave `ssh` for this task.
     pub host: String,
     /// As the exam showed it.
     pub text: String,
+    /// Links to documentation.
     pub docs: Vec<String>,
+    /// Whether the candidate has marked the task to come back to.
     pub flagged: bool,
     /// How long the candidate was logged in on its host, without having turned to another.
     pub spent_seconds: u64,
@@ -69,6 +75,7 @@ pub struct TaskReport {
     pub review: String,
     /// The lab to practise next; null if the task was solved, or no lab trains its competency.
     pub practise: Option<Name>,
+    /// How to practise this task again.
     pub retry: Retry,
 }
 
@@ -77,6 +84,7 @@ pub struct TaskReport {
 pub struct Retry {
     /// The lab's directory.
     pub dir: PathBuf,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// The variables that were set instead of drawn.
     pub given: BTreeMap<String, String>,

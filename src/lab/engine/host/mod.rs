@@ -33,6 +33,7 @@ const FULL_INODES: u64 = 16;
 /// The directory for running labs, and the environment variable that overrides it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Home {
+    /// The directory, which may not exist yet.
     pub path: PathBuf,
     variable: &'static str,
 }
@@ -79,43 +80,84 @@ impl fmt::Display for Home {
 /// What the machine lacks, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum HostError {
+    /// Files can't be created in the directory for labs.
     #[error(
         "labs are stored in {0}, which is not writable ({1}): set {2} to another directory",
         home, reason, home.variable
     )]
-    Unwritable { home: Home, reason: String },
+    Unwritable {
+        /// The directory for labs.
+        home: Home,
+        /// The system's error.
+        reason: String,
+    },
+    /// Programs can't be run from the directory for labs.
     #[error(
         "labs are stored in {0}, but its file system is mounted `noexec`: set {1} to another \
          directory", home, home.variable
     )]
-    Execution { home: Home },
+    Execution {
+        /// The directory for labs.
+        home: Home,
+    },
+    /// There is too little disk space to start the lab.
     #[error(
         "the file system of {0} has {1} MiB left, but the lab needs {2} MiB: free up space, or \
          set {3} to a directory on another file system",
         home, free, needed, home.variable
     )]
-    Room { home: Home, free: u64, needed: u64 },
+    Room {
+        /// The directory for labs.
+        home: Home,
+        /// The available space, in MiB.
+        free: u64,
+        /// The required space, in MiB.
+        needed: u64,
+    },
+    /// There are too few inodes to start the lab.
     #[error(
         "the file system of {0} has room for {1} more files (inodes), but the lab needs {2}: \
          delete some, or set {3} to a directory on another file system",
         home, free, needed, home.variable
     )]
-    Files { home: Home, free: u64, needed: u64 },
+    Files {
+        /// The directory for labs.
+        home: Home,
+        /// The available inodes.
+        free: u64,
+        /// The required inodes.
+        needed: u64,
+    },
+    /// There is too little memory to start the lab.
     #[error(
         "this machine has {free} MiB of memory left, but the lab needs {needed} MiB: close \
          other programs; `kubedrill list` shows which labs are running"
     )]
-    Memory { free: u64, needed: u64 },
+    Memory {
+        /// The available memory, in MiB.
+        free: u64,
+        /// The required memory, in MiB.
+        needed: u64,
+    },
+    /// The disk is full.
     #[error("the file system of {home} is full, so the nodes can't write: free up space first")]
-    Full { home: Home },
+    Full {
+        /// The directory for labs.
+        home: Home,
+    },
+    /// The disk is full, and the lab has something large that could be deleted.
     #[error(
         "{full}. In `{session}`, {largest} takes the most ({size_mib} MiB); `kubedrill disk \
          {session}` lists and deletes large files, also while the nodes are switched off"
     )]
     Filled {
+        /// The error about the disk.
         full: Box<Self>,
+        /// The lab or exam to clean up.
         session: Name,
+        /// The file or directory that takes the most space.
         largest: String,
+        /// The size of `largest`.
         size_mib: u64,
     },
 }
@@ -123,8 +165,11 @@ pub enum HostError {
 /// The resources that a lab needs in order to start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Requirements {
+    /// Free disk space.
     pub bytes: u64,
+    /// Free inodes.
     pub files: u64,
+    /// Available memory.
     pub memory_bytes: u64,
 }
 

@@ -27,6 +27,7 @@ fn is_installed(program: &str) -> bool {
 /// Missing programs and the packages that provide them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Missing {
+    /// The names of the commands that were not found.
     pub programs: Vec<&'static str>,
     packages: Vec<&'static str>,
 }

@@ -20,7 +20,12 @@ pub enum ToolError {
         "the lab {lab} requires {tool}: put the program in your PATH, or download it with \
          `kubedrill tools fetch {tool}`"
     )]
-    Missing { lab: String, tool: &'static str },
+    Missing {
+        /// The lab's name.
+        lab: String,
+        /// The program's name.
+        tool: &'static str,
+    },
     /// The environment names no directory for downloads.
     #[error("neither XDG_CACHE_HOME nor HOME is set; set one of them")]
     NoCache,
@@ -41,6 +46,7 @@ const MAX_UNPACKED_BYTES: u64 = 512 << 20;
 /// The official release that [`fetch`] downloads.
 #[derive(Debug, Clone)]
 pub struct Release {
+    /// The tool's version.
     pub version: &'static str,
     /// Of a gzipped tar archive.
     pub url: String,

@@ -110,6 +110,7 @@ impl TemporaryHome {
             .map_err(Error::io("create", "a temporary directory for the lab"))
     }
 
+    /// The directory, which exists until this value is dropped.
     pub fn path(&self) -> &Path {
         self.0.path()
     }

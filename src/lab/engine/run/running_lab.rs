@@ -33,8 +33,11 @@ use crate::{
 
 /// A running lab. Dropping it stops the nodes but keeps their files.
 pub struct RunningLab {
+    /// The lab, with this run's values.
     pub lab: Lab,
+    /// The run's directory and saved state.
     pub session: Session,
+    /// The running nodes.
     pub sandbox: Sandbox,
     /// How long the whole start took, including setup and faults.
     pub took: Duration,

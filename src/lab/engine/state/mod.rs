@@ -28,17 +28,22 @@ const MAX_BYTES: u64 = 512 << 20;
 #[derive(Debug, thiserror::Error)]
 #[error("{} {problem}", path.display())]
 pub struct Error {
+    /// The file that was to be loaded or saved.
     pub path: PathBuf,
+    /// What is wrong with the file.
     pub problem: Problem,
 }
 
 /// What is wrong with a file. The text follows the file's name.
 #[derive(Debug, thiserror::Error)]
 pub enum Problem {
+    /// The file doesn't exist.
     #[error("is missing")]
     Missing,
+    /// The contents are invalid, for this reason.
     #[error("is damaged ({0})")]
     Damaged(String),
+    /// The file has this format version, which is newer than this program's.
     #[error(
         "needs a newer version of kubedrill (it has format {0}, and this version reads format \
          {FORMAT_VERSION})"
@@ -47,6 +52,7 @@ pub enum Problem {
     /// The contents may be intact.
     #[error("could not be read: {0}")]
     Unreadable(io::Error),
+    /// Saving failed.
     #[error("could not be written: {0}")]
     Unwritable(io::Error),
 }
@@ -59,6 +65,7 @@ impl Problem {
 }
 
 impl Error {
+    /// Whether the file doesn't exist, as opposed to being damaged or unreadable.
     pub fn is_missing(&self) -> bool {
         matches!(self.problem, Problem::Missing)
     }

@@ -71,6 +71,7 @@ pub struct Pack {
 /// A lab in the exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Item {
+    /// The lab's name.
     pub lab: Name,
     /// The lab's directory.
     pub dir: PathBuf,

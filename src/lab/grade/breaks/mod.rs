@@ -20,7 +20,7 @@ pub(crate) use checkpoint::Member;
 
 /// What the grader process is asked to do about a break.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Step {
+pub(crate) enum Step {
     Leave,
     Resume {
         /// `None` if kubedrill was killed before it could take one.

@@ -25,7 +25,9 @@ pub struct Cluster {
 /// A machine of the lab.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Node {
+    /// The machine's host name.
     pub name: String,
+    /// The machine's address in the lab's network.
     pub address: Ipv4Addr,
     /// Whether the machine is switched on.
     pub is_up: bool,
@@ -50,6 +52,7 @@ pub struct Member {
     pub node: Option<String>,
     /// `None` if no member that answers knows it.
     pub id: Option<String>,
+    /// Whether the member runs, answers and has a leader.
     pub health: Health,
     /// `None` if it doesn't answer.
     pub status: Option<MemberStatus>,
@@ -61,6 +64,7 @@ pub struct Member {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
+    /// It answers and has a leader, and no alarm is raised.
     Healthy,
     /// It has a leader, but an alarm is raised.
     Alarm,
@@ -75,12 +79,19 @@ pub enum Health {
 /// What an etcd member says about itself.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct MemberStatus {
+    /// The ID of the member's cluster, in hexadecimal.
     pub cluster_id: String,
+    /// Whether the member considers itself the leader.
     pub is_leader: bool,
+    /// Whether the member replicates the log without a vote.
     pub is_learner: bool,
+    /// The current revision of the member's store.
     pub revision: i64,
+    /// The member's current election term.
     pub raft_term: u64,
+    /// The size of the database file, including free pages.
     pub db_size_bytes: i64,
+    /// The version of etcd that the member runs.
     pub version: String,
     /// Such as `NOSPACE`.
     pub alarms: Vec<String>,
@@ -89,7 +100,9 @@ pub struct MemberStatus {
 /// A Pod, with the columns of `kubectl get pods`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Pod {
+    /// The Pod's `metadata.namespace`.
     pub namespace: String,
+    /// The Pod's `metadata.name`.
     pub name: String,
     /// `None` until it is scheduled.
     pub node: Option<String>,
@@ -97,6 +110,7 @@ pub struct Pod {
     pub status: String,
     /// Ready and all containers, such as `1/2`.
     pub ready: String,
+    /// The restarts of the Pod's containers, added up.
     pub restarts: u64,
     /// Its key in etcd, for a [`HistoryQuery`].
     pub key: String,
@@ -124,9 +138,11 @@ pub struct KeysQuery {
 /// At most 200 entries, in the order of their keys.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Keys {
+    /// The member that answered.
     pub source: Source,
     /// How many keys have the prefix, on all pages.
     pub count: i64,
+    /// The keys and directories on this page.
     pub entries: Vec<Entry>,
     /// The `from` of the next page, if there is one.
     pub next: Option<String>,
@@ -135,7 +151,9 @@ pub struct Keys {
 /// The member that answered.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Source {
+    /// The name of the member's machine.
     pub node: String,
+    /// The ID of the member's cluster, in hexadecimal.
     pub cluster_id: String,
     /// Its current revision.
     pub revision: i64,
@@ -146,11 +164,21 @@ pub struct Source {
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Entry {
     /// The `count` keys that begin with `prefix`, which ends in `/`.
-    Directory { prefix: String, count: i64 },
+    Directory {
+        /// The whole prefix, from the start of the keys.
+        prefix: String,
+        /// The number of keys at any depth.
+        count: i64,
+    },
+    /// A single key, without its value.
     Key {
+        /// The whole key.
         key: String,
+        /// The revision at which the key was last created.
         create_revision: i64,
+        /// The revision of the key's last write.
         mod_revision: i64,
+        /// The number of writes since the key was created, starting at 1.
         version: i64,
     },
 }
@@ -159,6 +187,7 @@ pub enum Entry {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HistoryQuery {
+    /// The whole key.
     pub key: String,
     /// The revision whose value is wanted; by default the current one.
     pub revision: Option<i64>,
@@ -169,7 +198,9 @@ pub struct HistoryQuery {
 /// A key's past and its value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct History {
+    /// The member that answered.
     pub source: Source,
+    /// The whole key.
     pub key: String,
     /// `None` if the key doesn't exist at the revision that was asked for.
     pub value: Option<Value>,
@@ -184,7 +215,9 @@ pub struct History {
 /// One write to a key.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Change {
+    /// The revision that the write created.
     pub revision: i64,
+    /// What the write did.
     pub kind: ChangeKind,
 }
 
@@ -192,19 +225,24 @@ pub struct Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeKind {
+    /// A put of a key that didn't exist.
     Created,
+    /// A put of an existing key.
     Updated,
+    /// The key was deleted, or its lease ended.
     Deleted,
 }
 
 /// A key's value, made readable.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Value {
+    /// The revision at which this value was written.
     pub mod_revision: i64,
     /// The ID of its lease, if it has one.
     pub lease: Option<String>,
     /// As stored.
     pub size_bytes: usize,
+    /// How `text` was derived from the stored bytes.
     pub encoding: Encoding,
     /// At most 256 KiB.
     pub text: String,
@@ -222,6 +260,7 @@ pub enum Encoding {
     Json,
     /// Encrypted by the API server, shown like `hexdump -C`.
     Encrypted,
+    /// Plain text, shown as it is.
     Text,
     /// Shown like `hexdump -C`.
     Binary,

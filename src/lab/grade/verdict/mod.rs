@@ -58,12 +58,15 @@ pub fn escape_controls(text: impl Into<String>) -> String {
 }
 
 impl Outcome {
+    /// A pass. `found` says what was seen, and may be empty. Control characters are escaped.
     pub fn passed(found: impl Into<String>) -> Self {
         Self::Passed {
             found: escape_controls(found),
         }
     }
 
+    /// A failure. Control characters are escaped in `location` and `found`, which can hold text
+    /// from the nodes.
     pub fn failed(
         location: impl Into<String>,
         found: impl Into<String>,
@@ -95,10 +98,12 @@ impl Outcome {
 /// A check with its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckReport {
+    /// What the check expects, as the student reads it.
     pub name: String,
     /// The share of the task's points that it earns, provided that all checks without one pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub percent: Option<u32>,
+    /// The verdict, and what the check saw.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
@@ -117,6 +122,7 @@ impl CheckReport {
 /// The grade of a task.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct TaskReport {
+    /// The task's id in `lab.toml`.
     pub id: String,
     /// What the task is worth.
     pub points: u32,
@@ -125,6 +131,7 @@ pub struct TaskReport {
     pub earned_hundredths: u32,
     /// Percent of the task's points that its hints cost.
     pub hint_cost_percent: u32,
+    /// The task's checks, in the lab's order.
     pub checks: Vec<CheckReport>,
 }
 
@@ -215,6 +222,7 @@ pub struct Provenance {
     pub source: String,
     /// The SHA-256 of `lab.toml` or of the pack's file, in hexadecimal.
     pub sha256: String,
+    /// The version of the kubedrill that graded.
     pub kubedrill_version: String,
 }
 
@@ -244,16 +252,23 @@ impl fmt::Display for Provenance {
 /// The grade of a lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
+    /// The lab's name.
     pub lab: String,
+    /// The lab's title.
     pub title: String,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
+    /// The lab that was graded, and kubedrill's version.
     #[serde(default)]
     pub provenance: Provenance,
     /// The variables that were set instead of drawn from the seed. Usually empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub given: BTreeMap<String, String>,
+    /// What all tasks together are worth.
     pub points: u32,
+    /// The score in hundredths of a point, less the hints' cost.
     pub earned_hundredths: u32,
+    /// The graded tasks, in the lab's order.
     pub tasks: Vec<TaskReport>,
     /// A note on the whole run, such as an exceeded limit. Usually empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -17,41 +17,55 @@ pub use install::Installer;
 /// Sets and chains may refer to each other in any order. Their names must be unique.
 #[derive(Default)]
 pub struct Table {
+    /// The name, as in `table ip NAME`.
     pub name: &'static str,
     /// Empty for none, like all comments. They are truncated to 128 bytes.
     pub comment: &'static str,
+    /// The named sets and maps that the rules use.
     pub sets: Vec<Set>,
+    /// The base chains, and the chains that they jump to.
     pub chains: Vec<Chain>,
 }
 
 /// A named set or verdict map.
 pub struct Set {
+    /// The name, which rules write as `@NAME`.
     pub name: String,
+    /// Shown by `nft list`; empty for none.
     pub comment: &'static str,
     /// The fields that make up a key. Only their types matter.
     pub key: &'static [Field],
+    /// Whether the keys have verdicts, and who adds them.
     pub kind: SetKind,
+    /// The elements by key. A key has one value for each field of `key`.
     pub elements: BTreeMap<Vec<Value>, Element>,
 }
 
+/// What a [`Set`] holds.
 #[derive(Clone, Copy, PartialEq)]
 pub enum SetKind {
+    /// Keys alone, for [`Statement::InSet`].
     Plain,
+    /// A verdict for each key, for [`Statement::VerdictMap`].
     VerdictMap,
     /// Filled by [`Statement::Update`].
     Dynamic {
+        /// How long a key stays after its last update.
         timeout_seconds: u32,
     },
 }
 
+/// What a [`Set`] stores with a key.
 #[derive(Default, PartialEq)]
 pub struct Element {
     /// `None` unless the set is a verdict map.
     pub verdict: Option<Verdict>,
+    /// Shown by `nft list`; empty for none.
     pub comment: String,
 }
 
 impl Set {
+    /// An empty set without a comment.
     pub fn new(name: &str, key: &'static [Field], kind: SetKind) -> Self {
         Set {
             name: name.to_owned(),
@@ -75,8 +89,11 @@ impl Set {
     }
 }
 
+/// A list of rules, which a packet passes in order.
 pub struct Chain {
+    /// The name that [`Verdict::Jump`] and [`Verdict::Goto`] refer to.
     pub name: String,
+    /// Shown by `nft list`; empty for none.
     pub comment: &'static str,
     /// `None` for a chain that is only jumped to.
     base: Option<Base>,
@@ -138,6 +155,7 @@ impl Chain {
         self.commented_rule(statements, "");
     }
 
+    /// Appends a rule, with a comment that `nft list` shows.
     pub fn commented_rule(&mut self, statements: Vec<Statement>, comment: &str) {
         let comment = comment.to_owned();
         self.rules.push(Rule {
@@ -147,12 +165,18 @@ impl Chain {
     }
 }
 
+/// The point in a packet's path at which a base chain runs.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Hook {
+    /// For every incoming packet, before it is routed.
     Prerouting,
+    /// For packets addressed to this machine.
     Input,
+    /// For packets that are routed through this machine.
     Forward,
+    /// For packets that this machine's processes send.
     Output,
+    /// For every outgoing packet, after it is routed.
     Postrouting,
 }
 
@@ -169,17 +193,25 @@ pub enum Field {
     Port,
 }
 
+/// One part of a key in a [`Set`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Value {
+    /// nft's type `ipv4_addr`.
     Address(Ipv4Addr),
+    /// nft's type `inet_proto`.
     Protocol(Protocol),
+    /// nft's type `inet_service`, in the host's byte order.
     Port(u16),
 }
 
+/// A transport protocol. The discriminant is its number in the IP header.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
+    /// `tcp`.
     Tcp = 6,
+    /// `udp`.
     Udp = 17,
+    /// `sctp`.
     Sctp = 132,
 }
 
@@ -203,12 +235,18 @@ impl Protocol {
     }
 }
 
+/// What happens to a packet next.
 #[derive(Clone, PartialEq)]
 pub enum Verdict {
+    /// Ends this base chain. Other base chains can still drop the packet.
     Accept,
+    /// Discards the packet without telling the sender.
     Drop,
+    /// Continues after the last jump.
     Return,
+    /// Runs the chain of this name, and then continues here.
     Jump(String),
+    /// Runs the chain of this name, and doesn't come back.
     Goto(String),
 }
 
@@ -255,6 +293,7 @@ pub enum Statement {
     Masquerade,
     /// `reject`, with ICMP port unreachable.
     Reject,
+    /// `accept`, or `jump name`.
     Verdict(Verdict),
 }
 

@@ -228,11 +228,15 @@ fn clone_flag(kind: &str) -> CloneFlags {
 
 /// A fully resolved command, ready to execute.
 pub struct Plan {
+    /// The arguments, starting with the program's name.
     pub argv: Vec<String>,
+    /// The environment variables, as names and values.
     pub env: Vec<(String, String)>,
+    /// The working directory, as the command sees it.
     pub cwd: PathBuf,
     /// Whether to fall back to `/` if `cwd` can't be entered.
     pub cwd_or_root: bool,
+    /// The user to run as.
     pub user: User,
     /// Whether the process is killed when its parent dies.
     pub dies_with_parent: bool,

@@ -12,11 +12,17 @@ use crate::error::{Context as _, Error, Result};
 /// A user to run a command as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
+    /// The login name.
     pub name: String,
+    /// The user ID, as the node sees it.
     pub uid: u32,
+    /// The ID of the primary group.
     pub gid: u32,
+    /// The home directory.
     pub home: PathBuf,
+    /// The path of the login shell.
     pub shell: String,
+    /// The IDs of the supplementary groups.
     pub groups: Vec<u32>,
     /// In a container, replaces `groups` and restricts what the user may do.
     pub confinement: Option<Confinement>,

@@ -36,10 +36,12 @@ impl Messages {
         [self.0[start], self.0[start + 1]] = ((self.0.len() - start) as u16).to_ne_bytes();
     }
 
+    /// Appends an attribute of the type `kind`, with padding.
     pub fn bytes(&mut self, kind: u16, value: &[u8]) {
         self.padded(kind, value, value.len());
     }
 
+    /// Appends a string attribute, with its terminating NUL.
     pub fn text(&mut self, kind: u16, value: &str) {
         self.padded(kind, value.as_bytes(), value.len() + 1);
     }
@@ -77,6 +79,7 @@ impl<'a> Attribute<'a> {
         })
     }
 
+    /// The first nested attribute of the type `kind`; an empty one if there is none.
     pub fn at(self, kind: u16) -> Self {
         self.children()
             .find(|child| child.0 == kind)
@@ -84,10 +87,12 @@ impl<'a> Attribute<'a> {
             .1
     }
 
+    /// Whether there is a payload. An attribute without one looks like a missing attribute.
     pub fn exists(self) -> bool {
         !self.0.is_empty()
     }
 
+    /// The payload without its terminating NUL. Invalid UTF-8 is replaced.
     pub fn text(self) -> String {
         String::from_utf8_lossy(self.0.strip_suffix(&[0]).unwrap_or(self.0)).into_owned()
     }
@@ -97,6 +102,7 @@ impl<'a> Attribute<'a> {
         self.number_u64() as u32
     }
 
+    /// The payload as a big-endian number; 0 if the attribute is missing.
     pub fn number_u64(self) -> u64 {
         self.0
             .iter()
@@ -106,11 +112,14 @@ impl<'a> Attribute<'a> {
 
 /// A reply: a struct that depends on its type, and attributes.
 pub struct Record {
+    /// The bytes of the struct.
     pub head: Vec<u8>,
+    /// The encoded attributes, which [`Self::at`] searches.
     pub attributes: Vec<u8>,
 }
 
 impl Record {
+    /// The first attribute of the type `kind`; an empty one if there is none.
     pub fn at(&self, kind: u16) -> Attribute<'_> {
         Attribute(&self.attributes).at(kind)
     }
@@ -141,6 +150,7 @@ pub fn word(bytes: &[u8], index: usize) -> u32 {
 pub struct Socket(OwnedFd);
 
 impl Socket {
+    /// Opens a socket in the current network namespace. It is closed on `exec`.
     pub fn open(protocol: SockProtocol) -> nix::Result<Self> {
         let flags = SockFlag::SOCK_CLOEXEC;
         socket::socket(AddressFamily::Netlink, SockType::Raw, flags, protocol).map(Self)

@@ -25,7 +25,9 @@ pub const FAILED: u8 = 255;
 /// What to run, and where.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Login {
+    /// The machine to log in to.
     pub host: String,
+    /// The user to log in as.
     pub user: String,
     /// A command for the user's shell; `None` starts a login shell.
     pub command: Option<String>,

@@ -11,13 +11,13 @@ use super::*;
 use crate::error::{Result, aggregate, go_list};
 
 /// kubeadm's only feature gate.
-pub const ROOTLESS: &str = "RootlessControlPlane";
+pub(crate) const ROOTLESS: &str = "RootlessControlPlane";
 
 #[derive(Default)]
 struct Errors(Vec<String>);
 
 /// Checks the InitConfiguration and the ClusterConfiguration.
-pub fn init(config: &Config) -> Result {
+pub(crate) fn init(config: &Config) -> Result {
     let mut errors = Errors::default();
     errors.node(&config.init.node);
     for (index, token) in config.init.bootstrap_tokens.iter().enumerate() {
@@ -29,7 +29,7 @@ pub fn init(config: &Config) -> Result {
 }
 
 /// Checks a JoinConfiguration.
-pub fn join(config: &JoinConfiguration) -> Result {
+pub(crate) fn join(config: &JoinConfiguration) -> Result {
     let mut errors = Errors::default();
     errors.discovery(&config.discovery);
     errors.node(&config.node);
@@ -48,7 +48,7 @@ pub fn join(config: &JoinConfiguration) -> Result {
 }
 
 /// Checks a ResetConfiguration.
-pub fn reset(config: &ResetConfiguration) -> Result {
+pub(crate) fn reset(config: &ResetConfiguration) -> Result {
     let mut errors = Errors::default();
     errors.socket("criSocket", &config.cri_socket);
     errors.absolute("certificatesDir", &config.certificates_dir);
@@ -65,7 +65,7 @@ pub fn reset(config: &ResetConfiguration) -> Result {
 }
 
 /// Checks an UpgradeConfiguration.
-pub fn upgrade(config: &UpgradeConfiguration) -> Result {
+pub(crate) fn upgrade(config: &UpgradeConfiguration) -> Result {
     let mut errors = Errors::default();
     for (part, patches) in [
         ("apply", &config.apply.patches),
@@ -81,7 +81,7 @@ pub fn upgrade(config: &UpgradeConfiguration) -> Result {
 }
 
 /// What kubeadm says about validity periods that it doesn't recommend.
-pub fn validity_warnings(cluster: &ClusterConfiguration) -> Vec<String> {
+pub(crate) fn validity_warnings(cluster: &ClusterConfiguration) -> Vec<String> {
     let usual = ClusterConfiguration::default();
     let (leaf, ca) = (cluster.certificate_validity, cluster.ca_validity);
     let limits = [
@@ -115,7 +115,7 @@ pub fn validity_warnings(cluster: &ClusterConfiguration) -> Vec<String> {
 }
 
 /// Splits `host` or `host:port`.
-pub fn endpoint(text: &str) -> Result<(&str, &str)> {
+pub(crate) fn endpoint(text: &str) -> Result<(&str, &str)> {
     let (host, port) = go::url::split_host_port(text).unwrap_or((text, ""));
     if !port.is_empty() && !port.parse::<u16>().is_ok_and(|port| port > 0) {
         return Err(format!(

@@ -50,12 +50,16 @@ impl Default for Machine {
 /// A component of the control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Component {
+    /// `kube-apiserver`.
     ApiServer,
+    /// `kube-controller-manager`.
     ControllerManager,
+    /// `kube-scheduler`.
     Scheduler,
 }
 
 impl Component {
+    /// All components, the API server first.
     pub const ALL: [Self; 3] = [Self::ApiServer, Self::ControllerManager, Self::Scheduler];
 
     /// The name of its program, Pod and image.

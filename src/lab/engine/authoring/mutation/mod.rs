@@ -35,9 +35,11 @@ const SETTLE_PAUSE: Duration = Duration::from_millis(500);
 pub struct Mutant {
     /// `kind/name` with the kind in lower case, or the path of a file.
     pub target: String,
+    /// The fact that was changed.
     pub fact: Fact,
     /// What was changed, as a sentence about the target.
     pub change: String,
+    /// Whether the lab still gave full marks, which means that no check covers the fact.
     pub survived: bool,
 }
 

@@ -28,8 +28,11 @@ impl Scenario {
 
 /// A command that `--incomplete` doesn't leave out, and why.
 pub struct Optional {
+    /// The lab's name.
     pub lab: String,
+    /// The name of the case that would have left the command out.
     pub scenario: String,
+    /// The reason that the solution's comment gives.
     pub why: String,
 }
 

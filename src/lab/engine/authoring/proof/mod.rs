@@ -49,14 +49,17 @@ pub struct ProofRequest {
     pub labs: Vec<PathBuf>,
     /// The packs' files.
     pub packs: Vec<PathBuf>,
+    /// Which kinds of cases to run.
     pub coverage: Coverage,
     /// Only the cases of labs with this text in their name; empty for all.
     pub only: String,
     /// How often to run each case, with consecutive seeds. 0 counts as 1.
     pub repeat: u32,
+    /// The seed of the first repeat.
     pub seed: u64,
     /// The most cases to run at once. Fewer run if memory or disk space is short.
     pub jobs: usize,
+    /// The host's programs that replace built-in ones.
     pub overrides: BinaryOverrides,
 }
 
@@ -74,12 +77,17 @@ pub enum Coverage {
     Mutations,
 }
 
+/// The progress of a proof.
 #[derive(Debug, Clone, Copy)]
 pub enum ProofEvent<'a> {
+    /// The cases are known, and are about to run.
     Planned {
+        /// How many cases there are.
         cases: usize,
+        /// How many cases run at once.
         jobs: usize,
     },
+    /// A case has passed or failed.
     Finished(&'a CaseResult),
     /// A case that had passed fails after all, because its repeats disagree.
     RepeatDiffers(&'a CaseResult),

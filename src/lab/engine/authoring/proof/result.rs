@@ -10,24 +10,33 @@ use serde::Serialize;
 
 use crate::authoring::mutation::Mutant;
 
+/// The result of one run in a proof.
 #[derive(Debug, Clone, Serialize)]
 pub struct CaseResult {
     /// The lab, or the exam pack.
     pub lab: String,
+    /// The lab or pack that was proven, and kubedrill's version.
     pub provenance: Provenance,
+    /// The case's name, which says what was run.
     pub scenario: String,
+    /// The number of the repeat, starting at 1.
     pub repeat: u32,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
+    /// Whether the grade was the expected one. For a wrong turn, that means losing points.
     pub passed: bool,
     /// Why the case failed; empty if it passed.
     pub reason: String,
+    /// The points, as in `3 of 5`; `no` if there was no grade.
     pub score: String,
+    /// How long the run took; 0 if there was none.
     pub seconds: f64,
     /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
     pub verdicts: String,
     /// The changes that `--mutate` tried. Left out if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mutants: Vec<Mutant>,
+    /// What the run printed.
     #[serde(skip)]
     pub transcript: String,
     /// Whether the case runs no script.

@@ -19,9 +19,11 @@ use crate::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
+    /// An ordinary lab.
     Lab,
     /// A short lab with one task, whose `minutes` are its par time.
     Drill,
+    /// An exam pack.
     Exam,
 }
 
@@ -29,10 +31,12 @@ pub enum Kind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
+    /// There is no run. In JSON, this is the empty string.
     #[serde(rename = "")]
     None,
     /// Its files exist, and it can be resumed.
     Interrupted,
+    /// A process is running it now.
     Running,
 }
 
@@ -51,6 +55,7 @@ pub enum Status {
 /// A lab, a drill or an exam, with the learner's results.
 #[derive(Debug, Clone, Serialize)]
 pub struct Entry {
+    /// Whether this is a lab, a drill or an exam.
     pub kind: Kind,
     /// What `start` or `exam` takes. Safe to print.
     #[serde(rename = "lab")]
@@ -58,6 +63,7 @@ pub struct Entry {
     /// The lab's directory, or the pack's file.
     #[serde(skip)]
     pub path: PathBuf,
+    /// The title of the lab or pack.
     pub title: String,
     /// `None` if the file can't be read.
     pub minutes: Option<u32>,
@@ -71,7 +77,9 @@ pub struct Entry {
     pub competencies: Vec<String>,
     /// `None` for an exam, or if the file can't be read.
     pub difficulty: Option<Difficulty>,
+    /// How far the learner has come, over all runs.
     pub status: Status,
+    /// Whether a run exists now.
     pub state: State,
     /// Whether this machine can map all users that it requires.
     pub has_users: bool,

@@ -84,9 +84,13 @@ const SEARCH_WORDS: [(&str, &str); 15] = [
 /// A choice of entries. Each field that is set must match.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
+    /// Only labs, only drills or only exams.
     pub kind: Option<Kind>,
+    /// The id of a track that the entry must be in.
     pub track: Option<Name>,
+    /// The domain of the entry's first competency.
     pub domain: Option<Domain>,
+    /// The difficulty that the entry must have, which excludes exams.
     pub difficulty: Option<Difficulty>,
     /// Any of these, or all if it is empty.
     pub statuses: Vec<Status>,

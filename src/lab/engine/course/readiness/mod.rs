@@ -30,18 +30,22 @@ pub struct Readiness {
     /// The levels at the end of each day (UTC), from the first result to today, for at most a
     /// year. Empty without results.
     pub history: Vec<Day>,
+    /// The recommended next step.
     pub next: NextStep,
 }
 
 /// The level in one domain.
 #[derive(Debug, Clone, Serialize)]
 pub struct DomainLevel {
+    /// The domain that the level is for.
     pub domain: Domain,
+    /// The domain's name, for display.
     pub title: &'static str,
     /// Its percentage of the exam.
     pub weight: u32,
     /// The mean of its competencies' levels.
     pub level: u32,
+    /// The level in each of the domain's competencies.
     pub competencies: Vec<CompetencyLevel>,
 }
 
@@ -50,7 +54,9 @@ pub struct DomainLevel {
 pub struct CompetencyLevel {
     /// `domain/topic`.
     pub competency: &'static str,
+    /// The competency's name, for display.
     pub title: &'static str,
+    /// From 0 to 100.
     pub level: u32,
     /// When it last had a result: RFC 3339, UTC.
     pub practised_at: Option<String>,
@@ -63,6 +69,7 @@ pub struct CompetencyLevel {
 pub struct Day {
     /// As in `2026-12-27`.
     pub date: String,
+    /// The overall level, as in [`Readiness::level`].
     pub level: u32,
     /// In the order of [`Readiness::domains`].
     pub domains: [u32; 5],

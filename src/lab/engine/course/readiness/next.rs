@@ -19,6 +19,7 @@ const REPEAT_AFTER_DAYS: i64 = 3;
 /// What to do next, and why.
 #[derive(Debug, Clone, Serialize)]
 pub struct NextStep {
+    /// The step in a form that a front end can carry out.
     #[serde(flatten)]
     pub action: Action,
     /// The command that does it; empty for [`Action::Nothing`].
@@ -33,23 +34,29 @@ pub struct NextStep {
 pub enum Action {
     /// Start or resume a lab or a drill.
     Start {
+        /// The argument for `kubedrill start`.
         name: String,
     },
     /// Start or resume an exam.
     Exam {
+        /// The argument for `kubedrill exam`.
         name: String,
     },
     /// Return to a lab, a drill or an exam that is running.
     Shell {
+        /// Whether this is a lab, a drill or an exam.
         kind: Kind,
+        /// The name of what is running.
         name: String,
     },
     /// Do drills.
     Drill {
+        /// The domain to choose the drills from.
         domain: Domain,
     },
     /// Find out what this machine lacks.
     Doctor,
+    /// Nothing is left to solve.
     Nothing,
 }
 

@@ -12,9 +12,11 @@ use values::Values;
 /// A solution, or the part of it that one task needs.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Walkthrough {
+    /// The solution's title.
     pub title: String,
     /// The ids of the tasks that it gives away.
     pub tasks: Vec<String>,
+    /// The steps, in the script's order.
     pub steps: Vec<Step>,
 }
 
@@ -25,6 +27,7 @@ pub struct Step {
     pub starts: Vec<String>,
     /// One paragraph. May be empty.
     pub reason: String,
+    /// The commands, in the order in which they are typed.
     pub commands: Vec<Command>,
 }
 

@@ -14,9 +14,11 @@ use crate::{
 pub struct LabState {
     /// With the review once the lab is solved, or its solution was shown.
     pub lab: LabView,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// That of the student's shell first.
     pub nodes: Vec<String>,
+    /// The time worked and the tasks solved so far.
     pub progress: Progress,
     /// For each task, with the texts of the hints that were taken.
     pub hints: Vec<(HintStatus, Vec<String>)>,

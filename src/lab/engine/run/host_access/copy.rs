@@ -57,7 +57,9 @@ const EXIT_INTERVAL: Duration = Duration::from_millis(5);
 /// A path on a node. If it is relative, it starts in root's home.
 #[derive(Debug, Clone, Copy)]
 pub struct NodePath<'a> {
+    /// The node's name.
     pub node: &'a str,
+    /// The path as the node sees it.
     pub path: &'a str,
 }
 

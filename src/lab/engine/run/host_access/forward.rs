@@ -34,6 +34,7 @@ const RESET_TIMEOUT: Duration = Duration::from_secs(3);
 /// A listener on 127.0.0.1.
 pub struct Port {
     listener: TcpListener,
+    /// The TCP port that the listener is bound to.
     pub number: u16,
 }
 

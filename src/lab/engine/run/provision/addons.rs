@@ -37,7 +37,7 @@ fn render(name: &str, settings: &AddonSettings<'_>) -> Vec<String> {
 ///
 /// # Errors
 /// One of kubeadm's own manifests is malformed.
-pub fn install(cluster: Cluster, config: &Config) -> Result<Vec<Step>, String> {
+pub(crate) fn install(cluster: Cluster, config: &Config) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     if cluster.system_addons {
         let [proxy, dns] = SYSTEM.map(|addon| addon.objects(config, render));
@@ -67,7 +67,7 @@ pub fn install(cluster: Cluster, config: &Config) -> Result<Vec<Step>, String> {
 }
 
 /// The step that waits for the add-ons; `None` if the lab doesn't depend on them.
-pub fn wait(cluster: Cluster) -> Option<Step> {
+pub(crate) fn wait(cluster: Cluster) -> Option<Step> {
     let installed = MANIFESTS
         .iter()
         .filter(|manifest| is_system(manifest) || is_chosen(manifest, cluster));

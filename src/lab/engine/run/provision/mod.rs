@@ -1,7 +1,7 @@
 //! The files of a lab's nodes before their first boot: what kubeadm's phases create, and the commands
 //! that students expect in a shell.
 
-pub mod addons;
+pub(crate) mod addons;
 mod authorities;
 mod etcd_node;
 mod joined;

@@ -40,9 +40,11 @@ use crate::state::{
 /// How to draw an exam.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Options {
+    /// The seed that decides the exam's labs and their variables.
     pub seed: u64,
     /// The variables that are set instead of drawn.
     pub given: Overrides,
+    /// The host's programs that replace built-in ones.
     pub overrides: BinaryOverrides,
     /// Whether labs whose tools are missing are replaced with others of the pack, or else left out.
     pub may_replace: bool,
@@ -51,9 +53,11 @@ pub struct Options {
 /// The saved state of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ExamState {
+    /// The pack's title.
     pub title: String,
     /// The pack that the exam was started from.
     pub provenance: Provenance,
+    /// The seed that decides the exam's labs and their variables.
     pub seed: u64,
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,

@@ -9,16 +9,20 @@ use serde::{Deserialize, Serialize};
 /// A request to a running exam. Tasks are numbered from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
+    /// Asks for the current view, and changes nothing.
     View,
     /// Sets a task's flag, or with `None` toggles it.
     Flag {
+        /// The task's number, starting at 1.
         task: usize,
+        /// The flag's new state.
         flagged: Option<bool>,
     },
     /// Ends the exam and has it graded.
     Finish,
     /// Brings the end forward. Time can't be added.
     FinishIn {
+        /// The time from now until the end.
         seconds: u64,
     },
     /// Switches the hosts off for a break. The clock keeps running.
@@ -28,13 +32,17 @@ pub enum Request {
 /// What the candidate sees of the exam at one moment. It is the answer to every [`Request`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ExamView {
+    /// The pack's title.
     pub title: String,
     /// May be empty.
     pub intro: String,
+    /// The seed that decides the exam's labs and their variables.
     pub seed: u64,
     /// The time limit.
     pub minutes: u32,
+    /// The percentage needed to pass.
     pub pass_percent: u32,
+    /// The time that was left when the view was made; 0 once it is up.
     pub seconds_left: u64,
     /// False if this machine can map only one user, so that the candidate is root everywhere.
     pub has_users: bool,
@@ -47,6 +55,7 @@ pub struct ExamView {
 /// What the candidate sees of one task.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TaskView {
+    /// The task's number, starting at 1.
     pub number: usize,
     /// The name to give `ssh` on `base`.
     pub host: String,
@@ -56,6 +65,7 @@ pub struct TaskView {
     pub text: String,
     /// Links to documentation.
     pub docs: Vec<String>,
+    /// Whether the candidate has marked the task to come back to.
     pub flagged: bool,
     /// Whether the candidate has been on its host.
     pub visited: bool,
@@ -64,10 +74,15 @@ pub struct TaskView {
 /// Which part of an [`ExamView`] a command in a shell has asked for. Tasks are numbered from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Shown {
+    /// The time that is left.
     Clock,
+    /// The list of tasks.
     Overview,
+    /// The text of this task.
     Task(usize),
+    /// The full text of every task.
     All,
+    /// Whether this task is now flagged.
     Flag(usize),
 }
 
@@ -75,7 +90,9 @@ pub enum Shown {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ending {
+    /// The candidate ended the exam.
     Finished,
+    /// The time limit was reached.
     TimeUp,
     /// For a break.
     Left,
@@ -88,16 +105,25 @@ pub enum Event {
     /// doesn't open.
     Opened,
     /// Every terminal on `base` has been told so.
-    Warning { minutes_left: u64 },
+    Warning {
+        /// The time until the exam ends.
+        minutes_left: u64,
+    },
     /// All shells have been ended.
     Ended(Ending),
     /// So many of the hosts that were used have been graded.
-    Grading { done: usize, total: usize },
+    Grading {
+        /// The hosts that have been graded.
+        done: usize,
+        /// The hosts to grade in all.
+        total: usize,
+    },
     /// What went wrong in saving the result. The report follows all the same.
     SaveProblem(String),
 }
 
 impl ExamView {
+    /// [`Self::seconds_left`] as a duration.
     pub fn time_left(&self) -> Duration {
         Duration::from_secs(self.seconds_left)
     }

@@ -21,7 +21,9 @@ const MAX_COMMAND_CHARS: usize = 4000;
 pub struct TypedCommand {
     /// Since the start of the exam.
     pub after_ms: u64,
+    /// The node on which the command was entered.
     pub node: String,
+    /// The user whose shell ran the command.
     pub user: String,
     /// Without control characters, except line breaks.
     pub text: String,

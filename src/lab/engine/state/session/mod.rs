@@ -55,16 +55,20 @@ pub const CONTROL_PLANE_PROGRAMS: [&str; 3] = [
 pub struct Record {
     /// The lab's directory.
     pub lab_dir: PathBuf,
+    /// The lab's name.
     pub lab: Name,
     /// The hash of the lab that set this run up.
     pub lab_sha256: String,
+    /// The lab's title.
     pub title: String,
+    /// The seed that the variables were drawn from.
     pub seed: u64,
     /// The variables that were set explicitly instead of drawn.
     #[serde(default)]
     pub given: BTreeMap<String, String>,
     /// RFC 3339, UTC.
     pub started_at: String,
+    /// The host's programs that replace built-in ones.
     #[serde(alias = "engine")]
     pub overrides: BinaryOverrides,
     /// Whether the setup finished. If not, the session starts over.
@@ -114,7 +118,9 @@ impl Record {
 /// The saved summary of a grade.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grade {
+    /// What all tasks together are worth.
     pub points: u32,
+    /// The score in hundredths of a point, less the hints' cost.
     pub earned_hundredths: u32,
     /// Whether every task was solved, hints or not.
     pub solved: bool,
@@ -123,42 +129,64 @@ pub struct Grade {
 /// Why a session can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
+    /// An operation on a file failed.
     #[error("could not {what} {}: {source}", path.display())]
     Io {
+        /// The operation, as a verb such as `open`.
         what: &'static str,
+        /// What the operation was applied to.
         path: PathBuf,
+        /// The system's error.
         source: io::Error,
     },
+    /// A part of the session's directory could not be created.
     #[error(
         "could not create {}: {source}; labs need a writable directory of your own, so \
          set KUBEDRILL_HOME to one", path.display()
     )]
-    Create { path: PathBuf, source: io::Error },
+    Create {
+        /// What was to be created.
+        path: PathBuf,
+        /// The system's error.
+        source: io::Error,
+    },
+    /// The user has no permission to list the sessions.
     #[error(
         "labs are kept in {}, which this user can't read: set KUBEDRILL_HOME to another directory",
         home.display()
     )]
-    Closed { home: PathBuf },
+    Closed {
+        /// kubedrill's home directory.
+        home: PathBuf,
+    },
+    /// A file with saved state could not be loaded or saved.
     #[error(transparent)]
     State(#[from] state::Error),
+    /// No session has this name.
     #[error("the lab `{0}` has not been started")]
     Missing(Name),
+    /// Another process holds the session's lock.
     #[error(
         "the lab `{0}` is already running; `kubedrill shell --lab {0}` opens a shell in it, \
          `kubedrill check {0}` grades it, `kubedrill stop {0}` removes it"
     )]
     Busy(Name),
+    /// This directory is not kubedrill's, so it is neither written to nor removed.
     #[error(
         "{} was not created by kubedrill, or a link leads there from outside its home, so it is \
          left alone: move it away, or set KUBEDRILL_HOME to another directory", .0.display()
     )]
     Foreign(PathBuf),
+    /// An operation on the nodes failed.
     #[error(transparent)]
     Sandbox(#[from] sandbox::Error),
+    /// The environment names no home directory.
     #[error("neither KUBEDRILL_HOME nor HOME is set; set one of them")]
     NoHome,
+    /// `KUBEDRILL_HOME` could not be made absolute.
     #[error("could not resolve KUBEDRILL_HOME: {0}")]
     Home(io::Error),
+    /// The system's random number generator failed.
     #[error("could not draw a random seed: {0}")]
     Random(String),
 }
@@ -176,6 +204,7 @@ fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error 
 /// A session's directory.
 #[derive(Debug, Clone)]
 pub struct Session {
+    /// The name of the lab, the exam or the exam's host, which is also the directory's name.
     pub name: Name,
     dir: PathBuf,
     /// kubedrill's home directory, which contains `dir`.
@@ -336,6 +365,7 @@ impl Session {
             .map_err(create_error(&dir))
     }
 
+    /// The session's directory, whether it exists or not.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -409,6 +439,7 @@ impl Session {
         })
     }
 
+    /// Whether kubedrill created the directory and saved a record in it.
     pub fn exists(&self) -> bool {
         self.is_ours() && self.record_path().exists()
     }
