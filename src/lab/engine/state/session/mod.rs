@@ -14,10 +14,11 @@
 //! An exam is a session in `<home>/exams/sessions`, and has those of its labs in `sessions`.
 //! A session whose state can't be read is moved to `<home>/damaged/sessions`.
 
+mod error;
 mod ownership;
+mod record;
 
 use std::{
-    collections::BTreeMap,
     env,
     fs::{self, TryLockError},
     io,
@@ -25,181 +26,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Serialize, de::DeserializeOwned};
 
-use lab_format::{Lab, Name, state_file};
+use lab_format::{Name, state_file};
 
 use crate::state::{self, Durability, private};
+
+pub use error::Error;
+use error::{create_error, io_error};
+pub use record::{BinaryOverrides, CONTROL_PLANE_PROGRAMS, Grade, Record};
 
 /// The name of the record while the session's other files are being deleted.
 const DELETING: &str = "deleting";
 const LOCK: &str = "lock";
 const SESSIONS: &str = "sessions";
-
-/// Programs from the host that replace the built-in ones.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BinaryOverrides {
-    /// Maps a name such as `etcd` or `kubectl` to a path on the host.
-    pub binaries: BTreeMap<String, PathBuf>,
-}
-
-/// The programs that `--control-plane` replaces, all from one directory.
-pub const CONTROL_PLANE_PROGRAMS: [&str; 3] = [
-    "kube-apiserver",
-    "kube-controller-manager",
-    "kube-scheduler",
-];
-
-/// The saved state of a session.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Record {
-    /// The lab's directory.
-    pub lab_dir: PathBuf,
-    /// The lab's name.
-    pub lab: Name,
-    /// The hash of the lab that set this run up.
-    pub lab_sha256: String,
-    /// The lab's title.
-    pub title: String,
-    /// The seed that the variables were drawn from.
-    pub seed: u64,
-    /// The variables that were set explicitly instead of drawn.
-    #[serde(default)]
-    pub given: BTreeMap<String, String>,
-    /// RFC 3339, UTC.
-    pub started_at: String,
-    /// The host's programs that replace built-in ones.
-    #[serde(alias = "engine")]
-    pub overrides: BinaryOverrides,
-    /// Whether the setup finished. If not, the session starts over.
-    pub ready: bool,
-    /// The included tasks. An exam may include only some of a lab's tasks.
-    #[serde(default)]
-    pub tasks: Vec<String>,
-    /// How many hints of each task were taken.
-    pub hints: BTreeMap<String, usize>,
-    /// The tasks whose solution was shown.
-    #[serde(default)]
-    pub helped: Vec<String>,
-    /// The latest grade, if any.
-    #[serde(default)]
-    pub grade: Option<Grade>,
-    /// Time spent in the lab, excluding breaks.
-    #[serde(default)]
-    pub worked_seconds: u64,
-    /// The tasks solved at the latest grading, each with `worked_seconds` when it first passed.
-    #[serde(default)]
-    pub solved_after: BTreeMap<String, u64>,
-}
-
-impl Record {
-    /// The record of a run that starts now.
-    pub fn new(lab: &Lab, overrides: BinaryOverrides) -> Self {
-        Self {
-            lab_dir: lab.dir.clone(),
-            lab: lab.id.clone(),
-            lab_sha256: lab.sha256.clone(),
-            title: lab.title.clone(),
-            seed: lab.seed,
-            given: lab.given.clone(),
-            started_at: jiff::Timestamp::now().to_string(),
-            overrides,
-            ready: false,
-            tasks: lab.tasks.iter().map(|task| task.id.clone()).collect(),
-            hints: BTreeMap::new(),
-            helped: Vec::new(),
-            grade: None,
-            worked_seconds: 0,
-            solved_after: BTreeMap::new(),
-        }
-    }
-}
-
-/// The saved summary of a grade.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Grade {
-    /// What all tasks together are worth.
-    pub points: u32,
-    /// The score in hundredths of a point, less the hints' cost.
-    pub earned_hundredths: u32,
-    /// Whether every task was solved, hints or not.
-    pub solved: bool,
-}
-
-/// Why a session can't be used.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    /// An operation on a file failed.
-    #[error("could not {what} {}: {source}", path.display())]
-    Io {
-        /// The operation, as a verb such as `open`.
-        what: &'static str,
-        /// What the operation was applied to.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
-    /// A part of the session's directory could not be created.
-    #[error(
-        "could not create {}: {source}; labs need a writable directory of your own, so \
-         set KUBEDRILL_HOME to one", path.display()
-    )]
-    Create {
-        /// What was to be created.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
-    /// The user has no permission to list the sessions.
-    #[error(
-        "labs are kept in {}, which this user can't read: set KUBEDRILL_HOME to another directory",
-        home.display()
-    )]
-    Closed {
-        /// kubedrill's home directory.
-        home: PathBuf,
-    },
-    /// A file with saved state could not be loaded or saved.
-    #[error(transparent)]
-    State(#[from] state::Error),
-    /// No session has this name.
-    #[error("the lab `{0}` has not been started")]
-    Missing(Name),
-    /// Another process holds the session's lock.
-    #[error(
-        "the lab `{0}` is already running; `kubedrill shell --lab {0}` opens a shell in it, \
-         `kubedrill check {0}` grades it, `kubedrill stop {0}` removes it"
-    )]
-    Busy(Name),
-    /// This directory is not kubedrill's, so it is neither written to nor removed.
-    #[error(
-        "{} was not created by kubedrill, or a link leads there from outside its home, so it is \
-         left alone: move it away, or set KUBEDRILL_HOME to another directory", .0.display()
-    )]
-    Foreign(PathBuf),
-    /// An operation on the nodes failed.
-    #[error(transparent)]
-    Sandbox(#[from] sandbox::Error),
-    /// The environment names no home directory.
-    #[error("neither KUBEDRILL_HOME nor HOME is set; set one of them")]
-    NoHome,
-    /// `KUBEDRILL_HOME` could not be made absolute.
-    #[error("could not resolve KUBEDRILL_HOME: {0}")]
-    Home(io::Error),
-    /// The system's random number generator failed.
-    #[error("could not draw a random seed: {0}")]
-    Random(String),
-}
-
-fn create_error(path: &Path) -> impl FnOnce(io::Error) -> Error {
-    let path = path.to_owned();
-    move |source| Error::Create { path, source }
-}
-
-fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
-    let path = path.to_owned();
-    move |source| Error::Io { what, path, source }
-}
 
 /// A session's directory.
 #[derive(Debug, Clone)]
