@@ -26,7 +26,7 @@ use nix::sys::socket::{self, AddressFamily, MsgFlags, SockFlag, SockType, Sockad
 use serde_json::{Value, json};
 
 use metallb::MetalLb;
-use pool::{Outcome, Pool, Request, assigned_address};
+use pool::{Allocation, Pool, Request, assigned_address};
 
 const NAME: &str = "load-balancer";
 const INTERFACE: &str = "eth0";
@@ -193,7 +193,7 @@ impl Balancer {
             })
     }
 
-    async fn publish(&self, service: &Value, outcome: Outcome<'_>) -> kube_client::Result<()> {
+    async fn publish(&self, service: &Value, outcome: Allocation<'_>) -> kube_client::Result<()> {
         let old = SERVICES.with_type_meta(service);
         let mut new = old.clone();
         let ingress = outcome.iter().map(|(ip, _)| json!({"ip": ip})).collect();

@@ -23,7 +23,7 @@ pub(crate) struct Request<'a> {
 }
 
 /// An address and its pool, or why there is none.
-pub(crate) type Outcome<'a> = Result<(Ipv4Addr, &'a Pool), String>;
+pub(crate) type Allocation<'a> = Result<(Ipv4Addr, &'a Pool), String>;
 
 /// Parses `FIRST-LAST` or a CIDR.
 pub(crate) fn parse_range(range: &str) -> Option<RangeInclusive<Ipv4Addr>> {
@@ -64,7 +64,7 @@ impl Request<'_> {
         self.pool.is_empty() || self.pool == pool.name
     }
 
-    fn choose<'a>(&self, pools: &'a [Pool], taken: &BTreeSet<Ipv4Addr>) -> Outcome<'a> {
+    fn choose<'a>(&self, pools: &'a [Pool], taken: &BTreeSet<Ipv4Addr>) -> Allocation<'a> {
         let is_open = self.pool.is_empty() && self.address.is_empty();
         let is_usable = |pool: &&Pool| self.accepts(pool) && (pool.is_automatic || !is_open);
         let pools = Vec::from_iter(pools.iter().filter(is_usable));
@@ -96,7 +96,7 @@ pub(crate) fn allocate<'a>(
     services: &'a [Arc<Value>],
     pools: &'a [Pool],
     request: fn(&Value) -> Request<'_>,
-) -> Vec<(&'a Value, Outcome<'a>)> {
+) -> Vec<(&'a Value, Allocation<'a>)> {
     let mut taken = BTreeSet::new();
     let mut pending: Vec<&Value> = services.iter().map(Arc::as_ref).collect();
     pending.retain(|service| {

@@ -134,8 +134,8 @@ impl Error {
 
     /// Prefixes the message, like error wrapping in Go.
     #[must_use]
-    pub(crate) fn context(self, words: &str) -> Self {
-        Self::Message(format!("{words} {self}"))
+    pub(crate) fn context(self, prefix: &str) -> Self {
+        Self::Message(format!("{prefix} {self}"))
     }
 
     /// `error when creating "FILE": …`; nothing changes without a source.

@@ -45,13 +45,13 @@ pub(crate) fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubec
             }
             Err(e) => {
                 let shown = path.display();
-                let words = go::errno(&e);
+                let reason = go::errno(&e);
                 return if explicit.is_empty() || e.kind() != std::io::ErrorKind::NotFound {
                     fail(format!(
-                        "error loading config file \"{shown}\": open {shown}: {words}"
+                        "error loading config file \"{shown}\": open {shown}: {reason}"
                     ))
                 } else {
-                    fail(format!("stat {shown}: {words}"))
+                    fail(format!("stat {shown}: {reason}"))
                 };
             }
         };

@@ -84,14 +84,14 @@ impl Sizes {
 }
 
 /// An exit code, or why the command couldn't run.
-pub type Outcome = Result<i32, String>;
+pub type ExitResult = Result<i32, String>;
 
 /// Upgrades the connection, calls `run` and sends its outcome. If the client disconnects first,
 /// the future is dropped.
 pub fn serve(
     mut request: Request<Incoming>,
     options: Options,
-    run: Box<dyn FnOnce(Streams) -> BoxFuture<'static, Outcome> + Send>,
+    run: Box<dyn FnOnce(Streams) -> BoxFuture<'static, ExitResult> + Send>,
 ) -> Response<Body> {
     let is_websocket = upgrade::is_websocket(&request);
     let session = move |link, protocol: &'static str| async move {
@@ -201,7 +201,7 @@ async fn open_channels(
     (streams, result)
 }
 
-fn status(outcome: Outcome) -> Value {
+fn status(outcome: ExitResult) -> Value {
     match outcome {
         Ok(0) => json!({ "metadata": {}, "status": "Success" }),
         Ok(code) => json!({

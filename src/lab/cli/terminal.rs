@@ -22,7 +22,7 @@ use crate::{
 pub(crate) struct Terminal;
 
 impl Frontend for Terminal {
-    fn attend(&self, lab: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {
+    fn interact(&self, lab: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {
         greet(lab)?;
         interrupt::with_shell(|| run_shell(lab, control))
     }

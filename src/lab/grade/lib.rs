@@ -7,7 +7,6 @@
 //! Grading never changes the cluster. Only after a break is etcd's leadership handed back.
 #![forbid(unsafe_code)]
 
-pub mod breaks;
 pub mod exam_report;
 mod format;
 #[cfg(test)]
@@ -32,6 +31,7 @@ mod run;
 pub mod runner;
 mod shell;
 mod substitutes;
+pub mod suspend;
 pub mod topology;
 pub mod verdict;
 mod worker;

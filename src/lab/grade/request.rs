@@ -6,9 +6,9 @@ use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    breaks::{Breaks, Checkpoint, Step},
     run::CommandOutput,
     substitutes::Substitutes,
+    suspend::{Checkpoint, Step, Suspensions},
     verdict::Outcome,
 };
 
@@ -37,8 +37,8 @@ pub struct Baseline {
     #[serde(default)]
     pub manifests: BTreeMap<String, serde_json::Value>,
     /// What leaving and resuming the lab has caused since.
-    #[serde(default)]
-    pub breaks: Breaks,
+    #[serde(default, rename = "breaks")]
+    pub suspensions: Suspensions,
 }
 
 /// The input of the grader process.
@@ -73,7 +73,7 @@ pub(crate) struct GradeRequest {
 pub(crate) enum GraderMessage {
     Baseline(Baseline),
     Left(Checkpoint),
-    Resumed(Breaks),
+    Resumed(Suspensions),
     /// One for each check, in order.
     Outcomes(Vec<Outcome>),
     /// The grader itself failed.

@@ -13,12 +13,12 @@ use lab_format::{Lab, model::Check};
 use sandbox::Sandbox;
 
 use crate::{
-    breaks::{Breaks, Checkpoint, Step},
     node::Node,
     probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
     run, shell,
     substitutes::Substitutes,
+    suspend::{Checkpoint, Step, Suspensions},
     topology::{Topology, adopt_authorities},
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
@@ -124,7 +124,7 @@ pub fn resume(
     baseline: &Baseline,
     left: Option<Checkpoint>,
     booted_at: SystemTime,
-) -> Result<Breaks, GradeError> {
+) -> Result<Suspensions, GradeError> {
     let left = left.map(Box::new);
     let work = Work {
         baseline: Some(baseline.clone()),
@@ -132,7 +132,7 @@ pub fn resume(
         ..Work::default()
     };
     match send(sandbox, grader_dir, topology, work, &|_| ())? {
-        GraderMessage::Resumed(breaks) => Ok(breaks),
+        GraderMessage::Resumed(suspensions) => Ok(suspensions),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed("the grader recorded no break".into())),
     }
@@ -314,7 +314,7 @@ fn exchange(
         // If the process died early, its error output is reported below.
         let _ = stdin.write_all(&text);
     }
-    let words = run::drain(child.stderr.take());
+    let stderr = run::drain(child.stderr.take());
     let mut answer = None;
     if let Some(stdout) = child.stdout.take() {
         for line in BufReader::new(stdout).lines() {
@@ -330,8 +330,8 @@ fn exchange(
     }
     let status = child.wait()?;
     answer.ok_or_else(|| {
-        let words = words.join().unwrap_or_default();
-        let words = words.trim();
-        GradeError::Failed(format!("the grader exited with {status}: {words}"))
+        let stderr = stderr.join().unwrap_or_default();
+        let stderr = stderr.trim();
+        GradeError::Failed(format!("the grader exited with {status}: {stderr}"))
     })
 }

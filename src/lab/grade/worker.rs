@@ -11,7 +11,6 @@ use std::{
 use sandbox::Sandbox;
 
 use crate::{
-    breaks::Step,
     inspect,
     live::{Api, Etcd, Found, Identity},
     node::Node,
@@ -20,6 +19,7 @@ use crate::{
     probes,
     request::{Baseline, GradeRequest, GraderMessage},
     retry_budget::RetryBudget,
+    suspend::Step,
 };
 
 /// The entry point: reads a `GradeRequest` from standard input and writes `GraderMessage`s to standard

@@ -191,11 +191,11 @@ fn run_helper(program: &PathBuf, pid: i32, ranges: &[Range]) -> io::Result<()> {
     if output.status.success() {
         return Ok(());
     }
-    let words = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     Err(io::Error::other(format!(
         "{}: {}",
         program.display(),
-        words.trim()
+        stderr.trim()
     )))
 }
 

@@ -8,7 +8,7 @@ use sandbox::Result;
 use sandbox::guest::Context as _;
 use serde::{Deserialize, Serialize};
 
-use super::manager::Outcome;
+use super::manager::JobResult;
 use super::service::Exit;
 
 /// Init's control socket.
@@ -55,7 +55,7 @@ impl Request {
 /// The answer, one line of JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Response {
-    Jobs(Vec<(String, Outcome)>),
+    Jobs(Vec<(String, JobResult)>),
     /// `None`: there is no such unit.
     Units(Vec<(String, Option<UnitInfo>)>),
     /// Only root may do this.

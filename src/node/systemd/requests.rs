@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::sys::socket::{getsockopt, sockopt};
 
 use super::Init;
-use super::manager::{Outcome, Refusal};
+use super::manager::{JobResult, Refusal};
 use super::protocol::{Request, Response, UnitInfo};
 use super::service::{self, Phase};
 
@@ -21,7 +21,7 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A `systemctl` that waits for its jobs.
 pub(super) struct Waiter {
     stream: UnixStream,
-    jobs: Vec<(String, String, Outcome)>,
+    jobs: Vec<(String, String, JobResult)>,
 }
 
 impl Init {
@@ -89,7 +89,7 @@ impl Init {
         send(&stream, &response);
     }
 
-    fn job(&mut self, verb: &str, name: &str) -> Outcome {
+    fn job(&mut self, verb: &str, name: &str) -> JobResult {
         let runs = |init: &Self| {
             init.manager
                 .services
@@ -101,13 +101,13 @@ impl Init {
             "stop" => self.manager.stop(name),
             "restart" => self.manager.restart(name),
             "try-restart" if runs(self) => self.manager.restart(name),
-            "try-restart" => Outcome::Done,
+            "try-restart" => JobResult::Done,
             "reload" => self.manager.reload(name),
             "reload-or-restart" => match self.manager.reload(name) {
-                Outcome::Done => Outcome::Done,
+                JobResult::Done => JobResult::Done,
                 _ => self.manager.restart(name),
             },
-            other => Outcome::Refused(Refusal::Other(format!("Unknown job {other}."))),
+            other => JobResult::Refused(Refusal::Other(format!("Unknown job {other}."))),
         }
     }
 
@@ -230,7 +230,7 @@ impl Init {
             let done = waiter
                 .jobs
                 .iter()
-                .all(|(_, name, outcome)| *outcome != Outcome::Done || over(name));
+                .all(|(_, name, outcome)| *outcome != JobResult::Done || over(name));
             if !done {
                 index += 1;
                 continue;
@@ -241,15 +241,15 @@ impl Init {
                     continue;
                 };
                 let failed = matches!(service.phase, Phase::Failed | Phase::AutoRestart);
-                if *outcome != Outcome::Done {
+                if *outcome != JobResult::Done {
                     continue;
                 }
                 if service.lacks_dependency && verb != "stop" {
-                    *outcome = Outcome::Failed("dependency".to_owned());
+                    *outcome = JobResult::Failed("dependency".to_owned());
                 } else if failed && verb != "stop" {
-                    *outcome = Outcome::Failed(service.result.to_owned());
+                    *outcome = JobResult::Failed(service.result.to_owned());
                 } else if verb.starts_with("reload") && service.reload_result != "success" {
-                    *outcome = Outcome::Failed("reload".to_owned());
+                    *outcome = JobResult::Failed("reload".to_owned());
                 }
             }
             waiter.respond();

@@ -8,7 +8,7 @@ use std::cell::Cell;
 use std::cmp::Ordering;
 
 type Matches<'v> = Vec<Cow<'v, Value>>;
-type Outcome<'v> = Result<Matches<'v>, JsonPathError>;
+type MatchResult<'v> = Result<Matches<'v>, JsonPathError>;
 
 fn fail<T>(message: impl Into<String>) -> Result<T, JsonPathError> {
     Err(JsonPathError(message.into()))
@@ -122,13 +122,13 @@ impl Walker {
         Ok(())
     }
 
-    fn list<'v>(&self, input: Matches<'v>, nodes: &[Node]) -> Outcome<'v> {
+    fn list<'v>(&self, input: Matches<'v>, nodes: &[Node]) -> MatchResult<'v> {
         nodes
             .iter()
             .try_fold(input, |current, node| self.step(current, node))
     }
 
-    fn step<'v>(&self, input: Matches<'v>, node: &Node) -> Outcome<'v> {
+    fn step<'v>(&self, input: Matches<'v>, node: &Node) -> MatchResult<'v> {
         let repeat = |value: Value, input: &Matches<'v>| {
             input.iter().map(|_| Cow::Owned(value.clone())).collect()
         };
@@ -162,7 +162,7 @@ impl Walker {
         })
     }
 
-    fn field<'v>(&self, input: Matches<'v>, name: &str) -> Outcome<'v> {
+    fn field<'v>(&self, input: Matches<'v>, name: &str) -> MatchResult<'v> {
         if input.is_empty() {
             return Ok(input);
         }
@@ -186,7 +186,7 @@ impl Walker {
         left: &[Node],
         operator: &str,
         right: &[Node],
-    ) -> Outcome<'v> {
+    ) -> MatchResult<'v> {
         let mut out = Vec::new();
         for value in input {
             if !value.is_array() {
@@ -247,7 +247,7 @@ fn type_name(value: &Value) -> &'static str {
     }
 }
 
-fn array<'v>(input: Matches<'v>, params: &[Param; 3]) -> Outcome<'v> {
+fn array<'v>(input: Matches<'v>, params: &[Param; 3]) -> MatchResult<'v> {
     let mut out = Vec::new();
     for value in input {
         if value.is_null() {

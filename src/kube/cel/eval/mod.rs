@@ -19,12 +19,12 @@ const CALL_LIMIT: usize = 1_000_000;
 /// How deep evaluation may go, through all variables, and how deep values may be nested.
 const MAX_DEPTH: usize = 300;
 
-pub(crate) type Outcome = Result<Value, Error>;
+pub(crate) type EvalResult = Result<Value, Error>;
 
 /// A variable of a policy, which is computed when it is first used.
 enum Variable {
     Pending(Arc<str>),
-    Known(Outcome),
+    Known(EvalResult),
 }
 
 /// Evaluates expressions that share variables and a budget.
@@ -102,7 +102,7 @@ impl Evaluator {
         Ok(())
     }
 
-    fn node(&mut self, node: &Node) -> Outcome {
+    fn node(&mut self, node: &Node) -> EvalResult {
         if let Kind::Literal(value) = &node.kind {
             return Ok(value.clone());
         }
@@ -136,7 +136,7 @@ impl Evaluator {
         found.map(|(_, value)| value)
     }
 
-    fn name(&self, name: &Arc<str>) -> Outcome {
+    fn name(&self, name: &Arc<str>) -> EvalResult {
         match self.local(name).or_else(|| self.globals.get(&**name)) {
             Some(value) => Ok(value.clone()),
             None if types::is_name(name) => Ok(Value::Type(Arc::clone(name))),
@@ -144,7 +144,7 @@ impl Evaluator {
         }
     }
 
-    fn variable(&mut self, name: &Arc<str>) -> Outcome {
+    fn variable(&mut self, name: &Arc<str>) -> EvalResult {
         let source = match self.variables.get(name) {
             None => return fail(format!("no such key: {name}")),
             Some(Variable::Known(outcome)) => return outcome.clone(),
@@ -162,7 +162,7 @@ impl Evaluator {
         outcome
     }
 
-    fn select(&mut self, operand: &Node, field: &Arc<str>, access: Access) -> Outcome {
+    fn select(&mut self, operand: &Node, field: &Arc<str>, access: Access) -> EvalResult {
         self.charge(field.len() / 100)?;
         let key = Value::String(Arc::clone(field));
         let operand = match &operand.kind {
@@ -177,7 +177,7 @@ impl Evaluator {
         })
     }
 
-    fn call(&mut self, name: &str, args: &[Node]) -> Outcome {
+    fn call(&mut self, name: &str, args: &[Node]) -> EvalResult {
         match (name, args) {
             ("_&&_" | "_||_", _) => {
                 let mut decision = Decision::new(name == "_||_");
@@ -224,7 +224,7 @@ impl Evaluator {
         }
     }
 
-    fn list(&mut self, items: &[Item]) -> Outcome {
+    fn list(&mut self, items: &[Item]) -> EvalResult {
         let mut values = Vec::new();
         for item in items {
             values.extend(self.item(item)?);
@@ -232,7 +232,7 @@ impl Evaluator {
         Ok(Value::list(values))
     }
 
-    fn map(&mut self, entries: &[(Node, Item)], is_object: bool) -> Outcome {
+    fn map(&mut self, entries: &[(Node, Item)], is_object: bool) -> EvalResult {
         self.charge(10)?;
         let mut map = BTreeMap::new();
         for (key, item) in entries {
@@ -270,7 +270,7 @@ impl Evaluator {
         }
     }
 
-    fn comprehension(&mut self, each: &Loop) -> Outcome {
+    fn comprehension(&mut self, each: &Loop) -> EvalResult {
         let range = self.node(&each.range)?;
         let maps_optional = matches!(each.kind, Macro::OptMap | Macro::OptFlatMap);
         let rows: Box<dyn Iterator<Item = [Value; 2]>> = match &range {
@@ -309,7 +309,7 @@ impl Evaluator {
     }
 
     /// Runs a loop that visits every row.
-    fn collect(&mut self, each: &Loop, rows: impl Iterator<Item = [Value; 2]>) -> Outcome {
+    fn collect(&mut self, each: &Loop, rows: impl Iterator<Item = [Value; 2]>) -> EvalResult {
         // The first variable and the body's value of each row that is kept.
         let mut kept = Vec::new();
         for row in rows {
@@ -333,7 +333,7 @@ impl Evaluator {
 /// The result of `&&`, `||`, `all` or `exists`. A decisive operand wins over errors in the others.
 struct Decision {
     decisive: bool,
-    outcome: Outcome,
+    outcome: EvalResult,
 }
 
 impl Decision {

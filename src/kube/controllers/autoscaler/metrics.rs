@@ -61,7 +61,7 @@ pub(crate) struct Failure {
 }
 
 /// The proposal, the metric's description and its `current` value.
-type Outcome = Result<(i64, String, Value), String>;
+type MetricResult = Result<(i64, String, Value), String>;
 
 pub(crate) struct Reader<'a> {
     pub client: &'a Client,
@@ -122,7 +122,7 @@ impl Reader<'_> {
         })
     }
 
-    async fn resource(&self, metric: &Value) -> Outcome {
+    async fn resource(&self, metric: &Value) -> MetricResult {
         let (resource, container) = (text(metric, "name"), text(metric, "container"));
         let (goal, what, description) = match amount(metric, "target.averageValue") {
             Some(average) => (Goal::Average(average), "usage", "resource"),
@@ -156,7 +156,7 @@ impl Reader<'_> {
         Ok((usage.replicas, format!("{resource} {description}"), current))
     }
 
-    async fn pods(&self, metric: &Value) -> Outcome {
+    async fn pods(&self, metric: &Value) -> MetricResult {
         let name = text(metric, "metric.name");
         let subject = format!("namespaces/{}/pods/*", self.namespace);
         let items = self.fetch_custom(&subject, metric, self.selector).await;
@@ -172,7 +172,7 @@ impl Reader<'_> {
         Ok((usage.replicas, description, current(&usage, false)))
     }
 
-    async fn object(&self, metric: &Value) -> Outcome {
+    async fn object(&self, metric: &Value) -> MetricResult {
         let (name, reference) = (text(metric, "metric.name"), &metric["describedObject"]);
         let (kind, object_name) = (text(reference, "kind"), text(reference, "name"));
         let namespace = self.namespace;
@@ -193,7 +193,7 @@ impl Reader<'_> {
         self.total(metric, &items, format!("{kind} metric {name}"))
     }
 
-    async fn external(&self, metric: &Value) -> Outcome {
+    async fn external(&self, metric: &Value) -> MetricResult {
         let (name, namespace) = (text(metric, "metric.name"), self.namespace);
         let path = format!(
             "/apis/external.metrics.k8s.io/v1beta1/namespaces/{namespace}/{}?labelSelector={}",
@@ -212,7 +212,7 @@ impl Reader<'_> {
     }
 
     /// Compares the sum of `items` with the metric's target.
-    fn total(&self, metric: &Value, items: &[Value], description: String) -> Outcome {
+    fn total(&self, metric: &Value, items: &[Value], description: String) -> MetricResult {
         let values = items.iter().filter_map(|item| amount(item, "value"));
         let total = values.fold(0, i64::saturating_add);
         if let Some(target) = amount(metric, "target.averageValue") {

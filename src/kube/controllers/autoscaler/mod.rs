@@ -180,7 +180,7 @@ impl Round<'_> {
         let message = "the HPA controller was able to get the target's current scale";
         self.set(Condition::AbleToScale, true, "SucceededGetScale", message);
         let (current, now_ms) = (target.replicas(), self.now_ms());
-        self.remember(|memory| memory.history.begin(current, now_ms));
+        self.with_memory(|memory| memory.history.begin(current, now_ms));
         let generation = self.autoscaler["metadata"]["generation"].clone();
         let status = &mut self.autoscaler["status"];
         status["observedGeneration"] = generation;
@@ -219,7 +219,7 @@ impl Round<'_> {
         let (proposed, metric) =
             proposal.map_err(|error| self.warn("FailedComputeMetricsReplicas", error))?;
         let (window_ms, now_ms) = (self.settings().downscale_window_ms, self.now_ms());
-        let decision = self.remember(|memory| {
+        let decision = self.with_memory(|memory| {
             (memory.history).decide(&self.autoscaler, current, proposed, window_ms, now_ms)
         });
         let (reason, message) = decision.stabilized.unwrap_or(behavior::NOT_STABILIZED);
@@ -305,7 +305,7 @@ impl Round<'_> {
         let mut pods = self.shared.store(&PODS).in_namespace(namespace);
         let selects = |selector: &LabelSelector, pod: &Value| selector.matches(Pod(pod).labels());
         pods.retain(|pod| selects(&selector, pod));
-        self.remember(|memory| memory.selector = Some(selector));
+        self.with_memory(|memory| memory.selector = Some(selector));
         let prefix = format!("{namespace}/");
         let owners: Vec<String> = (self.memories.lock().range(prefix.clone()..))
             .take_while(|(key, _)| key.starts_with(&prefix))
@@ -350,7 +350,7 @@ impl Round<'_> {
         self.events()
             .normal(&self.autoscaler, "SuccessfulRescale", event);
         let now_ms = self.now_ms();
-        self.remember(|memory| (memory.history).scaled(&self.autoscaler, size - before, now_ms));
+        self.with_memory(|memory| (memory.history).scaled(&self.autoscaler, size - before, now_ms));
         self.autoscaler["status"]["lastScaleTime"] = self.shared.clock.rfc3339().into();
         Ok(())
     }
@@ -364,7 +364,7 @@ impl Round<'_> {
     }
 
     /// Uses the autoscaler's memory. That of an earlier one with the same name is dropped.
-    fn remember<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T {
+    fn with_memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T {
         let (mut memories, uid) = (self.memories.lock(), object::uid(&self.autoscaler));
         let memory = memories.entry(object::key(&self.autoscaler)).or_default();
         if memory.uid != uid {

@@ -106,9 +106,9 @@ impl Format {
         }
         let file = |path: &str| {
             std::fs::read_to_string(path).map_err(|e| {
-                let words = go::errno(&e);
+                let reason = go::errno(&e);
                 Error::Message(format!(
-                    "error reading --template {path}, open {path}: {words}\n"
+                    "error reading --template {path}, open {path}: {reason}\n"
                 ))
             })
         };

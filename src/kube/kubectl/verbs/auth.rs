@@ -159,18 +159,18 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
         .await?;
     let allowed = flag(&answer, "status.allowed");
     if !cx.bool("quiet") {
-        let mut words = if allowed { "yes" } else { "no" }.to_owned();
+        let mut line = if allowed { "yes" } else { "no" }.to_owned();
         let (reason, problem) = (
             text(&answer, "status.reason"),
             text(&answer, "status.evaluationError"),
         );
         if !allowed && !reason.is_empty() {
-            words.push_str(&format!(" - {reason}"));
+            line.push_str(&format!(" - {reason}"));
         }
         if !allowed && !problem.is_empty() {
-            words.push_str(&format!(" - {problem}"));
+            line.push_str(&format!(" - {problem}"));
         }
-        write_line(words)?;
+        write_line(line)?;
     }
     if allowed { Ok(()) } else { Err(Error::Exit(1)) }
 }

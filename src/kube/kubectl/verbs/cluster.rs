@@ -171,9 +171,9 @@ fn resource_table(cx: &Cx, all: &[SharedResource]) -> String {
 /// A request fails.
 async fn api_versions(cx: &Cx) -> Outcome {
     refuse_arguments(cx)?;
-    let words = "couldn't get available api versions from server:";
+    let prefix = "couldn't get available api versions from server:";
     let known = discovery::fetch_groups(cx, 1).await;
-    known.map_err(|e| e.context(words))?;
+    known.map_err(|e| e.context(prefix))?;
     let served = discovery::discover(cx).await?;
     let mut versions = Vec::from_iter(served.iter().map(|kind| kind.api_version()));
     versions.sort();

@@ -30,7 +30,7 @@ impl Graded<'_> {
             return report(self.report, Some(self.lab), page) + &self.next_steps();
         }
         let open = self.first_unsolved();
-        let rest = |words: String| page.paint.dim(&words);
+        let rest = |message: String| page.paint.dim(&message);
         let details = match open {
             Some(task) => Part::flexible(
                 self.failed_checks(task),
@@ -92,15 +92,15 @@ impl Graded<'_> {
         if !self.report.solved() {
             return String::new();
         }
-        let mut words = match &self.lab.next {
+        let mut message = match &self.lab.next {
             Some(next) => format!("`next` starts the lab `{next}`, `exit` leaves."),
             None if self.lab.is_drill => "`next` starts another drill, `exit` ends.".to_owned(),
             None => "`exit` leaves the lab.".to_owned(),
         };
         if self.lab.has_solution && self.report.helped.is_empty() {
-            words += " To compare your way with the lab's, type `solution`.";
+            message += " To compare your way with the lab's, type `solution`.";
         }
-        format!("\n{}\n", self.page.wrap_hanging("", "", &words))
+        format!("\n{}\n", self.page.wrap_hanging("", "", &message))
     }
 
     /// Why a task other than `shown` could not be checked; empty if all could.
@@ -108,14 +108,14 @@ impl Graded<'_> {
         let tasks = self.report.tasks.iter();
         let others = tasks.filter(|task| shown.is_none_or(|shown| shown.id != task.id));
         let mut checks = others.flat_map(|task| &task.checks);
-        let words = checks.find_map(|check| match &check.outcome {
+        let message = checks.find_map(|check| match &check.outcome {
             Outcome::Error { reason, .. } => Some(format!("could not check: {reason}")),
             _ => None,
         });
         let first = self.page.paint.yellow("??");
-        words.map_or_else(String::new, |words| {
+        message.map_or_else(String::new, |message| {
             self.page
-                .wrap_hanging(&format!("{first}  "), "    ", &words)
+                .wrap_hanging(&format!("{first}  "), "    ", &message)
         })
     }
 
@@ -152,11 +152,11 @@ impl Graded<'_> {
         let Some(open) = open else {
             return String::new();
         };
-        let words = format!(
+        let message = format!(
             "`check TASK` shows one task in full, `hint {}` gives a hint.",
             open.id
         );
-        format!("\n{}", self.page.paint.dim(&self.page.text("", &words)))
+        format!("\n{}", self.page.paint.dim(&self.page.text("", &message)))
     }
 
     fn table(&self) -> String {
@@ -259,11 +259,11 @@ pub(crate) fn score(report: &Report, page: Page) -> String {
     if report.solved() {
         page.paint.green(&format!("Solved: {score}{help}"))
     } else if report.is_inconclusive() {
-        let words = format!(
+        let message = format!(
             "{score} so far. Items marked ?? could not be checked and count neither for nor \
              against you. Fix the cause, then `check` again."
         );
-        page.paint.yellow(&page.wrap_hanging("", "", &words))
+        page.paint.yellow(&page.wrap_hanging("", "", &message))
     } else {
         page.paint.bold(&format!("Not yet: {score}{help}"))
     }
@@ -346,11 +346,11 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             let node = node.and_then(|task| task.check_nodes.get(at));
             let node = node.filter(|node| !node.is_empty());
             let node = node.map_or(String::new(), |node| format!("{node}: "));
-            let words = match found.is_empty() || repeats(&check.name, found) {
+            let message = match found.is_empty() || repeats(&check.name, found) {
                 true => format!("{node}{name}"),
                 false => format!("{node}{name}: {found}"),
             };
-            page.wrap_hanging("    ok    ", &deep, &words)
+            page.wrap_hanging("    ok    ", &deep, &message)
         }
         Outcome::Failed {
             found,
@@ -364,13 +364,17 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
                 lines.push(page.wrap_hanging(&deep, &deep, found));
                 return lines.join("\n");
             }
-            for (what, words) in [
+            for (what, message) in [
                 ("found:    ", found.as_str()),
                 ("expected: ", expected),
                 ("where:    ", location),
             ] {
-                if !words.is_empty() {
-                    lines.push(page.wrap_hanging(&format!("{deep}{what}"), &deep.repeat(2), words));
+                if !message.is_empty() {
+                    lines.push(page.wrap_hanging(
+                        &format!("{deep}{what}"),
+                        &deep.repeat(2),
+                        message,
+                    ));
                 }
             }
             lines.join("\n")

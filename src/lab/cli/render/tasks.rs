@@ -47,14 +47,14 @@ impl LabScreen<'_> {
             return self.full_text();
         }
         let rest = self.page.paint.dim("… `task all` shows the rest.");
-        let words =
+        let message =
             "`task TASK` shows one with its docs, `hint` and `solution` help, `check` grades.";
         fit(
             vec![
                 Part::fixed(self.heading()),
                 Part::flexible(self.intro(), rest),
                 Part::fixed(self.table()),
-                Part::fixed(self.page.paint.dim(&self.page.text("", words))),
+                Part::fixed(self.page.paint.dim(&self.page.text("", message))),
             ],
             self.page,
         )
@@ -156,7 +156,7 @@ impl LabScreen<'_> {
 
     /// What to type next.
     fn command_hints(&self) -> String {
-        let words = match self.lab.is_drill {
+        let message = match self.lab.is_drill {
             true => {
                 "`check` grades, `hint` and `solution` help, `next` or `skip` go on, `exit` ends."
             }
@@ -164,7 +164,7 @@ impl LabScreen<'_> {
                 "`task` lists tasks, `hint` and `solution` help, `check` grades, `exit` leaves."
             }
         };
-        self.page.paint.dim(&self.page.text("", words))
+        self.page.paint.dim(&self.page.text("", message))
     }
 
     /// One line per task.

@@ -25,7 +25,7 @@ enum CheckResult {
 
 pub(crate) fn run() -> Result<u8, Error> {
     let mut all_run = true;
-    let mut say = |mark: CheckResult, what: &str, words: &str| {
+    let mut say = |mark: CheckResult, what: &str, message: &str| {
         let word = match mark {
             CheckResult::Ok => "ok",
             CheckResult::Limited => "limited",
@@ -34,13 +34,16 @@ pub(crate) fn run() -> Result<u8, Error> {
         all_run &= mark != CheckResult::Missing;
         let before = format!("{word:<8} {what}: ");
         let rest = " ".repeat(before.len());
-        println!("{}", Page::for_stdout().wrap_hanging(&before, &rest, words));
+        println!(
+            "{}",
+            Page::for_stdout().wrap_hanging(&before, &rest, message)
+        );
     };
     match sandbox::preflight() {
         Ok(()) => {
             say(CheckResult::Ok, "namespaces", "you can create them");
-            let (mark, words) = kernel_features();
-            say(mark, "kernel", &words);
+            let (mark, message) = kernel_features();
+            say(mark, "kernel", &message);
         }
         Err(error) => say(CheckResult::Missing, "namespaces", &error.to_string()),
     }
@@ -51,19 +54,19 @@ pub(crate) fn run() -> Result<u8, Error> {
             "labs can have users other than root",
         );
     } else {
-        let words = format!(
+        let message = format!(
             "only root is available in labs{}: install `newuidmap` (package uidmap) and give \
              yourself a range in /etc/subuid and /etc/subgid",
             extra_users_clause()
         );
-        say(CheckResult::Limited, "users", &words);
+        say(CheckResult::Limited, "users", &message);
     }
     let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-    if let Some(words) = mounts_below_usr(&mounts) {
-        say(CheckResult::Limited, "mounts", &words);
+    if let Some(message) = mounts_below_usr(&mounts) {
+        say(CheckResult::Limited, "mounts", &message);
     }
-    let (mark, words) = limits();
-    say(mark, "limits", words);
+    let (mark, message) = limits();
+    say(mark, "limits", message);
     let home = Home::for_sessions()?;
     let needs = Requirements::for_cluster(Cluster::default());
     match home.check_usable().and_then(|()| home.check_room(needs)) {
@@ -77,8 +80,8 @@ pub(crate) fn run() -> Result<u8, Error> {
     let bash = prerequisites::missing_for_labs();
     let missing = prerequisites::missing_for_learners();
     if !bash.programs.is_empty() {
-        let words = format!("labs require {}", bash.advice());
-        say(CheckResult::Missing, "tools", &words);
+        let message = format!("labs require {}", bash.advice());
+        say(CheckResult::Missing, "tools", &message);
     } else if missing.programs.is_empty() {
         say(
             CheckResult::Ok,
@@ -86,11 +89,11 @@ pub(crate) fn run() -> Result<u8, Error> {
             "an editor and the usual tools are available",
         );
     } else {
-        let words = "nodes use the tools on this machine, which is missing";
+        let message = "nodes use the tools on this machine, which is missing";
         say(
             CheckResult::Limited,
             "tools",
-            &format!("{words} {}", missing.advice()),
+            &format!("{message} {}", missing.advice()),
         );
     }
     Ok(if all_run { status::DONE } else { status::HOST })
@@ -171,7 +174,7 @@ mod tests {
     fn only_mounts_below_usr_are_a_limit() {
         let usual = "/dev/a / ext4 rw 0 0\n/dev/b /usr ext4 rw 0 0\n/usr/c /usrs ext4 rw 0 0\n";
         assert_eq!(mounts_below_usr(usual), None);
-        let words = mounts_below_usr(&format!("{usual}drivers /usr/lib/wsl/drivers 9p ro 0 0\n"));
-        assert!(words.unwrap().ends_with("unmount /usr/lib/wsl/drivers"));
+        let message = mounts_below_usr(&format!("{usual}drivers /usr/lib/wsl/drivers 9p ro 0 0\n"));
+        assert!(message.unwrap().ends_with("unmount /usr/lib/wsl/drivers"));
     }
 }

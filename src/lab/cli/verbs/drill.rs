@@ -151,6 +151,6 @@ fn summary(outcomes: &[DrillResult], page: Page) -> String {
     for outcome in outcomes {
         text += &format!("  {:<width$}  {}\n", outcome.name.as_str(), outcome.text);
     }
-    let words = "`kubedrill` shows your levels, `kubedrill start DRILL` repeats a drill.";
-    text + "\n" + &page.paint.dim(&page.wrap_hanging("", "", words)) + "\n"
+    let message = "`kubedrill` shows your levels, `kubedrill start DRILL` repeats a drill.";
+    text + "\n" + &page.paint.dim(&page.wrap_hanging("", "", message)) + "\n"
 }

@@ -229,7 +229,7 @@ fn take(
     let (session, missing_tools) = (exam.session().clone(), exam.replacements().len());
     let (sender, events) = mpsc::channel();
     let engine = thread::spawn(move || exam.run(&|event| _ = sender.send(event)));
-    let (mut attended, mut progress) = (Ok(()), None);
+    let (mut shell_result, mut progress) = (Ok(()), None);
     for event in events {
         match event {
             Event::Opened => {
@@ -237,7 +237,7 @@ fn take(
                 interrupt::yield_to_signal();
                 // This fails if the exam has ended meanwhile.
                 let _ = exam::send(&session, *last.as_ref().unwrap_or(&Request::Leave));
-                attended = last.map(drop);
+                shell_result = last.map(drop);
             }
             Event::Ended(Ending::TimeUp) => say("Time is up."),
             Event::Ended(Ending::Left) => progress
@@ -257,7 +257,7 @@ fn take(
     let report = engine.join();
     let report = report.unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
     // Once there is a grade, it doesn't matter that the end came before a shell could open.
-    report.map_or_else(|| attended.map(|()| None), |report| Ok(Some(report)))
+    report.map_or_else(|| shell_result.map(|()| None), |report| Ok(Some(report)))
 }
 
 /// Runs the candidate's shell or script, and returns what to ask of the exam afterwards.

@@ -360,8 +360,8 @@ fn check_script(lab: &Lab, script: &Script, found: &mut Findings) -> Result<(), 
     if output.status.success() {
         return Ok(());
     }
-    let words = String::from_utf8_lossy(&output.stderr);
-    let first = words.lines().next().unwrap_or_default();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let first = stderr.lines().next().unwrap_or_default();
     // `bash: line 3: what is wrong`
     let (line, message) = first
         .split_once(": line ")

@@ -41,8 +41,9 @@ pub(crate) fn run(args: &List) -> Result<u8, Error> {
         Format::Text => print!("{}", table(&catalog, page)),
     }
     if args.format == Format::Text && page.rows.is_some() && catalog.entries.len() == all {
-        let words = "To see less, add a word, --track, --domain, --difficulty, --state or --kind.";
-        println!("\n{}", page.paint.dim(&page.wrap_hanging("", "", words)));
+        let message =
+            "To see less, add a word, --track, --domain, --difficulty, --state or --kind.";
+        println!("\n{}", page.paint.dim(&page.wrap_hanging("", "", message)));
     }
     Ok(status::DONE)
 }

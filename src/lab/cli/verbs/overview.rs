@@ -80,7 +80,7 @@ fn overview(catalog: &Catalog, now: Timestamp) -> Overview<'_> {
 
 fn render_text(catalog: &Catalog, now: Timestamp, page: Page) -> String {
     let (paint, overview) = (page.paint, overview(catalog, now));
-    let wrap = |words: &str| page.wrap_hanging("", "", words);
+    let wrap = |message: &str| page.wrap_hanging("", "", message);
     let Readiness { level, next, .. } = &overview.readiness;
     let head = format!(
         "{}\n{}",
@@ -99,14 +99,14 @@ fn render_text(catalog: &Catalog, now: Timestamp, page: Page) -> String {
             format!("Next: {}\n{why}", paint.bold(&format!("`{command}`")))
         }
     };
-    let words = "`kubedrill list` shows all labs, `kubedrill --help` all commands.";
+    let message = "`kubedrill list` shows all labs, `kubedrill --help` all commands.";
     let parts = vec![
         Part::fixed(head),
         Part::fixed(domain_table(&overview.readiness.domains, page)),
         Part::fixed(wrap(&counts)),
         Part::flexible(unfinished_lines(catalog, page), "…"),
         Part::fixed(next),
-        Part::fixed(paint.dim(&wrap(words))),
+        Part::fixed(paint.dim(&wrap(message))),
     ];
     fit(parts, page)
 }

@@ -77,9 +77,9 @@ fn run_shell(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
         if interactive {
             interrupt::restore_screen();
         }
-        let words =
+        let message =
             format!("The node was switched off: the lab `{lab}` was exited, stopped or reset.");
-        eprintln!("\n{}", Page::for_stderr().wrap_hanging("", "", &words));
+        eprintln!("\n{}", Page::for_stderr().wrap_hanging("", "", &message));
     }
     Ok(code.unwrap_or(status::FAILED))
 }

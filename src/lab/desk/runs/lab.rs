@@ -71,7 +71,7 @@ impl Runs {
 }
 
 impl Frontend for Run {
-    fn attend(&self, _: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {
+    fn interact(&self, _: &RunningLab, control: &LabControl) -> Result<StopReason, Error> {
         self.update(|known| {
             known.phase = Some(Phase::Running { elsewhere: false });
             known.seen = super::Seen::Busy;

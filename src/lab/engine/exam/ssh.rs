@@ -96,7 +96,7 @@ impl<'env> Server<'_, 'env> {
             task.visits.len() - 1
         });
         let is_open = || exam.state().ending().is_none();
-        let status = attend(stream, child, &is_open, &|| {
+        let status = supervise(stream, child, &is_open, &|| {
             exam.update(|state| {
                 state.tasks[host.index].visits[visit].until_ms = state.elapsed_ms()
             });
@@ -192,7 +192,7 @@ fn spawn(lab: &RunningLab, login: &Login, user: &str, fds: [File; 3]) -> Result<
 
 /// Waits for `child`, tells it when the client's terminal is resized, and ends it if the client goes
 /// or the exam ends first. Calls `is_logged_in` now and then, and at the end.
-fn attend(
+fn supervise(
     mut stream: &UnixStream,
     mut child: Child,
     is_open: &dyn Fn() -> bool,

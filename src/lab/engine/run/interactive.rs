@@ -11,7 +11,7 @@ use crate::{Error, OnEvent, RunningLab, course::view::Progress};
 pub trait Frontend {
     /// Lets the learner work until `control` has a reason to stop, or the front end has its own.
     /// It is called again after each reset.
-    fn attend(&self, lab: &RunningLab, control: &LabControl) -> Result<StopReason, Error>;
+    fn interact(&self, lab: &RunningLab, control: &LabControl) -> Result<StopReason, Error>;
 
     /// Does `work`, and shows the `activity` and its events meanwhile.
     fn during<T>(&self, activity: Activity, work: impl FnOnce(OnEvent<'_>) -> T) -> T;
@@ -66,7 +66,7 @@ pub fn run_interactive(
 ) -> Result<(RunningLab, Ending), Error> {
     let ending = loop {
         let control = LabControl::in_series(drills.clone());
-        let reason = serving(&lab, &control, || frontend.attend(&lab, &control))?;
+        let reason = serving(&lab, &control, || frontend.interact(&lab, &control))?;
         let next = match control.request_stop(reason) {
             StopReason::Reset => {
                 lab = frontend.during(Activity::Resetting, |on_event| lab.reset(on_event))?;

@@ -1,7 +1,7 @@
 //! Decides whether a session can be resumed or deleted. One whose state can't be read is neither: it
 //! is moved aside, with all the learner's work.
 
-use grade::{Baseline, breaks::Checkpoint, runner::CERTIFICATE_FILES};
+use grade::{Baseline, runner::CERTIFICATE_FILES, suspend::Checkpoint};
 use pki::certificate::Certificate;
 use sandbox::SandboxSpec;
 

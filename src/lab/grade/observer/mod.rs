@@ -13,14 +13,14 @@ use lab_format::model::Check;
 use serde_json::Value;
 
 use crate::{
-    breaks::{
-        Checkpoint, Member,
-        workloads::{self, Counts},
-    },
     live::{Api, Found, Identity},
     node::Node,
     probe::ProbeContext,
     probes::{answer, handover},
+    suspend::{
+        Checkpoint, Member,
+        workloads::{self, Counts},
+    },
 };
 
 /// The collections whose objects follow from the Pods.
@@ -86,9 +86,14 @@ impl Observer<'_> {
     fn processes(&self, node: &Node<'_>) -> BTreeMap<String, SystemTime> {
         let mut all = node.sandbox.node_processes(node.name).unwrap_or_default();
         all.sort_by_key(|process| process.started_at);
-        let breaks = &self.0.baseline.breaks;
+        let suspensions = &self.0.baseline.suspensions;
         all.iter()
-            .map(|one| (one.name().to_owned(), breaks.started_at(node.name, one)))
+            .map(|one| {
+                (
+                    one.name().to_owned(),
+                    suspensions.started_at(node.name, one),
+                )
+            })
             .collect()
     }
 

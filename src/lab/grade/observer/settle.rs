@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::Observer;
-use crate::breaks::{
-    Break, Breaks, Checkpoint, Member, Span,
+use crate::suspend::{
+    Checkpoint, Member, Span, Suspension, Suspensions,
     workloads::{self, Counts},
 };
 
@@ -25,7 +25,11 @@ const STEADY_POLLS: u32 = 4;
 
 impl Observer<'_> {
     /// Waits until what worked on leaving works again, and returns all breaks including this one.
-    pub(crate) async fn settle(&self, left: Option<&Checkpoint>, booted_at: SystemTime) -> Breaks {
+    pub(crate) async fn settle(
+        &self,
+        left: Option<&Checkpoint>,
+        booted_at: SystemTime,
+    ) -> Suspensions {
         let left = match left {
             Some(left) => left.clone(),
             None => self.estimate(booted_at).await,
@@ -64,14 +68,14 @@ impl Observer<'_> {
             self.restore_leaders(&left).await;
         }
         let now = self.members(&left).await;
-        let mut breaks = self.0.baseline.breaks.clone();
-        let one = Break {
+        let mut suspensions = self.0.baseline.suspensions.clone();
+        let one = Suspension {
             revisions: span(&left.members, &now, |member| member.revision),
             terms: span(&left.members, &now, |member| member.term),
             restarts,
         };
-        breaks.add(one, left, booted_at);
-        breaks
+        suspensions.add(one, left, booted_at);
+        suspensions
     }
 
     /// Stands in for a missing checkpoint. Right after booting, most statuses are still the old ones.
@@ -89,7 +93,7 @@ impl Observer<'_> {
         }
         // The order in which these have just started says nothing.
         found.processes.clear();
-        let known = &self.0.baseline.breaks.right_answers;
+        let known = &self.0.baseline.suspensions.right_answers;
         found.right_answers.clone_from(known);
         found
     }

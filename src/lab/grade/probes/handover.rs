@@ -50,7 +50,7 @@ impl Probe for HandoverProbe {
         // after that may have reasons of their own, a slow machine for one.
         let first = context
             .baseline
-            .breaks
+            .suspensions
             .term_after(context.baseline.raft_term);
         let found = match terms.iter().find(|(term, _)| *term == first) {
             Some((_, successor)) if *successor == leader.id => {
@@ -70,7 +70,7 @@ impl Probe for HandoverProbe {
 
 /// The terms that began with a handover, each with the ID of the member that took over.
 pub(crate) fn terms(context: &ProbeContext<'_>) -> Result<BTreeSet<(u64, u64)>> {
-    let mut terms = context.baseline.breaks.handovers.clone();
+    let mut terms = context.baseline.suspensions.handovers.clone();
     for node in context.nodes() {
         for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
             terms.extend(line["msg"].as_str().and_then(parse_handover));

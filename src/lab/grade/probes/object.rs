@@ -124,7 +124,7 @@ impl Probe for ObjectProbe {
             }
             Found::Object(object) => object,
         };
-        context.baseline.breaks.discount_restarts(&mut object);
+        context.baseline.suspensions.discount_restarts(&mut object);
         let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
             check_matches_snapshot(context, self, &location, &key, &object)?;
@@ -286,7 +286,7 @@ async fn check_since_start(
     let cannot_check = |reason: String| Outcome::error(location, reason);
     let start = context.baseline.revision;
     let mut revision = 0;
-    let mut history = context.baseline.breaks.history();
+    let mut history = context.baseline.suspensions.history();
     for _ in 0..MAX_VERSIONS {
         let stored = context.etcd.get_at(context.address, key, revision).await;
         let stored = stored.map_err(cannot_check)?;
@@ -297,7 +297,7 @@ async fn check_since_start(
         let object = kube_api::storage::decode(&stored.value).ok_or_else(|| {
             cannot_check("its earlier versions are stored neither as protobuf nor as JSON".into())
         })?;
-        let object = history.without_breaks(stored.mod_revision, object);
+        let object = history.without_suspensions(stored.mod_revision, object);
         let then = format!("{location}, earlier in this lab");
         probe.fields.check(&then, &object, &probe.container)?;
         if probe.fields.is_empty() || stored.mod_revision <= start {

@@ -206,7 +206,7 @@ pub(crate) async fn find(
     };
     pods.retain(|pod| !is_deleting(pod));
     for pod in &mut pods {
-        context.baseline.breaks.discount_restarts(pod);
+        context.baseline.suspensions.discount_restarts(pod);
     }
     match pods.is_empty() {
         true => Err(Outcome::failed(

@@ -69,7 +69,12 @@ impl Probe for ProcessProbe {
                 let found = format!("{} is not running", self.started_after);
                 return Err(Outcome::failed(location, found, "it to be running"));
             };
-            let started = |one| context.baseline.breaks.started_at(context.node.name, one);
+            let started = |one| {
+                context
+                    .baseline
+                    .suspensions
+                    .started_at(context.node.name, one)
+            };
             if started(process) < started(other) {
                 let found = format!(
                     "this {} has been running since before {} was started",

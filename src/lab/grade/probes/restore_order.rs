@@ -127,7 +127,7 @@ impl Timeline {
             .map_err(|error| Outcome::sandbox_error(location, &error))?;
         let started = |name| {
             let found = process::newest(&processes, name)?;
-            Some(context.baseline.breaks.started_at(node.name, found))
+            Some(context.baseline.suspensions.started_at(node.name, found))
         };
         // What runs now may have been started again since.
         let first = logs::etcd_lines(node, START_MESSAGE)?

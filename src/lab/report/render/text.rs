@@ -51,9 +51,9 @@ pub fn problems(book: &Gradebook, wrap: Wrap<'_>) -> String {
 }
 
 /// Adds a line, whose continuations are aligned after `start`.
-fn hang(text: &mut String, start: &str, words: &str, wrap: Wrap<'_>) {
+fn hang(text: &mut String, start: &str, message: &str, wrap: Wrap<'_>) {
     let indent = " ".repeat(start.chars().count());
-    *text += wrap(start, &indent, &escape_controls(words)).trim_end();
+    *text += wrap(start, &indent, &escape_controls(message)).trim_end();
     text.push('\n');
 }
 
@@ -129,8 +129,8 @@ fn failure_lines(book: &Gradebook, wrap: Wrap<'_>) -> String {
     for failure in failures.iter().take(MAX_FAILURES) {
         let start = format!("  {:>width$}  ", failure.students);
         let what = if failure.is_remark { "" } else { ", expected" };
-        let words = format!("{}{what}: {}", failure.location, failure.text);
-        hang(&mut text, &start, &words, wrap);
+        let message = format!("{}{what}: {}", failure.location, failure.text);
+        hang(&mut text, &start, &message, wrap);
     }
     text
 }

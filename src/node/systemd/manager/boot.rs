@@ -5,7 +5,7 @@ use std::fs;
 use node_tools::kernel::{self, Boot};
 
 use super::super::unit;
-use super::{Manager, Outcome};
+use super::{JobResult, Manager};
 
 /// The units that were active when the lab was left, one per line. The lab engine writes this file,
 /// and removes it once the lab has been resumed.
@@ -69,7 +69,7 @@ impl Manager {
             self.order(name, &names, &mut ordered, 0);
         }
         for name in ordered {
-            if let Outcome::Refused(reason) = self.start(&name) {
+            if let JobResult::Refused(reason) = self.start(&name) {
                 self.journal
                     .log_unit_event(&name, &format!("{name}: {reason}"));
             }

@@ -1,7 +1,7 @@
 //! What Wants=, Requires=, PartOf= and After= mean for starting, stopping and unloading units.
 
 use super::super::service::{Phase, Service};
-use super::{Manager, Outcome};
+use super::{JobResult, Manager};
 
 /// Other kinds, such as targets and mounts, count as always active.
 fn can_run(name: &str) -> bool {
@@ -21,7 +21,7 @@ impl Service {
 impl Manager {
     /// Starts the units that `name` needs, and notes those that it must wait for. Returns why
     /// `name` can't start.
-    pub(super) fn start_dependencies(&mut self, name: &str) -> Result<(), Outcome> {
+    pub(super) fn start_dependencies(&mut self, name: &str) -> Result<(), JobResult> {
         let unit = &self.services[name].unit;
         let (wants, requires) = (unit.wants.clone(), unit.requires.clone());
         let after = unit.after.clone();
@@ -33,10 +33,10 @@ impl Manager {
                 continue;
             }
             match self.start(other) {
-                Outcome::NotFound if requires.contains(other) => {
-                    outcome = Err(Outcome::Missing(other.clone()));
+                JobResult::NotFound if requires.contains(other) => {
+                    outcome = Err(JobResult::Missing(other.clone()));
                 }
-                refusal @ (Outcome::Refused(_) | Outcome::Missing(_))
+                refusal @ (JobResult::Refused(_) | JobResult::Missing(_))
                     if requires.contains(other) =>
                 {
                     outcome = Err(refusal);

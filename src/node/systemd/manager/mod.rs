@@ -30,7 +30,7 @@ pub(super) struct Pipe {
 
 /// The result of a job, such as a start or a stop.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(super) enum Outcome {
+pub(super) enum JobResult {
     Done,
     /// With systemd's result name, such as `exit-code`.
     Failed(String),
@@ -116,9 +116,9 @@ impl Manager {
     }
 
     /// Loads a unit, and returns why it can't be started.
-    fn check_startable(&mut self, name: &str) -> std::result::Result<(), Outcome> {
+    fn check_startable(&mut self, name: &str) -> std::result::Result<(), JobResult> {
         let problem = match self.load(name) {
-            Ok(false) => return Err(Outcome::NotFound),
+            Ok(false) => return Err(JobResult::NotFound),
             Err(error) => Refusal::Other(error.to_string()),
             _ if name.contains("@.") => Refusal::NoInstance(name.to_owned()),
             _ if self.services[name].unit.masked => {
@@ -127,17 +127,17 @@ impl Manager {
             _ if self.services[name].unit.refused.is_some() => Refusal::BadSetting(name.to_owned()),
             Ok(true) => return Ok(()),
         };
-        Err(Outcome::Refused(problem))
+        Err(JobResult::Refused(problem))
     }
 
     /// Starts a unit after those it needs, unless it is already active or activating.
-    pub(super) fn start(&mut self, name: &str) -> Outcome {
+    pub(super) fn start(&mut self, name: &str) -> JobResult {
         let prepared = self.check_startable(name);
         if let Err(outcome) = prepared.and_then(|()| self.start_dependencies(name)) {
             return outcome;
         }
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         service.lacks_dependency = false;
         match service.phase.active_state() {
@@ -149,13 +149,13 @@ impl Manager {
             }
             _ => {}
         }
-        Outcome::Done
+        JobResult::Done
     }
 
     /// Starts an inactive unit, if its conditions hold.
-    fn begin(&mut self, name: &str) -> Outcome {
+    fn begin(&mut self, name: &str) -> JobResult {
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         let unmet = Condition::first_unmet(&service.unit.conditions);
         service.skipped = unmet.map(|unmet| (jiff::Timestamp::now().as_microsecond(), unmet));
@@ -166,22 +166,22 @@ impl Manager {
             self.journal.log_unit_event(name, &text);
             service.deadline = None;
             service.enter(Phase::Dead);
-            return Outcome::Done;
+            return JobResult::Done;
         }
         match name.rsplit('.').next() {
             Some("timer") => self.start_timer(name),
             Some("socket") => self.start_socket(name),
             Some("target") => {
                 service.enter(Phase::Exited);
-                Outcome::Done
+                JobResult::Done
             }
             _ => self.start_service(name),
         }
     }
 
-    fn start_service(&mut self, name: &str) -> Outcome {
+    fn start_service(&mut self, name: &str) -> JobResult {
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         if let Some((interval, burst)) = service.unit.start_limit {
             let now = Instant::now();
@@ -199,7 +199,7 @@ impl Manager {
                     name,
                     &format!("<4>{name}: Failed with result 'start-limit-hit'."),
                 );
-                return Outcome::Failed("start-limit-hit".to_owned());
+                return JobResult::Failed("start-limit-hit".to_owned());
             }
             service.started.push_back(now);
         }
@@ -225,7 +225,7 @@ impl Manager {
         service.enter(Phase::StartPre(0));
         self.leaders.remove(name);
         self.step(name);
-        Outcome::Done
+        JobResult::Done
     }
 
     /// Spawns the current phase's next command, or advances to the next phase if there is none.

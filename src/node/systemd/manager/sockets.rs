@@ -3,19 +3,19 @@
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
 
 use super::super::service::{Phase, Service};
-use super::{Manager, Outcome, Refusal};
+use super::{JobResult, Manager, Refusal};
 
 impl Manager {
     /// Activates a socket.
-    pub(super) fn start_socket(&mut self, name: &str) -> Outcome {
+    pub(super) fn start_socket(&mut self, name: &str) -> JobResult {
         let target = self.services[name].triggers();
         if !matches!(self.load(&target), Ok(true)) {
-            return Outcome::Refused(Refusal::Other(format!(
+            return JobResult::Refused(Refusal::Other(format!(
                 "Socket service {target} not loaded, refusing."
             )));
         }
         let Some(socket) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         match socket.unit.socket.listen() {
             Ok(listeners) => {
@@ -24,14 +24,14 @@ impl Manager {
                 socket.enter(Phase::Listening);
                 let text = format!("Listening on {}.", socket.unit.title());
                 self.journal.log_unit_event(name, &text);
-                Outcome::Done
+                JobResult::Done
             }
             Err(error) => {
                 let reason = posix::strerror(&error);
                 let text = format!("<3>{name}: Failed to listen on sockets: {reason}");
                 self.journal.log_unit_event(name, &text);
                 self.fail_socket(name, "resources");
-                Outcome::Failed("resources".to_owned())
+                JobResult::Failed("resources".to_owned())
             }
         }
     }

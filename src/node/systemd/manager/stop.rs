@@ -7,18 +7,18 @@ use nix::unistd::Pid;
 
 use super::super::service::{Exit, Phase, members};
 use super::super::unit::{KillMode, Restart, Type, Unit};
-use super::{Manager, Outcome, Refusal};
+use super::{JobResult, Manager, Refusal};
 
 impl Manager {
     /// Begins to stop a service. Its phase shows when it has stopped.
-    pub(crate) fn stop(&mut self, name: &str) -> Outcome {
+    pub(crate) fn stop(&mut self, name: &str) -> JobResult {
         match self.load(name) {
             Ok(true) => {}
-            Ok(false) => return Outcome::NotFound,
-            Err(error) => return Outcome::Refused(Refusal::Other(error.to_string())),
+            Ok(false) => return JobResult::NotFound,
+            Err(error) => return JobResult::Refused(Refusal::Other(error.to_string())),
         }
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         service.stopping = true;
         service.again = false;
@@ -27,7 +27,7 @@ impl Manager {
             self.stop(&other);
         }
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         match service.phase {
             Phase::Dead | Phase::Failed => {}
@@ -65,11 +65,11 @@ impl Manager {
                 }
             }
         }
-        Outcome::Done
+        JobResult::Done
     }
 
     /// Stops a unit and those that depend on it, then starts them.
-    pub(crate) fn restart(&mut self, name: &str) -> Outcome {
+    pub(crate) fn restart(&mut self, name: &str) -> JobResult {
         if let Err(outcome) = self.check_startable(name) {
             return outcome;
         }
@@ -83,21 +83,21 @@ impl Manager {
     }
 
     /// Runs ExecReload.
-    pub(crate) fn reload(&mut self, name: &str) -> Outcome {
+    pub(crate) fn reload(&mut self, name: &str) -> JobResult {
         if !matches!(self.load(name), Ok(true)) {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         }
         let Some(service) = self.services.get_mut(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         if service.unit.reload.is_empty() {
-            return Outcome::Refused(Refusal::NoReloadCommand(name.to_owned()));
+            return JobResult::Refused(Refusal::NoReloadCommand(name.to_owned()));
         }
         if matches!(service.phase, Phase::Reload(_)) {
-            return Outcome::Done;
+            return JobResult::Done;
         }
         if service.phase != Phase::Running {
-            return Outcome::Refused(Refusal::NotActive(name.to_owned()));
+            return JobResult::Refused(Refusal::NotActive(name.to_owned()));
         }
         service.reload_result = "success";
         service.deadline = service
@@ -108,7 +108,7 @@ impl Manager {
         service.enter(Phase::Reload(0));
         self.journal.log_unit_event(name, &text);
         self.step(name);
-        Outcome::Done
+        JobResult::Done
     }
 
     /// Finishes a reload. The service keeps running whether or not it succeeded.

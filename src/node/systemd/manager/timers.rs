@@ -5,17 +5,17 @@ use std::time::{Duration, Instant};
 use jiff::{Timestamp, Zoned};
 
 use super::super::service::{Phase, Service};
-use super::{Manager, Outcome, Refusal};
+use super::{JobResult, Manager, Refusal};
 
 impl Manager {
     /// Activates a timer.
-    pub(super) fn start_timer(&mut self, name: &str) -> Outcome {
+    pub(super) fn start_timer(&mut self, name: &str) -> JobResult {
         let Some(service) = self.services.get(name) else {
-            return Outcome::NotFound;
+            return JobResult::NotFound;
         };
         let (target, title) = (service.triggers(), service.unit.title());
         if !matches!(self.load(&target), Ok(true)) {
-            return Outcome::Refused(Refusal::Other(format!(
+            return JobResult::Refused(Refusal::Other(format!(
                 "Unit {target} to trigger not loaded."
             )));
         }
@@ -29,7 +29,7 @@ impl Manager {
         self.journal
             .log_unit_event(name, &format!("Started {title}."));
         self.arm(name, true);
-        Outcome::Done
+        JobResult::Done
     }
 
     /// Schedules a timer's next trigger. `fresh` means that the timer has just been started.
@@ -93,7 +93,7 @@ impl Manager {
         let now = Timestamp::now().as_microsecond();
         timer.last_trigger = now.max(timer.next_trigger);
         let target = timer.triggers();
-        if let Outcome::Refused(reason) = self.start(&target) {
+        if let JobResult::Refused(reason) = self.start(&target) {
             self.journal
                 .log_unit_event(name, &format!("{name}: {reason}"));
         }

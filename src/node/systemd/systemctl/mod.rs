@@ -14,7 +14,7 @@ use posix::getopt::Parser;
 use posix::glob::{is_pattern, matches};
 use sandbox::{Error, Result};
 
-use super::manager::{Outcome, Refusal};
+use super::manager::{JobResult, Refusal};
 use super::protocol::{Request, Response, UnitInfo, send_request};
 use super::unit::full_name;
 
@@ -312,23 +312,23 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
 }
 
 /// Prints why a job failed, and returns the exit status for it.
-fn report(verb: &str, name: &str, outcome: &Outcome) -> u8 {
+fn report(verb: &str, name: &str, outcome: &JobResult) -> u8 {
     let failed = format!("Failed to {verb} {name}:");
     let (code, text) = match outcome {
-        Outcome::Done => return 0,
-        Outcome::NotFound => (
+        JobResult::Done => return 0,
+        JobResult::NotFound => (
             5,
             format!("{failed} Unit {name} not {}.", missing_state(verb)),
         ),
-        Outcome::Missing(other) => (5, format!("{failed} Unit {other} not found.")),
-        Outcome::Refused(why @ Refusal::NotActive(_)) => (1, why.to_string()),
-        Outcome::Refused(why @ Refusal::NoReloadCommand(_)) => (3, format!("{failed} {why}")),
-        Outcome::Refused(why @ (Refusal::BadSetting(_) | Refusal::NoInstance(_))) => {
+        JobResult::Missing(other) => (5, format!("{failed} Unit {other} not found.")),
+        JobResult::Refused(why @ Refusal::NotActive(_)) => (1, why.to_string()),
+        JobResult::Refused(why @ Refusal::NoReloadCommand(_)) => (3, format!("{failed} {why}")),
+        JobResult::Refused(why @ (Refusal::BadSetting(_) | Refusal::NoInstance(_))) => {
             let hint = format!("See system logs and 'systemctl status {name}' for details.");
             (1, format!("{failed} {why}\n{hint}"))
         }
-        Outcome::Refused(why) => (1, format!("{failed} {why}")),
-        Outcome::Failed(result) => (1, describe_failure(name, result)),
+        JobResult::Refused(why) => (1, format!("{failed} {why}")),
+        JobResult::Failed(result) => (1, describe_failure(name, result)),
     };
     eprintln!("{text}");
     code

@@ -4,11 +4,11 @@ use serde_json::Value as Json;
 
 use super::time;
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::value::Value::{self, Bool, Bytes, Double, Duration, Int, Timestamp, Uint};
 use crate::value::parse_time;
 
-pub(crate) fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(_: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     let [value] = args else {
         return Err(Error::NoOverload);
     };

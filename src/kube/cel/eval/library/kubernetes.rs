@@ -8,7 +8,7 @@ use kube_api::quantity::Quantity;
 
 use super::network;
 use crate::error::{Error, Question, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::types;
 use crate::value::Value::{self, Authorization, Int, String as Text};
 use crate::value::parse_time;
@@ -16,7 +16,7 @@ use crate::value::parse_time;
 /// It allows two checks in an expression.
 const AUTHORIZATION_COST: usize = 350_000;
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     Ok(match (name, args) {
         ("isQuantity", [Text(text)]) => Quantity::parse(text).is_some().into(),
         ("quantity", [Text(text)]) => match Quantity::parse(text) {
@@ -40,7 +40,7 @@ pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Out
     })
 }
 
-fn quantity(name: &str, own: Quantity, rest: &[Value]) -> Outcome {
+fn quantity(name: &str, own: Quantity, rest: &[Value]) -> EvalResult {
     let other = match rest {
         [] => Quantity::ZERO,
         [Value::Quantity(other)] => **other,
@@ -100,7 +100,12 @@ fn format_problems(format: &str, text: &str) -> Vec<String> {
     }
 }
 
-fn authorization(evaluator: &mut Evaluator, name: &str, own: &Question, rest: &[Value]) -> Outcome {
+fn authorization(
+    evaluator: &mut Evaluator,
+    name: &str,
+    own: &Question,
+    rest: &[Value],
+) -> EvalResult {
     let part = |name: &str| own.get(name).map_or("", |text| text);
     let with = |name: &str, text: &str| {
         let mut question = own.clone();

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use super::operators::{arithmetic, compare, contains_all, position};
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::syntax::Macro;
 use crate::value::Value::{self, Int, List};
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     let (items, rest) = match args {
         [List(items, _), rest @ ..] => (&items.inner, rest),
         [Int(count)] if name == "lists.range" => {
@@ -60,7 +60,7 @@ fn is_sorted(evaluator: &mut Evaluator, items: &[Value]) -> Result<bool, Error> 
     Ok(true)
 }
 
-fn extreme(evaluator: &mut Evaluator, name: &str, items: &[Value], better: Ordering) -> Outcome {
+fn extreme(evaluator: &mut Evaluator, name: &str, items: &[Value], better: Ordering) -> EvalResult {
     let Some(mut best) = items.first() else {
         return fail(format!("{name} called on empty list"));
     };
@@ -72,7 +72,7 @@ fn extreme(evaluator: &mut Evaluator, name: &str, items: &[Value], better: Order
     Ok(best.clone())
 }
 
-fn sum(items: &[Value]) -> Outcome {
+fn sum(items: &[Value]) -> EvalResult {
     let zero = match items.first() {
         None | Some(Int(_)) => Int(0),
         Some(Value::Uint(_)) => Value::Uint(0),
@@ -85,7 +85,7 @@ fn sum(items: &[Value]) -> Outcome {
 }
 
 /// Sorts pairs of an item and its key, and returns the items.
-pub(crate) fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) -> Outcome {
+pub(crate) fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) -> EvalResult {
     let passes = pairs.len().max(2).ilog2() as usize;
     // The sort may panic unless the order is total.
     for (_, key) in &pairs {
@@ -102,7 +102,11 @@ pub(crate) fn sort(evaluator: &mut Evaluator, mut pairs: Vec<(Value, Value)>) ->
 }
 
 /// The result of `transformMap` or `transformMapEntry`, from each key and the body's value for it.
-pub(crate) fn to_map(evaluator: &mut Evaluator, rows: Vec<(Value, Value)>, kind: Macro) -> Outcome {
+pub(crate) fn to_map(
+    evaluator: &mut Evaluator,
+    rows: Vec<(Value, Value)>,
+    kind: Macro,
+) -> EvalResult {
     let mut map = BTreeMap::new();
     let mut insert = |key: Value, value: Value| {
         evaluator.charge(1 + key.cost())?;
@@ -128,7 +132,7 @@ pub(crate) fn to_map(evaluator: &mut Evaluator, rows: Vec<(Value, Value)>, kind:
     Ok(Value::map(map))
 }
 
-fn distinct(evaluator: &mut Evaluator, items: &[Value]) -> Outcome {
+fn distinct(evaluator: &mut Evaluator, items: &[Value]) -> EvalResult {
     let mut kept = Vec::new();
     for item in items {
         if position(evaluator, &kept, item)?.is_none() {
@@ -138,7 +142,7 @@ fn distinct(evaluator: &mut Evaluator, items: &[Value]) -> Outcome {
     Ok(Value::list(kept))
 }
 
-fn slice(items: &[Value], start: i64, end: i64) -> Outcome {
+fn slice(items: &[Value], start: i64, end: i64) -> EvalResult {
     let why = match [start, end].map(usize::try_from) {
         [Ok(start), Ok(end)] => match items.get(start..end) {
             Some(part) => return Ok(Value::list(part.to_vec())),

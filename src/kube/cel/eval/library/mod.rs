@@ -1,7 +1,7 @@
 //! The functions of `functions.txt`. Each module answers `NoOverload` to what isn't its own.
 
 use crate::error::Error;
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::value::{Value, parse_time};
 
 pub(crate) mod convert;
@@ -12,7 +12,7 @@ pub(crate) mod operators;
 mod strings;
 pub(crate) mod time;
 
-type Library = fn(&mut Evaluator, &str, &[Value]) -> Outcome;
+type Library = fn(&mut Evaluator, &str, &[Value]) -> EvalResult;
 
 const LIBRARIES: [Library; 6] = [
     strings::call,
@@ -24,7 +24,7 @@ const LIBRARIES: [Library; 6] = [
 ];
 
 /// Calls a function or an operator. A method's receiver is its first argument.
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     match operators::call(evaluator, name, args) {
         Err(Error::NoOverload) => {}
         outcome => return outcome,

@@ -9,11 +9,11 @@ use go::url::Url;
 use ipnet::IpNet;
 
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::value::Key;
 use crate::value::Value::{self, Cidr, Int, Ip, String as Text};
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     Ok(match (name, args) {
         ("isURL", [Text(text)]) => url(text).is_ok().into(),
         ("url", [Text(text)]) => Value::Url(Arc::new(url(text).or_else(|why| {
@@ -68,7 +68,7 @@ fn host_and_port(url: &Url) -> (&str, &str) {
         .unwrap_or((host(url), ""))
 }
 
-fn query(evaluator: &mut Evaluator, text: &str) -> Outcome {
+fn query(evaluator: &mut Evaluator, text: &str) -> EvalResult {
     let decode = |text: &str| {
         let bytes = go::url::query_unescape(text.as_bytes()).ok()?;
         Some(Arc::<str>::from(String::from_utf8_lossy(&bytes)))

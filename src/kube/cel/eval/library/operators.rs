@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use super::{convert, time};
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::syntax::Access;
 use crate::value::Value::{Bool, Bytes, Double, Int, List, Map, Null, Optional, Uint};
 use crate::value::{Key, Order, Value};
 
 type Entries = BTreeMap<Key, Value>;
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     Ok(match (name, args) {
         ("_==_", [a, b]) => equal(evaluator, a, b)?.into(),
         ("_!=_", [a, b]) => (!equal(evaluator, a, b)?).into(),
@@ -91,7 +91,7 @@ pub(crate) fn access(
     access: Access,
     key: &Value,
     find: impl for<'a> Fn(&'a Entries) -> Option<&'a Value>,
-) -> Outcome {
+) -> EvalResult {
     let container = match operand {
         Optional(Some(value)) => &value.inner,
         other => other,
@@ -200,7 +200,7 @@ pub(crate) fn contains_all(
     Ok(true)
 }
 
-pub(crate) fn arithmetic(operator: &str, a: &Value, b: &Value) -> Outcome {
+pub(crate) fn arithmetic(operator: &str, a: &Value, b: &Value) -> EvalResult {
     let whole = |a: i128, b: i128| match operator {
         "_+_" => Ok(a + b),
         "_-_" => Ok(a - b),

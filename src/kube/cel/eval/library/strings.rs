@@ -6,10 +6,10 @@ use regex_lite::{Regex, RegexBuilder};
 
 use super::convert;
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::value::Value::{self, Double, Int, List, String as Text, Uint};
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     let (text, rest) = match (name, args) {
         (_, [Text(text), rest @ ..]) => (&**text, rest),
         ("join", [List(items, _)]) => return join(evaluator, &items.inner, ""),
@@ -87,13 +87,13 @@ fn limit(most: i64) -> usize {
     most.try_into().unwrap_or(usize::MAX)
 }
 
-fn replace(evaluator: &mut Evaluator, [text, old, new]: [&str; 3], most: i64) -> Outcome {
+fn replace(evaluator: &mut Evaluator, [text, old, new]: [&str; 3], most: i64) -> EvalResult {
     let count = text.matches(old).take(limit(most)).count();
     evaluator.charge(count.saturating_mul(new.len()) / 10)?;
     Ok(text.replacen(old, new, count).into())
 }
 
-fn split(evaluator: &mut Evaluator, text: &str, separator: &str, most: i64) -> Outcome {
+fn split(evaluator: &mut Evaluator, text: &str, separator: &str, most: i64) -> EvalResult {
     let (mut parts, mut rest) = (Vec::new(), Some(text));
     while let Some(text) =
         rest.filter(|text| most != 0 && !(text.is_empty() && separator.is_empty()))
@@ -110,7 +110,7 @@ fn split(evaluator: &mut Evaluator, text: &str, separator: &str, most: i64) -> O
     Ok(Value::list(parts))
 }
 
-fn join(evaluator: &mut Evaluator, items: &[Value], glue: &str) -> Outcome {
+fn join(evaluator: &mut Evaluator, items: &[Value], glue: &str) -> EvalResult {
     let parts = items
         .iter()
         .map(|item| item.as_str().ok_or(Error::NoOverload));
@@ -160,7 +160,7 @@ fn regex<'a>(
     Ok(&evaluator.patterns[pattern].0)
 }
 
-fn find_all(evaluator: &mut Evaluator, text: &str, pattern: &Arc<str>, most: i64) -> Outcome {
+fn find_all(evaluator: &mut Evaluator, text: &str, pattern: &Arc<str>, most: i64) -> EvalResult {
     let regex = regex(evaluator, pattern, text)?.clone();
     let mut all = Vec::new();
     for found in regex.find_iter(text).take(limit(most)) {

@@ -5,13 +5,13 @@ use jiff::tz::Offset;
 use kube_api::cron::Zone;
 
 use crate::error::{Error, fail};
-use crate::eval::{Evaluator, Outcome};
+use crate::eval::{EvalResult, Evaluator};
 use crate::value::Value::{self, Duration, Int, Timestamp};
 
 /// The cost of loading a time zone.
 const ZONE_COST: usize = 100;
 
-pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> Outcome {
+pub(crate) fn call(evaluator: &mut Evaluator, name: &str, args: &[Value]) -> EvalResult {
     let local = match args {
         [Duration(nanos)] => {
             return Ok(Int(match name {
@@ -61,7 +61,7 @@ fn in_zone(time: jiff::Timestamp, zone: &str) -> Option<DateTime> {
 }
 
 /// The time that many nanoseconds after the Unix epoch.
-pub(crate) fn at(nanos: i128) -> Outcome {
+pub(crate) fn at(nanos: i128) -> EvalResult {
     const YEAR_ONE_SECONDS: i128 = -62_135_596_800;
     let range = YEAR_ONE_SECONDS * 1_000_000_000..=jiff::Timestamp::MAX.as_nanosecond();
     let time = range
@@ -72,7 +72,7 @@ pub(crate) fn at(nanos: i128) -> Outcome {
 }
 
 /// `a + sign * b`.
-pub(crate) fn add(a: &Value, b: &Value, sign: i128) -> Outcome {
+pub(crate) fn add(a: &Value, b: &Value, sign: i128) -> EvalResult {
     let nanos = match (a, b, sign) {
         (Duration(a), Duration(b), _) => i128::from(*a) + sign * i128::from(*b),
         (Timestamp(a), Timestamp(b), -1) => a.as_nanosecond() - b.as_nanosecond(),

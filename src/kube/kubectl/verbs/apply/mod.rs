@@ -255,18 +255,18 @@ async fn client_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &
 }
 
 fn explain_get(item: &Item, e: Error) -> Error {
-    let words = format!(
+    let prefix = format!(
         "error when retrieving current configuration of:\n{}\nfrom server for: {}:",
         describe(item),
         go::quote(&item.source)
     );
     match e {
         Error::Status(mut status) => {
-            let message = format!("{words} {}", text(&status, "message"));
+            let message = format!("{prefix} {}", text(&status, "message"));
             status["message"] = Value::from(message);
             Error::Status(status)
         }
-        other => other.context(&words),
+        other => other.context(&prefix),
     }
 }
 

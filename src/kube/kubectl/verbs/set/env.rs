@@ -80,11 +80,11 @@ async fn run(cx: &Cx) -> Outcome {
     if listed {
         return print(cx, resources, &change).await;
     }
-    let words = Messages {
+    let messages = Messages {
         done: "env updated",
         failure: "failed to patch env update to pod template:",
     };
-    update_each(cx, resources, words, |item, object| {
+    update_each(cx, resources, messages, |item, object| {
         update(cx, item, pod_spec(item, object)?, &change)
             .map_err(|e| Error::Message(format!("{}/{} {e}\n", item.res.plural, item.name)))
     })

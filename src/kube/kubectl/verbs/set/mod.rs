@@ -81,7 +81,7 @@ struct Messages {
 async fn update_each(
     cx: &Cx,
     resources: &[String],
-    words: Messages,
+    messages: Messages,
     change: impl Fn(&Item, &mut Value) -> Outcome,
 ) -> Outcome {
     let results = ResultPrinter::new(cx)?;
@@ -100,10 +100,10 @@ async fn update_each(
             Err(e) => Err(e),
         };
         match sent {
-            Ok(Some(after)) => results.print(&item.res, &after, words.done)?,
+            Ok(Some(after)) => results.print(&item.res, &after, messages.done)?,
             Ok(None) => {}
-            Err(e @ (Error::Status(_) | Error::Unreached(..))) if !words.failure.is_empty() => {
-                errors.push(e.context(words.failure));
+            Err(e @ (Error::Status(_) | Error::Unreached(..))) if !messages.failure.is_empty() => {
+                errors.push(e.context(messages.failure));
             }
             Err(e) => errors.push(e),
         }

@@ -35,11 +35,11 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("resource(s) were provided, but no name was specified");
     }
     let selector = selector_of(selector)?;
-    let words = Messages {
+    let messages = Messages {
         done: "selector updated",
         failure: "",
     };
-    update_each(cx, resources, words, |item, object| {
+    update_each(cx, resources, messages, |item, object| {
         if item.res.kind != "Service" {
             return fail("setting a selector is only supported for Services");
         }

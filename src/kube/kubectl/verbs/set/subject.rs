@@ -36,11 +36,11 @@ async fn run(cx: &Cx) -> Outcome {
     if new.is_empty() {
         return fail("you must specify at least one value of user, group or serviceaccount");
     }
-    let words = Messages {
+    let messages = Messages {
         done: "subjects updated",
         failure: "failed to patch subjects to rolebinding:",
     };
-    update_each(cx, cx.args(), words, |item, object| {
+    update_each(cx, cx.args(), messages, |item, object| {
         match item.res.kind.as_str() {
             "ClusterRoleBinding" if new.iter().any(|s| s["namespace"] == "") => {
                 return fail(

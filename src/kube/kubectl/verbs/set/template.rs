@@ -72,11 +72,11 @@ async fn run(cx: &Cx) -> Outcome {
             let Some((account, resources)) = args.split_last() else {
                 return fail("serviceaccount is required");
             };
-            let words = Messages {
+            let messages = Messages {
                 done: "serviceaccount updated",
                 failure: "failed to patch ServiceAccountName",
             };
-            update_each(cx, resources, words, |item, object| {
+            update_each(cx, resources, messages, |item, object| {
                 let spec = pod_spec(item, object)?;
                 // Update the deprecated alias too, since the server keeps both in sync.
                 if !spec["serviceAccount"].is_null() {
@@ -94,11 +94,11 @@ async fn run(cx: &Cx) -> Outcome {
                     "you must specify an update to requests or limits (in the form of --requests/--limits)",
                 );
             }
-            let words = Messages {
+            let messages = Messages {
                 done: "resource requirements updated",
                 failure: "failed to patch resources update to pod template",
             };
-            update_each(cx, args, words, |item, object| {
+            update_each(cx, args, messages, |item, object| {
                 set_resources(cx, pod_spec(item, object)?)
             })
             .await
@@ -115,12 +115,12 @@ async fn image(cx: &Cx) -> Outcome {
         Error::collect(super::items(cx, resources).await?.1)?;
     }
     check_images(images)?;
-    let words = Messages {
+    let messages = Messages {
         done: "image updated",
         failure: "failed to patch image update to pod template:",
     };
     let unknown = std::cell::RefCell::new(Vec::new());
-    let result = update_each(cx, resources, words, |item, object| {
+    let result = update_each(cx, resources, messages, |item, object| {
         unknown
             .borrow_mut()
             .extend(set_images(pod_spec(item, object)?, images));

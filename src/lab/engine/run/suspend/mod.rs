@@ -13,7 +13,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use grade::{Baseline, breaks::Checkpoint, topology::Topology};
+use grade::{Baseline, suspend::Checkpoint, topology::Topology};
 use lab_format::Lab;
 use sandbox::{Exec, Sandbox};
 
@@ -91,7 +91,7 @@ impl Nodes<'_> {
         if let (None, Some(node)) = (&left, self.topology.control_plane(self.sandbox)) {
             await_api(self.sandbox, node, on_event);
         }
-        baseline.breaks = notify_if_slow(QUIET_WAIT, Event::Settling, on_event, || {
+        baseline.suspensions = notify_if_slow(QUIET_WAIT, Event::Settling, on_event, || {
             self.on_each_node(include_str!("resume.sh"), |node| {
                 let lacks_leader = left.as_ref().is_some_and(|left| left.lacks_leader(node));
                 vec![("LACKS_LEADER".into(), lacks_leader.to_string())]

@@ -27,7 +27,7 @@ fn fingerprint(probe: &AnswerProbe, node: &str, answer: &str) -> Option<String> 
 }
 
 pub(super) fn was_right(probe: &AnswerProbe, context: &ProbeContext<'_>, answer: &str) -> bool {
-    let known = &context.baseline.breaks.right_answers;
+    let known = &context.baseline.suspensions.right_answers;
     fingerprint(probe, context.node.name, answer).is_some_and(|one| known.contains(&one))
 }
 

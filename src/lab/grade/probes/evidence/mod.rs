@@ -13,8 +13,8 @@ use serde_json::Value;
 
 use super::object;
 use crate::{
-    breaks::workloads::{Counts, container_key},
     probe::{ProbeContext, Result, SETTLE_TIMEOUT},
+    suspend::workloads::{Counts, container_key},
     verdict::Outcome,
 };
 use runtime::Runtime;
@@ -75,7 +75,7 @@ pub(crate) async fn corroborate(
         let mut evidence = Evidence {
             runtime: Runtime::read(context)?,
             start,
-            break_restarts: context.baseline.breaks.restarts(),
+            resume_restarts: context.baseline.suspensions.restarts(),
             ..Evidence::default()
         };
         if kind != "Pod" {
@@ -116,7 +116,7 @@ struct Evidence {
     /// The revision at which the lab opened.
     start: i64,
     /// The restarts that breaks caused, which the statuses under test no longer include.
-    break_restarts: Counts,
+    resume_restarts: Counts,
     /// The Pods of the namespace.
     pods: Vec<Value>,
     /// Its ReplicaSets or Jobs, through which a Deployment or CronJob owns Pods.
@@ -194,7 +194,7 @@ impl Evidence {
         list(pod, "status.containerStatuses").iter().find_map(|status| {
             let container = text(status, "name");
             let restarts = int(status, "restartCount").unwrap_or(0);
-            let caused = self.break_restarts.get(&container_key(uid(pod), status));
+            let caused = self.resume_restarts.get(&container_key(uid(pod), status));
             let caused = caused.map_or(0, |count| *count as i64);
             let attempt = self.runtime.attempt(pod, container);
             match attempt.map(|attempt| (attempt - caused).max(0)) {
@@ -310,7 +310,7 @@ mod tests {
     fn the_restarts_of_breaks_are_not_held_against_a_status() {
         for (caused, is_believed) in [(1, false), (2, true), (3, true)] {
             let mut evidence = evidence(vec![]);
-            evidence.break_restarts.insert("runs/c".into(), caused);
+            evidence.resume_restarts.insert("runs/c".into(), caused);
             let found = evidence.about_pod(&pod("runs", "Running"), &[".status..restartCount"]);
             assert_eq!(found.is_none(), is_believed, "{caused}: {found:?}");
         }

@@ -78,7 +78,7 @@ pub(crate) fn describe(path: &str) -> String {
 
 /// Names consecutive keys without subscripts.
 fn plain_keys(keys: &[&str]) -> Option<String> {
-    let words = match keys {
+    let description = match keys {
         [] => return None,
         [.., "limits", resource] => format!("{resource} limit"),
         [.., "requests", resource] => format!("{resource} request"),
@@ -94,7 +94,7 @@ fn plain_keys(keys: &[&str]) -> Option<String> {
         ["suspend" | "immutable" | "paused" | "unschedulable"] => format!("setting {}", keys[0]),
         _ => keys.join(" "),
     };
-    Some(format!("the {words}"))
+    Some(format!("the {description}"))
 }
 
 /// Names what a subscript selects: `the first container`, `port 80`.
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn fields_are_named_in_plain_words() {
-        for (path, words) in [
+        for (path, description) in [
             (".spec.backoffLimit", "the backoffLimit"),
             ("{.status.succeeded}", "the number of succeeded Pods"),
             ("spec", "the spec"),
@@ -160,7 +160,7 @@ mod tests {
             (".probe['a','b']", "the probe a, b"),
             ("[", ""),
         ] {
-            assert_eq!(describe(path), words);
+            assert_eq!(describe(path), description);
         }
     }
 }

@@ -180,18 +180,18 @@ fn describe(permission: &Value, namespace: &str) -> String {
     let group = first(permission, "apiGroups");
     let resource = first(permission, "resources");
     let (plural, subresource) = resource.split_at(plural(resource).len());
-    let mut words = match (plural, group) {
+    let mut description = match (plural, group) {
         ("*", "*") if subresource.is_empty() => format!("{verb} all resources"),
         (_, "") => format!("{verb} {resource}"),
         _ => format!("{verb} {plural}.{group}{subresource}"),
     };
     if let Some(name) = permission["resourceNames"][0].as_str() {
-        words += &format!(" named {name}");
+        description += &format!(" named {name}");
     }
     match namespace {
-        "" if is_cluster_scoped(group, resource) => words,
-        "" => format!("{words} in all namespaces"),
-        _ => format!("{words} in {namespace}"),
+        "" if is_cluster_scoped(group, resource) => description,
+        "" => format!("{description} in all namespaces"),
+        _ => format!("{description} in {namespace}"),
     }
 }
 

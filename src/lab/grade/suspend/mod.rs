@@ -1,7 +1,8 @@
-//! Breaks: leaving a lab switches its nodes off, and resuming it boots them again.
+//! A lab is suspended during a student's break: leaving it switches its nodes off, and resuming it
+//! boots them again.
 //!
 //! On leaving, the grader takes a [`Checkpoint`]. On resuming, it waits until the lab is as it was,
-//! and adds what happened meanwhile to [`Breaks`], so that probes don't blame the student for it.
+//! and adds what happened meanwhile to [`Suspensions`], so that probes don't blame the student.
 
 mod checkpoint;
 pub(crate) mod workloads;
@@ -44,7 +45,7 @@ impl<T: Ord> Span<T> {
 
 /// What happened from leaving a lab until it had settled again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Break {
+pub(crate) struct Suspension {
     pub revisions: Span<i64>,
     pub terms: Span<u64>,
     /// By [`workloads::container_key`].
@@ -62,9 +63,9 @@ struct Restarted {
 
 /// The effects of all breaks of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Breaks {
+pub struct Suspensions {
     /// Oldest first.
-    all: Vec<Break>,
+    all: Vec<Suspension>,
     restarted: Option<Restarted>,
     /// The terms that began with a handover, each with the member that took over. Restarts remove
     /// the logs that show them.
@@ -73,9 +74,9 @@ pub struct Breaks {
     pub(crate) right_answers: BTreeSet<String>,
 }
 
-impl Breaks {
+impl Suspensions {
     /// Adds a break that has just ended.
-    pub(crate) fn add(&mut self, one: Break, left: Checkpoint, booted_at: SystemTime) {
+    pub(crate) fn add(&mut self, one: Suspension, left: Checkpoint, booted_at: SystemTime) {
         self.all.push(one);
         self.restarted = Some(Restarted {
             booted_at,
@@ -128,7 +129,7 @@ impl Breaks {
     /// For reading the versions of one object, newest first.
     pub(crate) fn history(&self) -> History<'_> {
         History {
-            breaks: self,
+            suspensions: self,
             newer: None,
         }
     }
@@ -136,7 +137,7 @@ impl Breaks {
 
 /// Removes the traces of breaks from the versions of an object.
 pub(crate) struct History<'a> {
-    breaks: &'a Breaks,
+    suspensions: &'a Suspensions,
     /// The revision and the status of the version that was read last.
     newer: Option<(i64, Value)>,
 }
@@ -144,14 +145,17 @@ pub(crate) struct History<'a> {
 impl History<'_> {
     /// A status that came and went within one break is replaced by the next. Everything else
     /// counts: the rest of the object, and the statuses on leaving and after settling.
-    pub(crate) fn without_breaks(&mut self, revision: i64, mut object: Value) -> Value {
-        let breaks = &self.breaks.all;
-        for earlier in breaks.iter().filter(|one| one.revisions.left < revision) {
+    pub(crate) fn without_suspensions(&mut self, revision: i64, mut object: Value) -> Value {
+        let suspensions = &self.suspensions.all;
+        for earlier in suspensions
+            .iter()
+            .filter(|one| one.revisions.left < revision)
+        {
             workloads::discount_restarts(&mut object, &earlier.restarts);
         }
         if let Some((replaced_at, status)) = self.newer.take()
             && let Some(own) = object.get_mut("status")
-            && breaks
+            && suspensions
                 .iter()
                 .any(|one| one.revisions.contains(revision) && one.revisions.contains(replaced_at))
         {
@@ -170,19 +174,19 @@ mod tests {
 
     use super::*;
 
-    fn breaks(spans: &[(u8, u8)]) -> Breaks {
+    fn suspensions(spans: &[(u8, u8)]) -> Suspensions {
         fn span<T: From<u8>>((left, settled): (u8, u8)) -> Span<T> {
             let (left, settled) = (left.into(), settled.into());
             Span { left, settled }
         }
-        let all = spans.iter().map(|one| Break {
+        let all = spans.iter().map(|one| Suspension {
             revisions: span(*one),
             terms: span(*one),
-            ..Break::default()
+            ..Suspension::default()
         });
-        Breaks {
+        Suspensions {
             all: all.collect(),
-            ..Breaks::default()
+            ..Suspensions::default()
         }
     }
 
@@ -196,13 +200,13 @@ mod tests {
             (&[(3, 5)], 3),
             (&[(0, 0)], 3),
         ] {
-            assert_eq!(breaks(spans).term_after(2), first, "{spans:?}");
+            assert_eq!(suspensions(spans).term_after(2), first, "{spans:?}");
         }
     }
 
     #[test]
     fn a_break_hides_only_a_dip_that_it_contains() {
-        let breaks = breaks(&[(10, 20)]);
+        let suspensions = suspensions(&[(10, 20)]);
         for (versions, lowest) in [
             (&[(18, 3), (15, 1), (12, 0), (5, 2)][..], 2),
             // It began before leaving.
@@ -211,10 +215,10 @@ mod tests {
             (&[(21, 3), (15, 1), (12, 0), (5, 2)], 1),
             (&[(15, 1), (5, 2)], 1),
         ] {
-            let mut history = breaks.history();
+            let mut history = suspensions.history();
             let seen = versions.iter().map(|(revision, ready)| {
                 let object = json!({"spec": ready, "status": ready});
-                let object = history.without_breaks(*revision, object);
+                let object = history.without_suspensions(*revision, object);
                 assert_eq!(object["spec"], *ready);
                 object["status"].as_i64()
             });
@@ -230,9 +234,9 @@ mod tests {
             settled_at: at(20),
             originals: [("a".into(), [("etcd".into(), at(5))].into())].into(),
         };
-        let breaks = Breaks {
+        let suspensions = Suspensions {
             restarted: Some(restarted),
-            ..Breaks::default()
+            ..Suspensions::default()
         };
         for (node, started, counts_as) in [("a", 15, 5), ("a", 25, 25), ("b", 15, 10)] {
             let process = NodeProcess {
@@ -240,7 +244,7 @@ mod tests {
                 argv: vec!["etcd".into()],
                 started_at: at(started),
             };
-            assert_eq!(breaks.started_at(node, &process), at(counts_as));
+            assert_eq!(suspensions.started_at(node, &process), at(counts_as));
         }
     }
 }
