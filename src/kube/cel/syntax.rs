@@ -120,6 +120,7 @@ fn parse_uncached(source: &str) -> Result<Arc<Node>, String> {
     let parser = Env::default().parser().max_recursion_depth(MAX_DEPTH);
     let parser = parser.enable_ident_escape_syntax(true);
     let (tree, info) = parser.parse_with_source_info(source).map_err(|all| {
+        // The parser reports its limit like any syntax error, so only the text tells them apart.
         if all.errors.iter().any(|e| e.msg.contains("Recursion limit")) {
             return too_deep();
         }

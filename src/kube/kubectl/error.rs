@@ -173,15 +173,8 @@ impl Error {
             }
             Self::Verbatim(text) => (text.clone(), 1),
             other => {
-                let message = other.standard_message().unwrap_or_else(|| {
-                    let message = other.to_string();
-                    if message.starts_with("error: ") {
-                        message
-                    } else {
-                        format!("error: {message}")
-                    }
-                });
-                (message, 1)
+                let message = other.standard_message();
+                (message.unwrap_or_else(|| format!("error: {other}")), 1)
             }
         }
     }

@@ -8,7 +8,7 @@ use crate::id::{Gvk, Id};
 use crate::kustomization::{Kustomization, refuse_plugin};
 use crate::loader::{self, Loader};
 use crate::origin::Origin;
-use crate::resource::{self, MALFORMED, Resource, check_unique};
+use crate::resource::{self, FileError, Resource, check_unique};
 use crate::transform::{self, Transformer};
 use crate::vars::{self, Var};
 use crate::{Result, generate};
@@ -148,15 +148,12 @@ impl Build {
         };
         let added = match loader.enter(name) {
             Ok(inner) => self.add_directory(all, &inner, &origin, false),
-            Err(_)
-                if as_file.contains(MALFORMED)
-                    || loader::is_url(name) && !name.contains(".git") =>
-            {
-                return Err(as_file);
+            Err(_) if as_file.is_malformed || loader::is_url(name) && !name.contains(".git") => {
+                return Err(as_file.message);
             }
             Err(why) => Err(why),
         };
-        added.map_err(|why| format!("accumulation err='{as_file}': {why}"))
+        added.map_err(|why| format!("accumulation err='{}': {why}", as_file.message))
     }
 
     fn add_directory(
@@ -205,10 +202,21 @@ fn from_file(mut resources: Vec<Resource>, origin: &Origin) -> Vec<Resource> {
     resources
 }
 
-fn add_file(all: &mut Accumulated, loader: &Loader<'_>, name: &str, origin: &Origin) -> Result {
+fn add_file(
+    all: &mut Accumulated,
+    loader: &Loader<'_>,
+    name: &str,
+    origin: &Origin,
+) -> Result<(), FileError> {
     let resources = resource::read(loader, name)
-        .and_then(|resources| check_unique(&resources).map(|()| resources))
-        .map_err(|why| format!("accumulating resources from '{name}': {why}"))?;
+        .and_then(|resources| {
+            check_unique(&resources)?;
+            Ok(resources)
+        })
+        .map_err(|error| FileError {
+            message: format!("accumulating resources from '{name}': {}", error.message),
+            ..error
+        })?;
     all.add(from_file(resources, origin))
-        .map_err(|why| format!("merging resources from '{name}': {why}"))
+        .map_err(|why| format!("merging resources from '{name}': {why}").into())
 }

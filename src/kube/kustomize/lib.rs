@@ -35,7 +35,7 @@ use kustomization::Kustomization;
 use loader::Loader;
 
 /// Errors are Kustomize's messages. Nothing depends on their kind.
-type Result<T = ()> = std::result::Result<T, String>;
+type Result<T = (), E = String> = std::result::Result<T, E>;
 
 /// Where a build reads from.
 pub trait Files {

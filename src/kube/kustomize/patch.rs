@@ -66,9 +66,10 @@ impl Patch {
         );
         let mut patch = Patch::default();
         for entry in &paths {
-            patch
-                .objects
-                .extend(resource::parse(entry).or_else(|_| resource::read(loader, entry))?);
+            patch.objects.extend(
+                resource::parse(entry)
+                    .or_else(|_| resource::read(loader, entry).map_err(|error| error.message))?,
+            );
         }
         patch.objects.extend(resource::parse(inline)?);
         match patch.objects.is_empty() {

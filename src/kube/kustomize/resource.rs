@@ -12,7 +12,7 @@ use crate::origin::Origin;
 use crate::yaml::{self, scalar_text};
 
 /// The start of the error for a text that isn't YAML.
-pub(crate) const MALFORMED: &str = "MalformedYAMLError: ";
+const MALFORMED: &str = "MalformedYAMLError: ";
 
 /// An object of the build.
 #[derive(Clone, Default)]
@@ -131,6 +131,10 @@ pub(crate) fn validate(object: &Value) -> Result {
 /// The resources of a text, with lists replaced by their items.
 pub(crate) fn parse(content: &str) -> Result<Vec<Resource>> {
     let documents = yaml::documents(content).map_err(|why| format!("{MALFORMED}{why}"))?;
+    from_documents(documents)
+}
+
+fn from_documents(documents: Vec<Value>) -> Result<Vec<Resource>> {
     let (mut left, mut resources) = (VecDeque::from(documents), Vec::new());
     while let Some(mut object) = left.pop_front() {
         let is_empty = object.as_object().is_some_and(Map::is_empty);
@@ -155,10 +159,27 @@ pub(crate) fn parse(content: &str) -> Result<Vec<Resource>> {
     Ok(resources)
 }
 
+/// Why a file's resources can't be used.
+pub(crate) struct FileError {
+    pub message: String,
+    /// Whether the file could be read, but isn't YAML.
+    pub is_malformed: bool,
+}
+
+impl From<String> for FileError {
+    fn from(message: String) -> Self {
+        Self {
+            message,
+            is_malformed: false,
+        }
+    }
+}
+
 /// The resources in a file.
-pub(crate) fn read(loader: &Loader<'_>, name: &str) -> Result<Vec<Resource>> {
-    parse(&loader.text(name)?).map_err(|why| match why.starts_with(MALFORMED) {
-        true => format!("{why} in File: {name}"),
-        false => why,
-    })
+pub(crate) fn read(loader: &Loader<'_>, name: &str) -> Result<Vec<Resource>, FileError> {
+    let documents = yaml::documents(&loader.text(name)?).map_err(|why| FileError {
+        message: format!("{MALFORMED}{why} in File: {name}"),
+        is_malformed: true,
+    })?;
+    Ok(from_documents(documents)?)
 }

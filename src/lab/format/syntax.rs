@@ -10,6 +10,7 @@ pub(crate) fn explain(text: &str, span: &Range<usize>, message: &str) -> (String
     let begin = before.rfind('\n').map_or(0, |at| at + 1);
     let line = text.get(begin..).unwrap_or_default();
     let line = line.lines().next().unwrap_or_default().trim();
+    // The `toml` crate's errors have a message and a span, but no kind.
     if message == "duplicate key" {
         return plain(
             "duplicate key in this table",

@@ -40,7 +40,7 @@ pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_assignment, load_pack, load_with};
 pub use probes::command::script_of;
 pub use request::Baseline;
-pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected};
+pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected, was_not_checked};
 pub use shell::quote;
 pub use substitutes::Substitutes;
 pub use verdict::{Outcome, Provenance, Report, TaskReport};

@@ -199,15 +199,33 @@ fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
     }
 }
 
+// The locations of failures that no check found. Saved results have no other mark for such
+// failures, so these values are part of their format.
+const STOPPED_NODES: &str = "the nodes";
+const REJECTED_SUBMISSION: &str = "the submission";
+
+/// Whether `report` comes from [`limit_exceeded`] or [`rejected`], which fail every check without
+/// running it.
+pub fn was_not_checked(report: &Report) -> bool {
+    let mut checks = report.tasks.iter().flat_map(|task| &task.checks);
+    !report.remark.is_empty()
+        && checks.all(|check| match &check.outcome {
+            Outcome::Failed { location, .. } => {
+                matches!(location.as_str(), STOPPED_NODES | REJECTED_SUBMISSION)
+            }
+            _ => false,
+        })
+}
+
 /// The report for a run whose nodes were stopped because it exceeded a limit.
 pub fn limit_exceeded(lab: &Lab, limit: &str) -> Report {
-    let outcome = Outcome::failed("the nodes", limit, "a run within its limits");
+    let outcome = Outcome::failed(STOPPED_NODES, limit, "a run within its limits");
     all_failed(lab, &outcome, format!("{limit}; the nodes were stopped"))
 }
 
 /// The report for a submission that was not run because of what kind of file it is.
 pub fn rejected(lab: &Lab, reason: &str) -> Report {
-    let outcome = Outcome::failed("the submission", reason, "one script or manifest");
+    let outcome = Outcome::failed(REJECTED_SUBMISSION, reason, "one script or manifest");
     all_failed(lab, &outcome, format!("it was not run: {reason}"))
 }
 

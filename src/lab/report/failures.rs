@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use grade::{Outcome, Report, verdict::escape_controls};
+use grade::{Outcome, verdict::escape_controls};
 use serde::Serialize;
 
 use crate::{gradebook::Gradebook, statistics::task_name};
@@ -83,7 +83,7 @@ pub(crate) fn most_common(book: &Gradebook) -> Vec<Failure> {
                 let shape = shape(&remark);
                 let group = groups.entry((&lab.lab, Key::Remark { shape }));
                 group.or_default().0.add(&remark, at);
-                if was_not_checked(report) {
+                if grade::was_not_checked(report) {
                     continue;
                 }
             }
@@ -131,16 +131,6 @@ fn failure(book: &Gradebook, lab: &str, key: &Key<'_>, (names, findings): Group)
         students: names.count,
         findings: findings.map(finding).collect(),
     }
-}
-
-/// Whether all checks were given one verdict without looking, as when nothing was handed in.
-pub(crate) fn was_not_checked(report: &Report) -> bool {
-    let checks = report.tasks.iter().flat_map(|task| &task.checks);
-    let mut outcomes = checks.map(|check| &check.outcome);
-    let Some(first @ Outcome::Failed { found, .. }) = outcomes.next() else {
-        return false;
-    };
-    !report.remark.is_empty() && report.remark.contains(found) && outcomes.all(|one| one == first)
 }
 
 /// Shortens `text`, and replaces the student's values with `<variable>`. Short numbers stay,

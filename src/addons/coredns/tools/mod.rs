@@ -117,6 +117,7 @@ impl Resolver {
 
     fn set_server(&mut self, name: &str) -> Result<(), String> {
         let found = (name, 0).to_socket_addrs().map_err(|error| {
+            // The standard library keeps only the text of getaddrinfo's code, here `EAI_AGAIN`.
             let why = if error.to_string().contains("Temporary") {
                 "failure"
             } else {

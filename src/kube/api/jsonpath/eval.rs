@@ -11,7 +11,7 @@ type Matches<'v> = Vec<Cow<'v, Value>>;
 type MatchResult<'v> = Result<Matches<'v>, JsonPathError>;
 
 fn fail<T>(message: impl Into<String>) -> Result<T, JsonPathError> {
-    Err(JsonPathError(message.into()))
+    Err(JsonPathError::Other(message.into()))
 }
 
 pub(super) fn find(
@@ -270,15 +270,14 @@ fn array<'v>(input: Matches<'v>, params: &[Param; 3]) -> MatchResult<'v> {
             return Ok(out);
         }
         if from >= length || from < 0 {
-            return fail(format!(
-                "array index out of bounds: index {from}, length {length}"
-            ));
+            return Err(JsonPathError::OutOfBounds {
+                index: from,
+                length,
+            });
         }
         if to > length || to < 0 {
             let index = to - 1;
-            return fail(format!(
-                "array index out of bounds: index {index}, length {length}"
-            ));
+            return Err(JsonPathError::OutOfBounds { index, length });
         }
         if from > to {
             return fail(format!(

@@ -16,8 +16,19 @@ use thiserror::Error;
 
 /// A template that does not parse or cannot be evaluated, with upstream's wording.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{0}")]
-pub struct JsonPathError(pub(crate) String);
+pub enum JsonPathError {
+    /// An index or a slice reaches outside its array.
+    #[error("array index out of bounds: index {index}, length {length}")]
+    OutOfBounds {
+        /// The position that was asked for, counted from the array's start.
+        index: i64,
+        /// The number of items in the array.
+        length: i64,
+    },
+    /// Any other error, with its message.
+    #[error("{0}")]
+    Other(String),
+}
 
 /// A parsed template.
 #[derive(Debug, Clone)]
@@ -106,7 +117,7 @@ pub fn expand_relaxed(expression: &str) -> Result<String, JsonPathError> {
         return Ok(String::new());
     }
     let unexpected = || {
-        JsonPathError(
+        JsonPathError::Other(
             "unexpected path string, expected a 'name1.name2' or '.name1.name2' or '{name1.name2}' or '{.name1.name2}'"
                 .to_owned(),
         )

@@ -36,7 +36,7 @@ pub(super) struct Param {
 type Parsed = Result<Vec<Node>, JsonPathError>;
 
 fn fail<T>(message: impl Into<String>) -> Result<T, JsonPathError> {
-    Err(JsonPathError(message.into()))
+    Err(JsonPathError::Other(message.into()))
 }
 
 pub(super) fn parse(template: &str) -> Parsed {
@@ -227,8 +227,9 @@ impl Action<'_> {
             }
         }
         let text = &self.input[start..self.at];
-        let unquoted = go::strconv::unescape(&text[1..text.len() - 1], end)
-            .ok_or_else(|| JsonPathError(format!("unquote string {text} error invalid syntax")))?;
+        let unquoted = go::strconv::unescape(&text[1..text.len() - 1], end).ok_or_else(|| {
+            JsonPathError::Other(format!("unquote string {text} error invalid syntax"))
+        })?;
         self.nodes.push(Node::Text(unquoted));
         Ok(())
     }
@@ -298,9 +299,9 @@ fn slice(text: &str) -> Result<[Param; 3], JsonPathError> {
         match parts.get(i) {
             Some(&"") => {}
             Some(part) => {
-                let value = part
-                    .parse()
-                    .map_err(|_| JsonPathError(format!("array index {part} is not a number")))?;
+                let value = part.parse().map_err(|_| {
+                    JsonPathError::Other(format!("array index {part} is not a number"))
+                })?;
                 params[i] = Param {
                     value,
                     known: true,

@@ -98,6 +98,8 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
+/// Gives etcd's errors their types. Several share one gRPC code, so the protocol tells them apart
+/// by their messages (`api/v3rpc/rpctypes/error.go`). No other code reads those messages.
 fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
     let message = status.message();
     if message.contains("has been compacted") {

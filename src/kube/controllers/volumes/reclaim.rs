@@ -62,6 +62,7 @@ impl Binder {
 
     /// Has a Pod empty the volume. A failed attempt isn't repeated.
     async fn recycle(&self, volume: &Value) -> Result<()> {
+        // The volume's status records an earlier attempt only in its message.
         if text(volume, "status.message").starts_with(RECYCLE_FAILED) {
             return Ok(());
         }

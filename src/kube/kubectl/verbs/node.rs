@@ -140,7 +140,7 @@ async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
     if !cx.args().is_empty() && !selector.is_empty() {
         return usage_error(
             cx.command,
-            "error: cannot specify both a node name and a --selector option",
+            "cannot specify both a node name and a --selector option",
         );
     }
     if kube_api::selector::LabelSelector::parse(cx.text("pod-selector")).is_err() {

@@ -145,6 +145,7 @@ fn json_object_error(bytes: &[u8]) -> Option<String> {
     let line = text.lines().nth(why.line().saturating_sub(1)).unwrap_or("");
     let found = line.as_bytes().get(why.column().saturating_sub(1));
     let found = found.map_or(' ', |byte| char::from(*byte));
+    // `serde_json` keeps its error codes private, so its texts are translated into Go's.
     let place = match why.to_string() {
         text if text.starts_with("key must be") => "looking for beginning of object key string",
         text if text.starts_with("expected `:`") => "after object key",

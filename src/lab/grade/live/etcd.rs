@@ -217,6 +217,7 @@ impl Etcd {
 fn is_denial(status: &tonic::Status) -> bool {
     match status.code() {
         tonic::Code::Unauthenticated | tonic::Code::PermissionDenied => true,
+        // Many errors have this code, and etcd's protocol tells them apart only by their messages.
         tonic::Code::InvalidArgument => status.message() == "etcdserver: user name is empty",
         _ => false,
     }

@@ -151,7 +151,7 @@ fn student_row<'a>(book: &Gradebook, student: &'a Student) -> StudentRow<'a> {
 fn lab_row(lab: &LabGrade) -> Option<LabRow<'_>> {
     let result = lab.result.as_ref()?;
     // The remark then says it all.
-    let was_not_checked = lab.report().is_some_and(failures::was_not_checked);
+    let was_not_checked = lab.report().is_some_and(grade::was_not_checked);
     let findings = |task: &TaskReport| match was_not_checked {
         true => Vec::new(),
         false => task.findings(),

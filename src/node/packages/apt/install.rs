@@ -160,6 +160,7 @@ fn select<'a>(
     request: Request,
 ) -> Result<Vec<&'a Offer>> {
     let (mut selected, mut errors) = (Vec::new(), Vec::new());
+    let mut has_unknown_package = false;
     for (pattern, wanted) in words.iter().map(|word| split_version(word)) {
         let names = cache.matching(pattern);
         if names.is_empty() {
@@ -168,7 +169,10 @@ fn select<'a>(
                     "E: {pattern} is part of the node's system, which apt can't change"
                 )),
                 (true, ..) => options.say(&format!("{pattern} is already the newest version.")),
-                (false, ..) => errors.push(format!("E: Unable to locate package {pattern}")),
+                (false, ..) => {
+                    has_unknown_package = true;
+                    errors.push(format!("E: Unable to locate package {pattern}"));
+                }
             }
         }
         for name in names {
@@ -197,7 +201,7 @@ fn select<'a>(
         return Ok(selected);
     }
     let mut text = errors.join("\n");
-    if text.contains("Unable to locate") {
+    if has_unknown_package {
         text += &options.notice(
             "Nodes have no internet access. `apt list` shows the packages in their sources.",
         );

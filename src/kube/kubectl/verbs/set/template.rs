@@ -206,7 +206,7 @@ fn set_images(spec: &mut Value, changes: &[String]) -> Vec<Error> {
         let mut found = containers(spec);
         found.retain(|container| name == "*" || container["name"] == *name);
         if found.is_empty() {
-            errors.push(Error::Message(format!(
+            errors.push(Error::Verbatim(format!(
                 "error: unable to find container named {}",
                 go::quote(name)
             )));

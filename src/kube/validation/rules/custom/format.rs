@@ -52,6 +52,7 @@ pub(super) fn matches(pattern: &str, text: &str) -> bool {
 /// Why a pattern can't be used, if it can't.
 pub(super) fn pattern_error(pattern: &str) -> Option<String> {
     let error = compile(pattern).err()?;
+    // The errors of `regex_lite` have only a text. This one is translated into Go's.
     let why = if error.contains("open group") {
         "missing closing )"
     } else {

@@ -291,9 +291,9 @@ impl Condition {
         // have had one, so that proves no absence.
         let absent = Selection::new(&self.path, &[]);
         let is_unproven = (absent.is_list || self.path.contains('?')) && self.accepts(&absent);
-        match error.to_string().contains("out of bounds") && !is_unproven {
-            true => Ok(absent),
-            false => Err(error),
+        match error {
+            JsonPathError::OutOfBounds { .. } if !is_unproven => Ok(absent),
+            _ => Err(error),
         }
     }
 
