@@ -46,15 +46,16 @@ pub(crate) async fn read_modify_write(
 ) -> HandlerResult {
     let (app, info) = (&context.app, &context.info);
     // Renewals are most of what an idle cluster writes, so they start from the cache, as upstream's
-    // updates do. Only a write proves that the cache was current.
+    // updates do. Only a write proves that the cache was current, so any other attempt is
+    // repeated. Other kinds don't take this path, because their webhooks would then be called twice.
     if resource.is(&kube_api::resources::LEASES)
         && let Some(cached) =
             (app.caches.synced(resource).await).get(&resource.key(&info.namespace, &info.name))
         && let Ok(revision) = object::resource_version(&cached).parse()
-        && let Ok(Modified::Written(new)) =
+        && let Ok(Modified::Written(response)) =
             Box::pin(modify(context, resource, &cached, revision, make)).await
     {
-        return context.object(resource, 200, &new);
+        return response;
     }
     loop {
         let Some((stored, revision)) = app.read(resource, &info.namespace, &info.name).await?
@@ -68,19 +69,19 @@ pub(crate) async fn read_modify_write(
             }
         };
         match modify(context, resource, &stored, revision, make).await? {
-            Modified::Written(found) | Modified::NotWritten(found) => {
-                return context.object(resource, 200, &found);
+            Modified::Written(response) | Modified::NotWritten(response) => {
+                return response;
             }
             Modified::Overtaken => {}
         }
     }
 }
 
-/// The outcome of one attempt, with the object to answer with.
+/// The outcome of one attempt, with the answer for the client.
 enum Modified {
-    Written(Value),
+    Written(HandlerResult),
     /// Nothing changed, or it is a dry run.
-    NotWritten(Value),
+    NotWritten(HandlerResult),
     /// The object is no longer at the given revision.
     Overtaken,
 }
@@ -108,25 +109,22 @@ async fn modify(
     let key = resource.key(&info.namespace, &info.name);
     // Even an unchanged object is rewritten if its encryption or its media type is stale.
     if is_unchanged(stored, &new) && !app.etcd.is_stale(&key, &app.encode(resource, &new)).await? {
-        return Ok(Modified::NotWritten(old.into_owned()));
+        return Ok(Modified::NotWritten(context.object(resource, 200, &old)));
     }
     if context.query.dry_run() {
         let new = conversion::to_served(app, resource, &new).await?;
-        return Ok(Modified::NotWritten(new.into_owned()));
+        return Ok(Modified::NotWritten(context.object(resource, 200, &new)));
     }
     let is_written = if completes_deletion(resource, &new) {
         matches!(app.etcd.delete(&key, revision).await?, WriteResult::Done(_))
     } else {
         app.write(resource, &mut new, revision).await?
     };
-    Ok(match is_written {
-        true => Modified::Written(
-            conversion::to_served(app, resource, &new)
-                .await?
-                .into_owned(),
-        ),
-        false => Modified::Overtaken,
-    })
+    if !is_written {
+        return Ok(Modified::Overtaken);
+    }
+    let new = conversion::to_served(app, resource, &new).await?;
+    Ok(Modified::Written(context.object(resource, 200, &new)))
 }
 
 async fn create_instead(
