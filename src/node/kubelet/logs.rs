@@ -58,11 +58,11 @@ impl Log {
     /// Renames the file if it is too large. Returns whether the runtime must reopen it.
     pub(crate) fn rotate(&self, context: &Context) -> bool {
         let rotation = context.config.rotation;
-        if !self.is_full_or_missing(context) {
-            return false;
-        }
-        if !self.file.exists() {
+        let Ok(metadata) = fs::metadata(&self.file) else {
             return true;
+        };
+        if metadata.len() < rotation.max_size_bytes {
+            return false;
         }
         for file in self.rotated().iter().rev().skip(rotation.max_files - 2) {
             let _ = fs::remove_file(file);
