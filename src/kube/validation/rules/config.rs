@@ -123,36 +123,12 @@ fn json(field: &Field<'_>, value: Option<&Value>) {
 
 /// Go's error if the bytes aren't a JSON object; `None` if they are.
 fn json_object_error(bytes: &[u8]) -> Option<String> {
-    let why = match serde_json::from_slice::<Value>(bytes) {
-        Ok(Value::Object(_) | Value::Null) => return None,
-        Ok(value) => {
-            let kind = match value {
-                Value::String(_) => "string",
-                Value::Array(_) => "array",
-                Value::Bool(_) => "bool",
-                _ => "number",
-            };
-            return Some(format!(
-                "json: cannot unmarshal {kind} into Go value of type map[string]interface {{}}"
-            ));
-        }
-        Err(why) => why,
-    };
-    if why.is_eof() {
-        return Some("unexpected end of JSON input".to_string());
+    match go::json::parse(bytes, usize::MAX, &mut |_, _| {}) {
+        Ok(Value::Object(_) | Value::Null) => None,
+        Ok(value) => Some(format!(
+            "json: cannot unmarshal {} into Go value of type map[string]interface {{}}",
+            go::json::type_name(&value)
+        )),
+        Err(why) => Some(why),
     }
-    let text = String::from_utf8_lossy(bytes);
-    let line = text.lines().nth(why.line().saturating_sub(1)).unwrap_or("");
-    let found = line.as_bytes().get(why.column().saturating_sub(1));
-    let found = found.map_or(' ', |byte| char::from(*byte));
-    // `serde_json` keeps its error codes private, so its texts are translated into Go's.
-    let place = match why.to_string() {
-        text if text.starts_with("key must be") => "looking for beginning of object key string",
-        text if text.starts_with("expected `:`") => "after object key",
-        text if text.starts_with("expected `,` or `}`") => "after object key:value pair",
-        text if text.starts_with("expected `,` or `]`") => "after array element",
-        text if text.starts_with("trailing characters") => "after top-level value",
-        _ => "looking for beginning of value",
-    };
-    Some(format!("invalid character {found:?} {place}"))
 }
