@@ -251,7 +251,33 @@ pub struct File {
     /// more than one user into the lab (see [`crate::maps_users`]).
     pub uid: u32,
     /// The file's contents.
+    #[serde(with = "text_or_bytes")]
     pub contents: Vec<u8>,
+}
+
+/// Writes UTF-8 as a string, which is much faster to write and parse than an array of numbers.
+mod text_or_bytes {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(bytes: &[u8], output: S) -> Result<S::Ok, S::Error> {
+        match str::from_utf8(bytes) {
+            Ok(text) => output.serialize_str(text),
+            Err(_) => output.serialize_bytes(bytes),
+        }
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<u8>, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "expected a string or an array of bytes")]
+        enum Contents {
+            Text(String),
+            Bytes(Vec<u8>),
+        }
+        Ok(match Contents::deserialize(input)? {
+            Contents::Text(text) => text.into_bytes(),
+            Contents::Bytes(bytes) => bytes,
+        })
+    }
 }
 
 impl File {
@@ -335,5 +361,24 @@ impl Exec {
     /// Runs a script with `bash -c`.
     pub fn bash(script: impl Into<String>) -> Self {
         Exec::new(["bash".to_owned(), "-c".to_owned(), script.into()])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_and_binary_files_survive_json() {
+        for (contents, written) in [
+            (&b"a\n"[..], r#""a\n""#),
+            (b"", r#""""#),
+            (b"\xff\0", "[255,0]"),
+        ] {
+            let file = File::new("/file", contents);
+            let json = serde_json::to_string(&file).unwrap();
+            assert!(json.contains(&format!(r#""contents":{written}"#)), "{json}");
+            assert_eq!(serde_json::from_str::<File>(&json).unwrap(), file);
+        }
     }
 }

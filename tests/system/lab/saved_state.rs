@@ -231,7 +231,7 @@ fn state_from_a_newer_version_is_left_unchanged() {
     let account = Account::after(&[SAVE_LAB, FINISH_EXAM, LEAVE_EXAM, GRADE_CLASS]);
     let files = "find state results -name nodes -prune -o -name '*.json' -print | sort | xargs";
     account.ok(&format!(
-        r#"{files} sed -i 's/"format_version": 1/"format_version": 99/'"#
+        r#"{files} sed -i 's/"format_version": [0-9]*/"format_version": 99/'"#
     ));
     let before = account.ok(&format!("{files} cksum"));
     let lines = [

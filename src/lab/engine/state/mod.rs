@@ -19,7 +19,8 @@ use lab_format::state_file;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// Raise it when an earlier kubedrill would misread a file, or lose a part of it by saving it again.
-const FORMAT_VERSION: u64 = 1;
+/// Since version 2, the nodes' text files are saved as strings.
+const FORMAT_VERSION: u64 = 2;
 
 /// Enough for the largest file, the manifest of a shard with 100,000 students.
 const MAX_BYTES: u64 = 512 << 20;
@@ -254,7 +255,11 @@ mod tests {
         for (contents, loaded, kept_in) in [
             (r#"{"points":1}"#, "Ok", None),
             (r#"{"format_version":1,"points":1}"#, "Ok", None),
-            (r#"{"format_version":2,"marks":[]}"#, "Newer(2)", Some("a")),
+            (
+                r#"{"format_version":99,"marks":[]}"#,
+                "Newer(99)",
+                Some("a"),
+            ),
             (r#"{"format_version":1}"#, "Damaged", Some("a.damaged-2")),
             (r#"{"points":1"#, "Damaged", Some("a.damaged-2")),
             ("", "Damaged", Some("a.damaged-2")),

@@ -1,7 +1,7 @@
 //! The state file of a running sandbox, by which other processes find it.
 
 use std::fs;
-use std::io;
+use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -65,12 +65,12 @@ impl State {
         let path = state_path(session_dir);
         let temporary = path.with_extension("new");
         let _ = fs::remove_file(&temporary);
-        let file = fs::OpenOptions::new()
+        let mut file = fs::OpenOptions::new()
             .write(true)
             .create_new(true)
             .mode(0o600)
             .open(&temporary)?;
-        serde_json::to_writer(&file, self)?;
+        file.write_all(&serde_json::to_vec(self)?)?;
         fs::rename(&temporary, &path)
     }
 }
