@@ -10,6 +10,13 @@ use crate::fmt::exponent;
 use serde_json::{Number, Value};
 use std::fmt::Write as _;
 
+/// `serde_json::from_slice`, compiled here so that unoptimised crates get an optimised parser.
+/// Use [`parse`] where the errors must be Go's.
+#[inline(never)]
+pub fn from_slice(text: &[u8]) -> serde_json::Result<Value> {
+    serde_json::from_slice(text)
+}
+
 /// One line of JSON, as `json.Marshal` writes it.
 #[must_use]
 pub fn compact(value: &Value) -> String {

@@ -186,7 +186,7 @@ async fn exchange(
 }
 
 fn parse(body: &[u8]) -> Result<Value, String> {
-    serde_json::from_slice(body).map_err(|error| format!("the API server sent no JSON: {error}"))
+    go::json::from_slice(body).map_err(|error| format!("the API server sent no JSON: {error}"))
 }
 
 /// The failed checks in a response from `/readyz`, which also lists all that passed.
