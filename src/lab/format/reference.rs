@@ -60,7 +60,13 @@ fn keys(page: &mut String, name: &str, table: Shape<'_>, keys: &[&str]) {
     if !keys.is_empty() {
         *page += "\n| key | type | default | description |\n|---|---|---|---|\n";
     }
-    for key in keys {
+    // A table with a list of conditions can also hold one condition itself.
+    let conditions = keys
+        .contains(&"fields")
+        .then(|| table.field("fields").item());
+    let mut shared = conditions.map(|one| one.keys()).unwrap_or_default();
+    shared.retain(|key| keys.contains(key));
+    for key in keys.iter().filter(|key| !shared.contains(key)) {
         let field = table.field(key);
         let default = match &field.0["default"] {
             _ if table.requires(key) => "required".to_owned(),
@@ -75,6 +81,11 @@ fn keys(page: &mut String, name: &str, table: Shape<'_>, keys: &[&str]) {
             doc(field)
         );
     }
+    if !shared.is_empty() {
+        let names = shared.join("`, `");
+        *page +=
+            &format!("\nIt also takes the keys of [a condition](#taskcheckfields): `{names}`.\n");
+    }
     let mut nested = String::new();
     for key in keys {
         let field = table.field(key);
@@ -84,7 +95,12 @@ fn keys(page: &mut String, name: &str, table: Shape<'_>, keys: &[&str]) {
             field
         };
         if inner.kind() == Type::Table || inner.variant_field().is_some() {
-            section(&mut nested, &format!("{name}.{key}"), field);
+            let mut text = String::new();
+            section(&mut text, &format!("{name}.{key}"), field);
+            // Several probes have the same nested table.
+            if !page.contains(&text) {
+                nested += &text;
+            }
         } else if matches!(inner.kind(), Type::Choice | Type::Variants) {
             *page += &format!("\n| `{key}` | meaning |\n|---|---|\n");
             for (word, choice) in inner.choices() {
