@@ -22,6 +22,7 @@ pub const SIZE: (usize, usize) = (100, 30);
 pub struct Target {
     /// Host and port.
     pub address: String,
+    /// The secret that the first message on each WebSocket must have.
     pub token: String,
 }
 
@@ -162,6 +163,7 @@ impl Page {
 
 /// A terminal, as a page would show it.
 pub struct Tab {
+    /// Its WebSocket to `/terminal`.
     pub connection: Connection,
     screen: avt::Terminal,
 }

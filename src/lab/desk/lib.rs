@@ -1,6 +1,6 @@
 //! The desk: labs and exams in a browser.
 //!
-//! It is a second view of the engine, beside the command line. [`protocol`] says what the server and
+//! It is a second view of the engine, beside the command line. `protocol` says what the server and
 //! the page in `page/` exchange.
 
 #![forbid(unsafe_code)]
@@ -8,7 +8,7 @@
 mod access;
 pub mod client;
 mod files;
-pub mod protocol;
+mod protocol;
 mod runs;
 mod server;
 mod terminal;
@@ -22,11 +22,14 @@ use lab_format::Name;
 
 use self::{
     access::Access,
-    protocol::{Kind, RunId},
     runs::Runs,
     server::{Server, Strangers},
 };
-pub use self::{access::PublicUrl, files::Files};
+pub use self::{
+    access::PublicUrl,
+    files::Files,
+    protocol::{Kind, RunId},
+};
 
 /// A desk that is being served.
 pub struct Desk(Arc<Server>);

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::diagnostic::{list, nearest};
 
 /// A part of the exam.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Domain {
     /// Finding and repairing faults in nodes, components and applications.

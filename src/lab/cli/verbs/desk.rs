@@ -10,11 +10,7 @@ use std::{
     thread,
 };
 
-use desk::{
-    Desk, Files,
-    protocol::{Kind, RunId},
-    xterm,
-};
+use desk::{Desk, Files, Kind, RunId, xterm};
 use engine::host::prerequisites;
 use signal_hook::consts::SIGINT;
 use tempfile::NamedTempFile;

@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use desk::protocol::{Kind, RunId};
+use desk::{Kind, RunId};
 use engine::{
     class::Code,
     exam::{self, Ending, Event, ExamState, Options, Report, Request, minutes},

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use desk::protocol::{Kind, RunId};
+use desk::{Kind, RunId};
 use engine::{
     RunningLab,
     class::Code,

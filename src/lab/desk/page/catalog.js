@@ -6,13 +6,18 @@ import { session } from "./storage.js";
 import { badge, icon, tabs } from "./widgets.js";
 
 const NO_FILTER = { words: "", track: "", domain: "", difficulty: "", status: "" };
+/** @type {Desk.EntryKind[]} */
 const KINDS = ["lab", "drill", "exam"];
 
 const spaced = (text) => ` ${text.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, " ")}`;
 
-/** As in `kubedrill list`, each word must begin a word of the name, the title or a competency. */
+/**
+ * As in `kubedrill list`, each word must begin a word of the name, the title or a competency.
+ * @param {Desk.Entry} entry
+ */
 function matches(entry, filter) {
   const text = spaced([entry.lab, entry.title, ...entry.competencies].join(" "));
+  /** @param {keyof Desk.Entry} field */
   const fits = (field) => !filter[field] || entry[field] === filter[field];
   const isInTrack = !filter.track || entry.tracks.includes(filter.track);
   return (
@@ -22,6 +27,7 @@ function matches(entry, filter) {
   );
 }
 
+/** @param {Desk.Home} home */
 export function catalogSection(home, redraw) {
   const filter = { kind: "lab", ...NO_FILTER, ...session.get("filter") };
   const change = (fields) => {
@@ -59,6 +65,7 @@ export function catalogSection(home, redraw) {
   );
 }
 
+/** @param {Desk.Home} home */
 function filters({ catalog, readiness }, filter, change) {
   const select = (field, choices) => {
     const option = ([value, label]) =>
@@ -67,6 +74,7 @@ function filters({ catalog, readiness }, filter, change) {
     const attributes = { key: field, "aria-label": capital(field), onchange };
     return h("select", attributes, [["", `Any ${field}`], ...choices].map(option));
   };
+  /** @param {(Desk.Difficulty | Desk.Status)[]} values */
   const named = (values) => values.map((value) => [value, capital(value)]);
   const tracks = catalog.tracks.filter(({ id }) => id).map(({ id, title }) => [id, title]);
   const search = {
@@ -91,7 +99,10 @@ function filters({ catalog, readiness }, filter, change) {
   );
 }
 
-/** Labs are grouped as in their track, and drills by domain. */
+/**
+ * Labs are grouped as in their track, and drills by domain.
+ * @param {Desk.Home} home
+ */
 function groups({ catalog, readiness }, filter, entries) {
   const tracks = catalog.tracks.filter(({ id }) => !filter.track || id === filter.track);
   const sections = tracks.flatMap(({ id, title, groups }) =>
@@ -100,6 +111,7 @@ function groups({ catalog, readiness }, filter, entries) {
       about: [id && title, capital(about)].filter(Boolean).join(" · "),
     })),
   );
+  /** @param {Desk.Entry} entry */
   const heading = ({ kind, lab, domain, state }) => {
     if (state === "running") return "Running now";
     if (kind === "exam") return "Against the clock, without hints or checks";
@@ -107,6 +119,7 @@ function groups({ catalog, readiness }, filter, entries) {
     const area = readiness.domains.find((one) => one.domain === domain);
     return capital((kind === "lab" ? group?.about : area?.title) || "Others");
   };
+  /** @param {Desk.Entry} entry */
   const running = (entry) => Number(entry.state === "running");
   return Map.groupBy(
     entries.toSorted((a, b) => running(b) - running(a)),
@@ -123,6 +136,7 @@ function drillOffer(domain) {
   );
 }
 
+/** @param {Desk.Entry} entry */
 function row(entry) {
   const { kind, lab, title, status, state, minutes, difficulty, attempts } = entry;
   const isExam = kind === "exam";
@@ -142,6 +156,7 @@ function row(entry) {
   );
 }
 
+/** @param {Desk.Entry} entry */
 function result({ kind, state, status, best, has_users }) {
   if (!has_users) return badge("Needs subordinate user IDs", "warn");
   if (state === "running") return badge("Running", "accent");

@@ -1,4 +1,4 @@
-// The WebSocket for calls and pushed states. `../protocol.rs` defines the messages.
+// The WebSocket for calls and pushed states. `../protocol/mod.rs` defines the messages.
 
 import { session } from "./storage.js";
 
@@ -16,7 +16,9 @@ export function openSocket(path, hello = () => ({})) {
   const socket = new WebSocket(url);
   socket.binaryType = "arraybuffer";
   socket.addEventListener("open", () => {
-    socket.send(JSON.stringify({ token: session.get("token"), ...hello() }));
+    /** @type {Desk.Hello} */
+    const token = { token: session.get("token") };
+    socket.send(JSON.stringify({ ...token, ...hello() }));
   });
   return socket;
 }
@@ -25,9 +27,11 @@ export function openSocket(path, hello = () => ({})) {
 export function connect(on) {
   const socket = openSocket("socket");
   socket.onmessage = ({ data }) => {
+    /** @type {Desk.Message} */
     const message = JSON.parse(data);
-    const caller = pending.get(message.id);
-    pending.delete(message.id);
+    const id = message.type === "reply" || message.type === "error" ? message.id : null;
+    const caller = pending.get(id);
+    pending.delete(id);
     if (message.type === "welcome") {
       welcomed = socket;
       on.connected();
@@ -48,12 +52,20 @@ export function connect(on) {
   };
 }
 
-/** Sends a request, and resolves to its result. */
-export function call(type, fields = {}) {
+/**
+ * Sends a request, and resolves to its result.
+ * @template {Desk.Call["type"]} Type
+ * @param {Type} type
+ * @param {Desk.Fields<Type>} fields
+ * @returns {Promise<Desk.Result<Type>>}
+ */
+export function call(type, fields) {
   return new Promise((resolve, reject) => {
     if (!welcomed) throw new Error("there is no connection to kubedrill");
     pending.set(++lastId, { resolve, reject });
-    welcomed.send(JSON.stringify({ id: lastId, type, ...fields }));
+    /** @type {Pick<Desk.Call, "id" | "type">} */
+    const header = { id: lastId, type };
+    welcomed.send(JSON.stringify({ ...header, ...fields }));
   });
 }
 

@@ -19,7 +19,7 @@ export function h(selector, ...children) {
 export function create(description) {
   const holder = document.createElement("div");
   render(holder, description);
-  return holder.firstChild;
+  return /** @type {HTMLElement} */ (holder.firstChild);
 }
 
 /** Makes `parent` contain `children`. Lists are flattened; null, undefined and false are skipped. */

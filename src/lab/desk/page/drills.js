@@ -15,7 +15,7 @@ export function drillView({ root }, domain = null) {
     async connected() {
       session.set("drills", series);
       try {
-        const name = await call("next_drill", series ?? {});
+        const name = await call("next_drill", { domain: series?.domain, done: series?.done });
         if (root.isConnected) location.replace(`#/lab/${name}/start`);
       } catch (error) {
         end(sentence(error.message));

@@ -11,9 +11,12 @@ import { workbench } from "./workbench.js";
 
 const WARNING_MINUTES = [5, 15, 30];
 
+/** @param {Desk.RunId} run */
 export function examDesk(page, run) {
   const bench = workbench(page.root, run);
-  let [exam, endsAt] = [null, 0];
+  /** @type {Desk.ExamState} */
+  let exam = null;
+  let endsAt = 0;
   // The task that is shown and the last warning that was dismissed, for this attempt.
   const key = () => `exam ${run.name} ${exam.view.seed}`;
   const remembered = () => ({ number: 1, dismissed: null, ...session.get(key()) });
@@ -68,6 +71,7 @@ export function examDesk(page, run) {
   // The server sends the time every second; this keeps the clock going without a connection.
   const ticker = setInterval(draw, 1000);
   return {
+    /** @param {Desk.RunState} state */
     update(state) {
       exam = state.exam;
       const end = Date.now() + exam.view.seconds_left * 1000;
@@ -82,6 +86,10 @@ export function examDesk(page, run) {
   };
 }
 
+/**
+ * @param {Desk.TaskView} task
+ * @param {Desk.TaskView} current
+ */
 function numberButton({ number, flagged, visited }, current, go) {
   const label = [`Task ${number}`, flagged && "flagged", visited && "visited"]
     .filter(Boolean)
@@ -96,6 +104,11 @@ function numberButton({ number, flagged, visited }, current, go) {
   return h("button", attributes, number, flagged && icon("flag"));
 }
 
+/**
+ * @param {Desk.TaskView} task
+ * @param {Desk.ExamState} exam
+ * @param {Desk.RunId} run
+ */
 function taskPage(task, { view, texts, intro }, run) {
   const flag = (click) => {
     returnToTerminal(click);
@@ -129,6 +142,7 @@ function taskPage(task, { view, texts, intro }, run) {
   );
 }
 
+/** @param {Desk.TaskView} task */
 function footer({ number }, total, go) {
   const step = (to, ...label) => {
     const isOutside = to < 1 || to > total;

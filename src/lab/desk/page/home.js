@@ -8,6 +8,7 @@ import { copyable } from "./text.js";
 import { icon, meter, notice, ring } from "./widgets.js";
 
 export function homeView({ root }) {
+  /** @type {Desk.Home} */
   let home;
   const draw = () => {
     const { catalog, readiness } = home;
@@ -32,7 +33,7 @@ export function homeView({ root }) {
   return {
     async connected() {
       try {
-        home = await call("home");
+        home = await call("home", {});
       } catch (error) {
         return render(root, notice("The labs can't be listed", h("p", sentence(error.message))));
       }
@@ -42,9 +43,14 @@ export function homeView({ root }) {
   };
 }
 
+/**
+ * @param {Desk.Readiness} readiness
+ * @param {Desk.Catalog} catalog
+ */
 function nextStep({ next, domains }, { entries }) {
-  const isExam = next.action === "exam" || next.kind === "exam";
-  const entry = entries.find(({ lab, kind }) => lab === next.name && (kind === "exam") === isExam);
+  const isExam = next.action === "exam" || (next.action === "shell" && next.kind === "exam");
+  const name = (isExam || next.action === "start" || next.action === "shell") && next.name;
+  const entry = entries.find(({ lab, kind }) => lab === name && (kind === "exam") === isExam);
   const card = (title, why, action) =>
     h("section.card.next", h("h2.eyebrow", "Next step"), h("h3", title), h("p", why), action);
   const go = (href, label) => h("a.button.primary.large", { href }, label, icon("right"));
@@ -66,7 +72,9 @@ function nextStep({ next, domains }, { entries }) {
   );
 }
 
+/** @param {Desk.Readiness} readiness */
 function levels({ level, domains }) {
+  /** @param {Desk.CompetencyLevel} competency */
   const competency = ({ title, level, practice }) =>
     h(
       "li.level",
@@ -74,6 +82,7 @@ function levels({ level, domains }) {
       meter(level),
       h("span.number", `${level}%`),
     );
+  /** @param {Desk.DomainLevel} domain */
   const domain = ({ title, weight, level, competencies }) =>
     h(
       "details.domain",
@@ -96,6 +105,7 @@ function levels({ level, domains }) {
   );
 }
 
+/** @param {Desk.Day[]} history */
 function progress(history) {
   const card = (...body) => h("section.card.progress", h("h2.eyebrow", "Progress"), body);
   if (history.length === 0) {
@@ -106,6 +116,7 @@ function progress(history) {
   const days = history.length === 1 ? [history[0], history[0]] : history;
   const [first, last] = [days[0], days.at(-1)];
   const top = Math.max(20, Math.ceil(Math.max(...days.map(({ level }) => level)) / 20) * 20);
+  /** @param {Desk.Day} day */
   const point = ({ level }, at) => `${(100 * at) / (days.length - 1)},${100 - (100 * level) / top}`;
   const points = days.map(point).join(" ");
   const label = `Readiness went from ${first.level}% on ${day(first.date)} to ${last.level}% today`;

@@ -18,7 +18,9 @@ const TABS = [
 export function inspector(lab) {
   const element = create(h("section.inspector", { "aria-label": "Inspector", tabindex: -1 }));
   const keys = keyspace(lab, draw);
-  let [tab, cluster, timeline, error] = ["cluster", null, null, null];
+  /** @type {Desk.Cluster} */
+  let cluster = null;
+  let [tab, timeline, error] = ["cluster", null, null];
   const isFolded = () => preferences.get("folded") === true;
   const set = (name, value) => {
     preferences.set(name, value);
@@ -32,7 +34,7 @@ export function inspector(lab) {
   const openKey = (key) => {
     keys.reveal(key);
     select("keyspace");
-    element.querySelector(".scroll").focus();
+    /** @type {HTMLElement} */ (element.querySelector(".scroll")).focus();
   };
 
   function draw() {

@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { count, sentence, size } from "./format.js";
 import { icon, iconButton, waiting } from "./widgets.js";
 
+/** @type {Record<Desk.Encoding, string>} */
 const ENCODINGS = {
   protobuf: "protobuf, shown as YAML",
   json: "JSON, shown as YAML",
@@ -12,6 +13,11 @@ const ENCODINGS = {
   text: "text",
   binary: "binary",
 };
+
+/**
+ * @template Answer
+ * @typedef {Partial<Answer> & { error?: string }} OrError
+ */
 
 /** The part of `key` up to its last slash, not counting one at the end. */
 const parent = (key) => key.slice(0, key.slice(0, -1).lastIndexOf("/") + 1);
@@ -26,26 +32,34 @@ export function keyspace(lab, redraw) {
     key: null,
     valueRevision: null,
   };
-  let [keys, history, historyFor, isFirst] = [null, null, null, true];
-  const ask = (type, query) =>
-    call(type, { lab, query }).catch(({ message }) => ({ error: message }));
+  /** @type {OrError<Desk.Keys>} */
+  let keys = null;
+  let [history, historyFor, isFirst] = [null, null, true];
+  const failed = ({ message }) => ({ error: message });
 
   async function refresh() {
     const asked = query;
     const { prefix, from, revision, node, key, valueRevision } = asked;
-    const listed = await ask("keys", { prefix, from, revision, node, directories: true });
+    const listed = await call("keys", {
+      lab,
+      query: { prefix, from, revision, node, directories: true },
+    }).catch(failed);
     if (asked !== query) return;
     keys = listed;
     // Begin where the keys first differ, which is usually /registry/.
-    const only = isFirst && keys.entries?.length === 1 && keys.entries[0].prefix;
-    if (only) return change({ prefix: only });
+    const only = isFirst && keys.entries?.length === 1 && keys.entries[0];
+    if (only && only.type === "directory") return change({ prefix: only.prefix });
     isFirst &&= Boolean(keys.error);
     redraw();
     // A key's history is read again only if it can have changed.
-    const entry = keys.entries?.find((one) => one.key === key);
+    const entry = keys.entries?.find((one) => one.type === "key" && one.key === key);
     const version = JSON.stringify([asked, entry, keys.source?.cluster_id]);
     if (key === null || version === historyFor) return;
-    const read = await ask("history", { key, node, revision: valueRevision ?? revision });
+    /** @type {OrError<Desk.History>} */
+    const read = await call("history", {
+      lab,
+      query: { key, node, revision: valueRevision ?? revision },
+    }).catch(failed);
     if (asked !== query) return;
     [history, historyFor] = [read, read.error ? null : version];
     redraw();
@@ -68,6 +82,7 @@ export function keyspace(lab, redraw) {
       [keys, isFirst] = [null, false];
       set({ prefix: parent(key), from: null, revision: null, key, valueRevision: null });
     },
+    /** @param {Desk.Cluster} cluster */
     view: (cluster) =>
       h(
         "div.keyspace",
@@ -82,6 +97,11 @@ export function keyspace(lab, redraw) {
 
 const enter = (prefix) => ({ prefix, from: null, key: null });
 
+/**
+ * @param {*} query
+ * @param {OrError<Desk.Keys>} keys
+ * @param {Desk.Member[]} members
+ */
 function controls({ prefix, revision, node }, keys, members, change) {
   const nodes = [...new Set(members.map((member) => member.node).filter(Boolean))];
   const prefixField = {
@@ -112,6 +132,7 @@ function controls({ prefix, revision, node }, keys, members, change) {
   );
 }
 
+/** @param {OrError<Desk.Keys>} keys */
 function listing(query, keys, change) {
   if (!keys) return waiting("Reading…");
   if (keys.error) return h("p.empty", sentence(keys.error));
@@ -125,8 +146,10 @@ function listing(query, keys, change) {
     event.currentTarget.closest("ul").querySelector("button").focus();
     return change(fields);
   };
-  const item = ({ type, prefix, count, key, mod_revision }) => {
-    if (type === "directory") {
+  /** @param {Desk.KeyEntry} entry */
+  const item = (entry) => {
+    if (entry.type === "directory") {
+      const { prefix, count } = entry;
       return row(
         { onclick: turn(enter(prefix)) },
         icon("folder"),
@@ -134,6 +157,7 @@ function listing(query, keys, change) {
         h("span.muted", count),
       );
     }
+    const { key, mod_revision } = entry;
     const onclick = () => change({ key, valueRevision: null });
     const attributes = { title: key, "aria-current": key === query.key, onclick };
     return row(attributes, icon("key"), label(key), h("span.muted", `rev ${mod_revision}`));
@@ -147,11 +171,13 @@ function listing(query, keys, change) {
   );
 }
 
+/** @param {OrError<Desk.History>} history */
 function keyView(query, history, change) {
   if (!history) return waiting("Reading…");
   if (history.error) return h("p.empty", sentence(history.error));
   const { value, changes, more_changes, compacted } = history;
   const current = query.valueRevision ?? value?.mod_revision;
+  /** @param {Desk.Change} change */
   const item = ({ revision, kind }) => {
     const attributes = {
       "aria-current": revision === current,

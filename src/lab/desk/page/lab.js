@@ -10,14 +10,29 @@ import { docs, prose, returnToTerminal, solutionSteps } from "./text.js";
 import { badge, icon, menu, meter, place } from "./widgets.js";
 import { workbench } from "./workbench.js";
 
+/** @typedef {Desk.RunState & { phase: { type: "running" } }} Running */
+
+/**
+ * @typedef {object} Context What the parts of a task need.
+ * @property {string} name
+ * @property {Desk.LabState} lab
+ * @property {Map<string, Desk.Step[]>} solutions Those that are shown, by the task's id.
+ * @property {() => void} draw
+ */
+
+/** @param {Desk.CheckReport} check */
 const hasPassed = (check) => check.verdict === "passed";
+/** @param {Desk.TaskReport} task */
 const isSolved = (task) => task.checks.every(hasPassed);
 
+/** @param {Desk.RunId} run */
 export function labDesk(page, run) {
   const below = inspector(run.name);
   const bench = workbench(page.root, run, below.element);
   const solutions = new Map();
-  let [state, receivedAt, grade] = [null, 0, undefined];
+  /** @type {Running} */
+  let state = null;
+  let [receivedAt, grade] = [0, undefined];
 
   const drawBar = () => {
     const seconds = state.lab.worked_seconds + (Date.now() - receivedAt) / 1000;
@@ -38,6 +53,7 @@ export function labDesk(page, run) {
   };
   const ticker = setInterval(drawBar, 1000);
   return {
+    /** @param {Running} next */
     update(next) {
       if (next.lab.worked_seconds !== state?.lab.worked_seconds) receivedAt = Date.now();
       state = next;
@@ -58,6 +74,10 @@ export function labDesk(page, run) {
   };
 }
 
+/**
+ * @param {number} seconds
+ * @param {Desk.LabState} lab
+ */
 function timer(seconds, { minutes, tasks, is_drill: isDrill }) {
   const times = tasks.map((task) => task.solved_after_seconds);
   const shown = times.includes(null) ? seconds : Math.max(...times);
@@ -71,6 +91,7 @@ function timer(seconds, { minutes, tasks, is_drill: isDrill }) {
   );
 }
 
+/** @param {Running} state */
 function labMenu({ run, phase }) {
   const reset = async () => {
     const question = "The cluster is built again, with the same values. Your work on it is lost.";
@@ -93,6 +114,7 @@ function labMenu({ run, phase }) {
   );
 }
 
+/** @param {Running} state */
 function footer({ run, lab, phase, checking }) {
   const points = lab.tasks.reduce((sum, task) => sum + task.points, 0);
   const earned = (lab.report?.earned_hundredths ?? 0) / 100;
@@ -132,6 +154,10 @@ function footer({ run, lab, phase, checking }) {
   );
 }
 
+/**
+ * @param {Desk.TaskState} task
+ * @param {Context} context
+ */
 function taskSection(task, at, context) {
   const { report } = context.lab;
   const graded = report?.tasks.find(({ id }) => id === task.id);
@@ -163,15 +189,18 @@ function taskSection(task, at, context) {
       task.hints.map((hint, at) =>
         h("div.callout.hint", h("h3.eyebrow", `Hint ${at + 1}`), prose(hint)),
       ),
-      solution && h("div.callout", h("h3.eyebrow", "Solution"), solutionSteps(solution.steps)),
+      solution && h("div.callout", h("h3.eyebrow", "Solution"), solutionSteps(solution)),
     ),
     h("div.help", !isDone && hintButton(task, context), solutionButton(task, context)),
   );
 }
 
+/** @param {Desk.CheckReport[]} all */
 function checks(all, open) {
   const detail = (label, text) => text && h("p", h("span.muted", label), text);
-  const item = ({ name, verdict, found, expected, location, reason }) => {
+  /** @param {Desk.CheckReport} check */
+  const item = (check) => {
+    const { name, verdict } = check;
     const [tone, picture] = { passed: ["good", "check"], failed: ["bad", "close"] }[verdict] ?? [
       "warn",
       "alert",
@@ -182,12 +211,12 @@ function checks(all, open) {
       h(
         "div",
         h("p.what", name),
-        verdict === "failed" && [
-          detail(location ? "Found: " : "", found),
-          detail("Expected: ", expected),
-          detail("Where: ", location),
+        check.verdict === "failed" && [
+          detail(check.location ? "Found: " : "", check.found),
+          detail("Expected: ", check.expected),
+          detail("Where: ", check.location),
         ],
-        detail("Could not be checked: ", reason),
+        check.verdict === "error" && detail("Could not be checked: ", check.reason),
       ),
     );
   };
@@ -200,6 +229,10 @@ function checks(all, open) {
   );
 }
 
+/**
+ * @param {Desk.TaskState} task
+ * @param {Context} context
+ */
 function hintButton({ id, points, hint_status }, { name }) {
   const { taken, total, next_cost_percent: cost } = hint_status;
   if (cost === null) return null;
@@ -218,6 +251,10 @@ function hintButton({ id, points, hint_status }, { name }) {
   );
 }
 
+/**
+ * @param {Desk.TaskState} task
+ * @param {Context} context
+ */
 function solutionButton({ id }, { name, lab, solutions, draw }) {
   const onclick = async () => {
     if (solutions.delete(id)) return draw();
@@ -226,7 +263,7 @@ function solutionButton({ id }, { name, lab, solutions, draw }) {
       if (!(await confirm("Show the solution?", answer.question, "Show it"))) return;
       answer = await call("solution", { lab: name, task: id, confirmed: true });
     }
-    solutions.set(id, answer);
+    if (answer.type === "steps") solutions.set(id, answer.steps);
     draw();
   };
   const label = solutions.has(id) ? "Hide the solution" : "Solution";

@@ -15,13 +15,15 @@ import { applySettings, showSettings } from "./settings.js";
 import { session } from "./storage.js";
 import { homeLink, iconButton, notice, waiting } from "./widgets.js";
 
-const VIEWS = new Map([
+/** @type {[string, (page: any, ...route: string[]) => object][]} */
+const ROUTES = [
   ["", homeView],
   ["lab", (page, name, action) => runView(page, { kind: "lab", name }, action === "start")],
   ["exam", (page, name) => runView(page, { kind: "exam", name }, false)],
   ["drill", drillView],
   ["report", reportView],
-]);
+];
+const VIEWS = new Map(ROUTES);
 
 const [main, bar, banner] = ["view", "bar", "connection"].map((id) => document.getElementById(id));
 let view = null;

@@ -38,7 +38,9 @@ export function announce(text) {
 /** Shows a dialog, and resolves to the `value` of the button that closed it. */
 export function dialog(title, body, buttons) {
   const form = h("form", { method: "dialog" }, h("h2", title), body, h("div.actions", buttons));
-  const element = create(h("dialog", { "aria-label": title }, form));
+  const element = /** @type {HTMLDialogElement} */ (
+    create(h("dialog", { "aria-label": title }, form))
+  );
   document.body.append(element);
   element.showModal();
   return new Promise((resolve) => {

@@ -4,6 +4,7 @@ import { h } from "./dom.js";
 import { count, sentence, size } from "./format.js";
 import { badge } from "./widgets.js";
 
+/** @type {Record<Desk.Health, string[]>} */
 const HEALTH = {
   healthy: ["good", "healthy"],
   alarm: ["warn", "alarm"],
@@ -16,11 +17,14 @@ const UNDER_WAY = /^(Pending|ContainerCreating|PodInitializing|Terminating|Runni
 
 const dot = (tone) => h("span.dot", { class: tone });
 
+/** @param {Desk.Cluster} cluster */
 export function picture(cluster, timeline, showsSystem, openKey) {
   const { nodes, members, pods, more_pods, objects_error } = cluster;
+  /** @param {Desk.Pod} pod */
   const isPlaced = (pod) => nodes.some(({ name }) => name === pod.node);
   const list = (own) => podList(own, showsSystem, openKey);
   const unplaced = pods.filter((pod) => !isPlaced(pod));
+  /** @param {Desk.ClusterNode} node */
   const machine = (node) => nodeCard(node, list(pods.filter((pod) => pod.node === node.name)));
   return h(
     "div.picture",
@@ -35,9 +39,11 @@ export function picture(cluster, timeline, showsSystem, openKey) {
   );
 }
 
+/** @param {Desk.Member[]} members */
 function etcdCard(members, { revisions }) {
   const ids = new Set(members.map(({ status }) => status?.cluster_id).filter(Boolean));
   const revision = revisions.at(-1);
+  /** @param {Desk.Member} member */
   const member = ({ name, id, health, status, error }) => {
     const [tone, word] = HEALTH[health];
     const role = status?.is_leader ? "leader" : status?.is_learner ? "learner" : null;
@@ -94,7 +100,10 @@ function course(revisions) {
   );
 }
 
-/** Shows symptoms, as kubectl would. Which program has stopped is for the learner to find out. */
+/**
+ * Shows symptoms, as kubectl would. Which program has stopped is for the learner to find out.
+ * @param {Desk.ClusterNode} node
+ */
 function nodeCard({ name, address, is_up, is_api_ready, status, roles }, pods) {
   const state = is_up ? (status ?? "On") : "Off";
   const tone = { Ready: "good", On: null }[state];
@@ -123,6 +132,7 @@ function nodeCard({ name, address, is_up, is_api_ready, status, roles }, pods) {
   );
 }
 
+/** @param {Desk.Pod} pod */
 function podTone({ status, ready }) {
   const [readyCount, total] = ready.split("/");
   if (status === "Completed") return null;
@@ -132,8 +142,10 @@ function podTone({ status, ready }) {
 
 /** Healthy Pods of the system are only counted, unless `showsSystem`. */
 function podList(pods, showsSystem, openKey) {
+  /** @param {Desk.Pod} pod */
   const isSystem = ({ namespace }) => /^(kube-|local-path-|tigera-)|-system$/.test(namespace);
   const shown = pods.filter((pod) => showsSystem || !isSystem(pod) || podTone(pod) !== "good");
+  /** @param {Desk.Pod} pod */
   const item = (pod) => {
     const { namespace, name, status, ready, restarts, key } = pod;
     const tone = podTone(pod);
@@ -144,6 +156,7 @@ function podList(pods, showsSystem, openKey) {
     return h("li", { key }, h("button.pod", attributes, dot(tone), h("span.label", name), state));
   };
   const hidden = pods.filter((pod) => !shown.includes(pod));
+  /** @param {Desk.Pod} pod */
   const tile = ({ name }) => h("span.tile", { title: name });
   return h(
     "ul.pods",

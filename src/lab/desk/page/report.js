@@ -6,12 +6,15 @@ import { capital, clock, count, day, sentence } from "./format.js";
 import { codeLine, docs, prose, solutionSteps } from "./text.js";
 import { badge, homeLink, icon, meter, notice, place, ring } from "./widgets.js";
 
+/** @typedef {Desk.ExamReport["report"]} Report */
+
 export function reportView({ root, bar }, exam) {
   return {
     async connected() {
+      /** @type {[Desk.ExamReport, Desk.Home]} */
       let answers;
       try {
-        answers = await Promise.all([call("report", { exam }), call("home")]);
+        answers = await Promise.all([call("report", { exam }), call("home", {})]);
       } catch (error) {
         const why = h("p", sentence(error.message));
         return render(root, notice("No report", why, h("div.actions", homeLink())));
@@ -31,6 +34,7 @@ export function reportView({ root, bar }, exam) {
   };
 }
 
+/** @param {Report} report */
 function verdict(exam, report) {
   const time = `${Math.ceil(report.used_seconds / 60)} of ${count(report.minutes, "minute")}`;
   const ending = report.ending === "time-up" ? "The time ran out." : `You used ${time}.`;
@@ -52,7 +56,12 @@ function verdict(exam, report) {
   );
 }
 
+/**
+ * @param {Report} report
+ * @param {Desk.Readiness} readiness
+ */
 function domains(report, readiness) {
+  /** @param {Report["domains"][number]} score */
   const row = ({ domain, weight, earned_hundredths }) => {
     const percent = earned_hundredths / Math.max(1, weight);
     const title = readiness.domains.find((one) => one.domain === domain)?.title;
@@ -66,6 +75,11 @@ function domains(report, readiness) {
   return h("section.card.totals", h("h2.eyebrow", "By domain"), h("ul", report.domains.map(row)));
 }
 
+/**
+ * @param {Report["tasks"][number]} task
+ * @param {Report["items"][number]} item
+ * @param {Desk.ReportTexts} texts
+ */
 function taskRow(exam, task, item, texts) {
   const isSolved = item.earned_hundredths === item.weight * 100;
   const tone = isSolved ? "good" : item.earned_hundredths > 0 ? "warn" : "bad";
@@ -113,6 +127,7 @@ function taskRow(exam, task, item, texts) {
 
 function typed(commands) {
   if (commands.length === 0) return h("p.muted", "Nothing on this task's host.");
+  /** @param {Report["tasks"][number]["commands"][number]} command */
   const line = ({ user, node, text }) =>
     codeLine(0, h("span.muted", `${user}@${node} `), text);
   return h("div.block", h("pre", commands.map(line)));

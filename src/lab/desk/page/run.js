@@ -9,6 +9,8 @@ import { confirm } from "./messages.js";
 import { forgetTimeline } from "./timeline.js";
 import { homeLink, notice, place, waiting } from "./widgets.js";
 
+/** @typedef {(options?: Omit<Desk.Fields<"start">, "run">) => Promise<null>} Start */
+
 const EXAM_RULES = [
   "You sit at the host base. Each task names a host: go there with ssh, and come back with exit.",
   "Do the tasks in any order, flag them, and come back to them.",
@@ -16,8 +18,11 @@ const EXAM_RULES = [
   "The clock keeps running if you close this page.",
 ];
 
+/** @param {Desk.RunId} run */
 export function runView(page, run, startsAtOnce) {
-  let [entry, desk, before] = [null, null, null];
+  /** @type {Desk.Entry} */
+  let entry = null;
+  let [desk, before] = [null, null];
   if (startsAtOnce) history.replaceState(null, "", `#/lab/${run.name}`);
   const close = () => {
     desk?.close();
@@ -30,8 +35,10 @@ export function runView(page, run, startsAtOnce) {
     page.root.querySelector(".primary")?.focus();
   };
   const fail = (error) => show(failure(run, entry, error.message));
+  /** @type {Start} */
   const start = (options) => call("start", { run, ...options });
 
+  /** @param {Desk.RunState} state */
   function state(state) {
     if (state.run.kind !== run.kind || state.run.name !== run.name) return;
     const { phase } = state;
@@ -39,21 +46,22 @@ export function runView(page, run, startsAtOnce) {
     const shouldStart = startsAtOnce && before === null && state.downloads.length === 0;
     before = phase.type;
     if (phase.type === "running") {
-      if (!state[run.kind]) return desk || show(busy(run, entry, "connecting"));
+      if (!(run.kind === "lab" ? state.lab : state.exam)) return desk || show(busy(run, entry, "connecting"));
       desk ??= (run.kind === "lab" ? labDesk : examDesk)(page, run);
       return desk.update(state);
     }
     forgetTimeline(run.name);
-    if (phase.step !== undefined) show(busy(run, entry, phase.step));
+    const next = phase.type === "saved" && phase.next;
+    if (phase.type === "starting" || phase.type === "stopping") show(busy(run, entry, phase.step));
     else if (shouldStart) start().catch(fail);
     else if (hasChanged && phase.type === "finished") location.replace(`#/report/${run.name}`);
-    else if (hasChanged && phase.next) location.hash = `#/lab/${phase.next}`;
+    else if (hasChanged && next) location.hash = `#/lab/${next}`;
     else show(briefing(state, entry, start));
   }
 
   async function connected() {
     try {
-      const { entries } = (await call("home")).catalog;
+      const { entries } = (await call("home", {})).catalog;
       const isExam = run.kind === "exam";
       entry = entries.find(({ lab, kind }) => lab === run.name && (kind === "exam") === isExam);
       if (page.root.isConnected) await call("watch", { run });
@@ -73,17 +81,30 @@ export function runView(page, run, startsAtOnce) {
   };
 }
 
+/**
+ * @param {Desk.RunId} run
+ * @param {Desk.Entry} entry
+ */
 const busy = (run, entry, step) => notice(entry?.title ?? run.name, waiting(capital(step)));
 
 const problem = (message) => h("p.callout.bad.verbatim", { role: "alert" }, sentence(message));
 
+/**
+ * @param {Desk.RunId} run
+ * @param {Desk.Entry} entry
+ */
 const failure = (run, entry, message) =>
   notice(entry?.title ?? run.name, problem(message), h("div.actions", homeLink()));
 
-/** The page of a run that isn't running. */
+/**
+ * The page of a run that isn't running.
+ * @param {Desk.RunState} state
+ * @param {Desk.Entry} entry
+ * @param {Start} start
+ */
 function briefing({ run, phase, downloads }, entry, start) {
   const isExam = run.kind === "exam";
-  const isSaved = phase.type === "saved" || phase.is_saved;
+  const isSaved = phase.type === "saved" || (phase.type === "failed" && phase.is_saved);
   const download = downloads.length > 0;
   const canDoWithout = download && isExam;
   const facts = [

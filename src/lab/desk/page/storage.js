@@ -1,5 +1,6 @@
 // What the page remembers. If the browser refuses to store it, it lasts until the next reload.
 
+/** @param {"sessionStorage" | "localStorage"} area */
 function store(area) {
   const unsaved = new Map();
   return {

@@ -4,7 +4,9 @@ import { CLOSE, RETRY_MS, openSocket } from "./connection.js";
 import { create, h } from "./dom.js";
 import { setting } from "./settings.js";
 import { copy } from "./text.js";
+// @ts-ignore: the server supplies this file.
 import { FitAddon } from "./xterm/addon-fit.mjs";
+// @ts-ignore: the server supplies this file.
 import { Terminal } from "./xterm/xterm.mjs";
 
 // The server takes no message longer than 64 KiB.
@@ -114,6 +116,10 @@ function attach(terminal, id, onChange) {
   // dropped, since the user couldn't see what it would do.
   let early = [];
   const send = (data, to = socket) => to.readyState === WebSocket.OPEN && to.send(data);
+  /** @param {Desk.Control} message */
+  const control = (message, to = socket) => send(JSON.stringify(message), to);
+  /** @returns {Desk.Attach} */
+  const hello = () => ({ terminal: id, ...size() });
 
   function type(bytes) {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
@@ -126,15 +132,15 @@ function attach(terminal, id, onChange) {
   function connect() {
     if (isTakenOver) early = [];
     isTakenOver = false;
-    const own = openSocket("terminal", () => ({ terminal: id, ...size() }));
+    const own = openSocket("terminal", hello);
     socket = own;
     own.onopen = () => {
       early?.forEach((bytes) => send(bytes));
       early = null;
     };
     own.onmessage = ({ data }) => {
-      const written = JSON.stringify({ type: "written", bytes: data.byteLength });
-      terminal.write(new Uint8Array(data), () => send(written, own));
+      const written = () => control({ type: "written", bytes: data.byteLength }, own);
+      terminal.write(new Uint8Array(data), written);
     };
     own.onclose = ({ code }) => {
       isTakenOver = code === CLOSE.takenOver;
@@ -145,7 +151,7 @@ function attach(terminal, id, onChange) {
 
   terminal.onData((text) => type(new TextEncoder().encode(text)));
   terminal.onBinary((text) => type(Uint8Array.from(text, (letter) => letter.charCodeAt(0))));
-  terminal.onResize(() => send(JSON.stringify({ type: "resize", ...size() })));
+  terminal.onResize(() => control({ type: "resize", ...size() }));
   connect();
   return {
     size,

@@ -11,7 +11,9 @@ export function terminalTabs(pane, run) {
     create(h(one)),
   );
   pane.append(strip, screens, note);
+  /** @type {Map<number, ReturnType<typeof openTerminal>>} */
   const open = new Map();
+  /** @type {Desk.RunState} */
   let state = null;
   let wanted = session.get("terminal");
   let shown = null;
@@ -33,7 +35,7 @@ export function terminalTabs(pane, run) {
     }
   }
 
-  function select(id, { byArrow }) {
+  function select(id, { byArrow = false }) {
     [wanted, wantsFocus] = [id, !byArrow];
     session.set("terminal", id);
     draw();
@@ -43,6 +45,7 @@ export function terminalTabs(pane, run) {
     if (open.has(unlisted)) unlisted = null;
     shown = open.has(wanted) ? wanted : [...open.keys()].at(-1);
     for (const [id, terminal] of open) terminal.setVisible(id === shown);
+    /** @param {Desk.TerminalInfo} terminal */
     const label = ({ node }, at) => [h("span.tally", at + 1), ` ${node}`];
     const items = state.terminals.map((one, at) => ({ id: one.id, label: label(one, at) }));
     const hangUp = () => call("close_terminal", { terminal: shown });

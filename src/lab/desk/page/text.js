@@ -4,6 +4,7 @@ import { h } from "./dom.js";
 import { announce } from "./messages.js";
 import { icon, iconButton } from "./widgets.js";
 
+/** @type {Set<Exclude<Desk.Node, string>["tag"]>} */
 const PLAIN_TAGS = new Set(["p", "ul", "li", "blockquote", "em", "strong", "br"]);
 
 export async function copy(value) {
@@ -54,6 +55,7 @@ function link(href, ...children) {
   return h("a", { href, target: "_blank", rel: "noopener noreferrer" }, children);
 }
 
+/** @param {Desk.Node} node */
 function part(node) {
   if (typeof node === "string") return node;
   if (node.tag === "code") return copyable(node.children.join(""));
@@ -64,6 +66,7 @@ function part(node) {
   return PLAIN_TAGS.has(node.tag) ? h(node.tag, children) : children;
 }
 
+/** @param {Desk.Node[]} text */
 export const prose = (text) => text.length > 0 && h("div.prose", text.map(part));
 
 /** Links to documentation, each named by its site and the end of its path. */
@@ -76,7 +79,9 @@ export function docs(urls) {
   return urls.length > 0 && h("ul.docs", { "aria-label": "Documentation" }, urls.map(item));
 }
 
+/** @param {Desk.Step[]} steps */
 export function solutionSteps(steps) {
+  /** @param {Desk.Step["commands"][number]} command */
   const command = ({ typed, repeats }) => [
     codeBlock(typed),
     repeats && h("p.muted.small", "Repeat this until it succeeds."),

@@ -9,8 +9,10 @@ export const forgetTimeline = (lab) => session.set(`timeline ${lab}`, null);
 /**
  * Adds a sample, and returns `{ revisions, news }`. A revision is null while there was no leader,
  * and `news` describes the last fall or change of the cluster's ID.
+ * @param {Desk.Member[]} members
  */
 export function record(lab, members) {
+  /** @type {{ revisions: number[], last: Desk.MemberStatus, news: string }} */
   const timeline = session.get(`timeline ${lab}`) ?? { revisions: [], last: null, news: null };
   // Only a leader is sure to have every revision; a member that joins starts from the first.
   const leaders = members.map(({ status }) => status).filter((status) => status?.is_leader);

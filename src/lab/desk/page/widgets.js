@@ -90,7 +90,9 @@ export function menu(label, actions) {
 
 for (const type of ["pointerdown", "focusin"]) {
   document.addEventListener(type, ({ target }) => {
-    for (const open of document.querySelectorAll(".menu[open]")) open.open = open.contains(target);
+    for (const open of document.querySelectorAll(".menu[open]")) {
+      open.toggleAttribute("open", open.contains(/** @type {Node} */ (target)));
+    }
   });
 }
 

@@ -46,7 +46,7 @@ function splitter(parent, name, orientation, initialPercent) {
   const set = (wanted) => {
     percent = Math.round(Math.min(70, Math.max(20, wanted)) * 10) / 10;
     parent.style.setProperty(`--${name}`, `${percent}%`);
-    handle.setAttribute("aria-valuenow", percent);
+    handle.setAttribute("aria-valuenow", String(percent));
     preferences.set(name, percent);
   };
   const steps = isVertical ? { ArrowLeft: -1, ArrowRight: 1 } : { ArrowDown: -1, ArrowUp: 1 };

@@ -15,6 +15,9 @@
 //! the terminal's present contents. A page that falls behind with [`Control::Written`] misses output
 //! and gets the contents again, so it only ever has to write what arrives.
 
+#[cfg(test)]
+mod tests;
+
 use engine::{
     course::{
         catalog::{Catalog, Domain},
@@ -28,39 +31,47 @@ use lab_format::Name;
 use serde::{Deserialize, Serialize};
 
 /// The codes with which the server closes a WebSocket. After any other, the page may reconnect.
-pub mod close {
+pub(crate) mod close {
     /// The token is missing or wrong.
-    pub const REFUSED: u16 = 4401;
+    pub(crate) const REFUSED: u16 = 4401;
     /// The terminal has ended, or never existed.
-    pub const ENDED: u16 = 4404;
+    pub(crate) const ENDED: u16 = 4404;
     /// Another page has attached to the terminal.
-    pub const TAKEN_OVER: u16 = 4409;
+    pub(crate) const TAKEN_OVER: u16 = 4409;
 }
 
 /// The first message on `/socket`.
 #[derive(Debug, Deserialize)]
-pub struct Hello {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Hello {
     pub token: String,
 }
 
 /// A lab or an exam. A drill is a lab.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunId {
+    /// A lab and an exam may have the same name.
     pub kind: Kind,
+    /// The name that `kubedrill list` shows.
     pub name: Name,
 }
 
 /// Whether a [`RunId`] names a lab or an exam.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
+    /// A lab or a drill.
     Lab,
+    /// The labs of a pack, against one clock.
     Exam,
 }
 
 /// A request, with a number of the page's choice that its answer repeats.
 #[derive(Debug, Deserialize)]
-pub struct Call {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Call {
     pub id: u64,
     #[serde(flatten)]
     pub request: Request,
@@ -68,8 +79,9 @@ pub struct Call {
 
 /// What the page can ask for. The result is null unless one is named.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     /// The result is a [`Home`].
     Home,
     /// The result is the name of the drill to do next, given those `done` in this sitting.
@@ -136,8 +148,9 @@ pub enum Request {
 
 /// How a run is started.
 #[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
-pub struct Start {
+pub(crate) struct Start {
     /// Deletes a saved run first.
     pub again: bool,
     pub seed: Option<u64>,
@@ -147,8 +160,9 @@ pub struct Start {
 
 /// What the server sends on `/socket`.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Message {
+pub(crate) enum Message {
     Welcome {
         version: &'static str,
     },
@@ -166,8 +180,9 @@ pub enum Message {
 
 /// The result of a [`Request`].
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged)]
-pub enum Answer {
+pub(crate) enum Answer {
     Done,
     Home(Box<Home>),
     Name(Name),
@@ -181,14 +196,16 @@ pub enum Answer {
 
 /// What there is to do, and how far the learner has come.
 #[derive(Debug, Serialize)]
-pub struct Home {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Home {
     pub catalog: Catalog,
     pub readiness: Readiness,
 }
 
 /// All that the page shows of a lab or an exam.
 #[derive(Debug, Serialize)]
-pub struct RunState {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct RunState {
     pub run: RunId,
     pub phase: Phase,
     /// The programs that it needs and this machine lacks. Ask before downloading them.
@@ -207,8 +224,9 @@ pub struct RunState {
 
 /// Where a lab or an exam is in its life.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Phase {
+pub(crate) enum Phase {
     /// Not started, or deleted.
     Absent,
     /// It can be resumed. `next` is the lab for which it was left by the command `next`; that one
@@ -231,14 +249,16 @@ pub enum Phase {
 
 /// A program that can be downloaded.
 #[derive(Debug, Clone, Serialize)]
-pub struct Download {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Download {
     pub name: &'static str,
     pub url: String,
 }
 
 /// A running lab.
 #[derive(Debug, Serialize)]
-pub struct LabState {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct LabState {
     pub title: String,
     pub intro: Text,
     /// How long it should take; a drill's par time.
@@ -258,7 +278,8 @@ pub struct LabState {
 
 /// A task of a running lab.
 #[derive(Debug, Serialize)]
-pub struct TaskState {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct TaskState {
     pub id: String,
     pub points: u32,
     pub node: String,
@@ -274,8 +295,9 @@ pub struct TaskState {
 
 /// The answer to [`Request::Solution`].
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Solution {
+pub(crate) enum Solution {
     /// If the user agrees, ask again with `confirmed`.
     Confirm {
         question: String,
@@ -288,7 +310,8 @@ pub enum Solution {
 
 /// Commands, and why they are typed.
 #[derive(Debug, Serialize)]
-pub struct Step {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Step {
     /// The ids of the tasks whose part starts here.
     pub starts: Vec<String>,
     pub reason: Text,
@@ -297,7 +320,8 @@ pub struct Step {
 
 /// A running exam. It is sent every second, for the clock.
 #[derive(Debug, Serialize)]
-pub struct ExamState {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct ExamState {
     pub view: exam::ExamView,
     pub intro: Text,
     /// The text of each of the view's tasks.
@@ -307,7 +331,8 @@ pub struct ExamState {
 
 /// A finished exam.
 #[derive(Debug, Serialize)]
-pub struct ExamReport {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct ExamReport {
     pub report: exam::Report,
     /// One for each of the report's tasks.
     pub texts: Vec<ReportTexts>,
@@ -315,19 +340,21 @@ pub struct ExamReport {
 
 /// The texts about a task of a finished exam.
 #[derive(Debug, Serialize)]
-pub struct ReportTexts {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct ReportTexts {
     pub text: Text,
     pub review: Text,
     pub solution: Vec<Step>,
 }
 
 /// A lab's Markdown. It is a tree, never HTML: markup in the source is part of the strings.
-pub type Text = Vec<Node>;
+pub(crate) type Text = Vec<Node>;
 
 /// A string, or an element such as `{"tag": "code", "children": ["ls"]}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged)]
-pub enum Node {
+pub(crate) enum Node {
     Text(String),
     Element {
         #[serde(flatten)]
@@ -338,8 +365,9 @@ pub enum Node {
 
 /// The elements of a [`Text`], by their names in HTML. `code` and `pre` contain one string.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "tag", rename_all = "snake_case")]
-pub enum Tag {
+pub(crate) enum Tag {
     P,
     Ul,
     Ol {
@@ -360,22 +388,24 @@ pub enum Tag {
 
 /// An open terminal.
 #[derive(Debug, Clone, Serialize)]
-pub struct TerminalInfo {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct TerminalInfo {
     pub id: u64,
     pub node: String,
 }
 
 /// The size of a terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-pub struct Size {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Size {
     pub columns: u16,
     pub rows: u16,
 }
 
-/// The first message on `/terminal`.
+/// The first message on `/terminal`. It must also have the token of a [`Hello`].
 #[derive(Debug, Deserialize)]
-pub struct Attach {
-    pub token: String,
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Attach {
     pub terminal: u64,
     #[serde(flatten)]
     pub size: Size,
@@ -383,8 +413,9 @@ pub struct Attach {
 
 /// A text message on `/terminal`.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Control {
+pub(crate) enum Control {
     Resize(Size),
     /// The page has put so many more bytes of output on its screen. It must report them all.
     Written {

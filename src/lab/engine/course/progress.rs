@@ -16,6 +16,7 @@ use std::{
 };
 
 use grade::exam_report::CompetencyReport;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
 use lab_format::{Name, standard, state_file};
@@ -26,7 +27,7 @@ use crate::{
 };
 
 /// The best result of a lab or an exam.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Best {
     /// The maximum score; 100 for an exam.
     pub points: u32,
@@ -55,7 +56,7 @@ impl Best {
 }
 
 /// One run of a lab or an exam, as of its latest grade, or of the first that solved it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Attempt {
     /// RFC 3339, UTC. It identifies the run, also after a break.
     pub started_at: String,

@@ -6,6 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 use grade::Report;
 use lab_format::model::{Check, Task};
 use lab_format::{Lab, Name, Order, layout};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -132,7 +133,7 @@ pub struct Progress {
 }
 
 /// How many of a task's hints are used. Costs are percentages of the task's points.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct HintStatus {
     /// The task's id in `lab.toml`.
     pub task: String,

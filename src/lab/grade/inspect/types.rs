@@ -5,10 +5,11 @@
 
 use std::net::Ipv4Addr;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The lab's machines, etcd members and Pods at one moment.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
     /// By name.
     pub nodes: Vec<Node>,
@@ -23,7 +24,8 @@ pub struct Cluster {
 }
 
 /// A machine of the lab.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ClusterNode")]
 pub struct Node {
     /// The machine's host name.
     pub name: String,
@@ -44,7 +46,7 @@ pub struct Node {
 }
 
 /// An etcd member that runs, that another one lists, or that the lab started with.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     /// Its own name, or else its machine's.
     pub name: String,
@@ -61,7 +63,7 @@ pub struct Member {
 }
 
 /// How an etcd member is doing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
     /// It answers and has a leader, and no alarm is raised.
@@ -77,7 +79,7 @@ pub enum Health {
 }
 
 /// What an etcd member says about itself.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MemberStatus {
     /// The ID of the member's cluster, in hexadecimal.
     pub cluster_id: String,
@@ -98,7 +100,7 @@ pub struct MemberStatus {
 }
 
 /// A Pod, with the columns of `kubectl get pods`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Pod {
     /// The Pod's `metadata.namespace`.
     pub namespace: String,
@@ -120,7 +122,7 @@ pub struct Pod {
 ///
 /// In keys, here and in the answers, a backslash is written `\\`, and a byte that is not printable
 /// text `\xNN`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KeysQuery {
     /// Empty for all keys.
@@ -136,7 +138,7 @@ pub struct KeysQuery {
 }
 
 /// At most 200 entries, in the order of their keys.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Keys {
     /// The member that answered.
     pub source: Source,
@@ -149,7 +151,7 @@ pub struct Keys {
 }
 
 /// The member that answered.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Source {
     /// The name of the member's machine.
     pub node: String,
@@ -160,7 +162,8 @@ pub struct Source {
 }
 
 /// A line of [`Keys`].
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "KeyEntry")]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Entry {
     /// The `count` keys that begin with `prefix`, which ends in `/`.
@@ -184,7 +187,7 @@ pub enum Entry {
 }
 
 /// Asks for a key's changes, and for one of its values.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HistoryQuery {
     /// The whole key.
@@ -196,7 +199,7 @@ pub struct HistoryQuery {
 }
 
 /// A key's past and its value.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct History {
     /// The member that answered.
     pub source: Source,
@@ -213,7 +216,7 @@ pub struct History {
 }
 
 /// One write to a key.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
     /// The revision that the write created.
     pub revision: i64,
@@ -222,7 +225,7 @@ pub struct Change {
 }
 
 /// What a write did to a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeKind {
     /// A put of a key that didn't exist.
@@ -234,7 +237,7 @@ pub enum ChangeKind {
 }
 
 /// A key's value, made readable.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Value {
     /// The revision at which this value was written.
     pub mod_revision: i64,
@@ -251,7 +254,7 @@ pub struct Value {
 }
 
 /// How a value is stored, and what [`Value::text`] makes of it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Encoding {
     /// A Kubernetes object in protobuf, shown as YAML.

@@ -8,6 +8,7 @@ use lab_format::{
     Name, Summary,
     curriculum::{Difficulty, Domain},
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -16,7 +17,8 @@ use crate::{
 };
 
 /// What an entry is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "EntryKind")]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
     /// An ordinary lab.
@@ -28,7 +30,7 @@ pub enum Kind {
 }
 
 /// Whether a run exists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
     /// There is no run. In JSON, this is the empty string.
@@ -41,7 +43,7 @@ pub enum State {
 }
 
 /// How far the learner has come with an entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
     /// Never graded, and there is no run.
@@ -53,7 +55,7 @@ pub enum Status {
 }
 
 /// A lab, a drill or an exam, with the learner's results.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Entry {
     /// Whether this is a lab, a drill or an exam.
     pub kind: Kind,

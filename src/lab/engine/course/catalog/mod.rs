@@ -14,6 +14,7 @@ use std::{
 use grade::verdict::escape_controls;
 pub use lab_format::curriculum::{Difficulty, Domain};
 use lab_format::{LoadError, Name, Order, Summaries, layout, order::Group};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::entry::{Entry, Kind, State, Status};
@@ -28,7 +29,7 @@ use crate::{
 };
 
 /// What there is to practise.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Serialize, JsonSchema)]
 pub struct Catalog {
     /// In the recommended order.
     pub tracks: Vec<Track>,
@@ -42,7 +43,7 @@ pub struct Catalog {
 }
 
 /// A course.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Track {
     /// `None` for groups that are outside any track.
     pub id: Option<Name>,

@@ -10,6 +10,7 @@ mod next;
 mod tests;
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::drills::next_drill;
@@ -21,7 +22,7 @@ use crate::course::catalog::{Catalog, Domain};
 pub const GOAL_PERCENT: u32 = 66;
 
 /// A learner's levels. Each is a percentage, rounded down.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Readiness {
     /// The domains' levels, weighted as in the exam.
     pub level: u32,
@@ -35,7 +36,7 @@ pub struct Readiness {
 }
 
 /// The level in one domain.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct DomainLevel {
     /// The domain that the level is for.
     pub domain: Domain,
@@ -50,7 +51,7 @@ pub struct DomainLevel {
 }
 
 /// The level in one competency.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CompetencyLevel {
     /// `domain/topic`.
     pub competency: &'static str,
@@ -65,7 +66,7 @@ pub struct CompetencyLevel {
 }
 
 /// The levels on one day.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Day {
     /// As in `2026-12-27`.
     pub date: String,

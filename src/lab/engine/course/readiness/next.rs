@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use jiff::Timestamp;
 use lab_format::curriculum::COMPETENCIES;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -17,7 +18,7 @@ use crate::course::catalog::{Catalog, Domain, Entry, Kind, State, Status, Track}
 const REPEAT_AFTER_DAYS: i64 = 3;
 
 /// What to do next, and why.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NextStep {
     /// The step in a form that a front end can carry out.
     #[serde(flatten)]
@@ -29,7 +30,7 @@ pub struct NextStep {
 }
 
 /// In JSON, `{"action": "start", "name": "roll-back"}` and so on.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(tag = "action", rename_all = "kebab-case")]
 pub enum Action {
     /// Start or resume a lab or a drill.

@@ -30,7 +30,7 @@ pub enum Request {
 }
 
 /// What the candidate sees of the exam at one moment. It is the answer to every [`Request`].
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ExamView {
     /// The pack's title.
     pub title: String,
@@ -53,7 +53,7 @@ pub struct ExamView {
 }
 
 /// What the candidate sees of one task.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct TaskView {
     /// The task's number, starting at 1.
     pub number: usize,

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use lab_format::{Lab, Name};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Programs from the host that replace the built-in ones.
@@ -85,7 +86,7 @@ impl Record {
 }
 
 /// The saved summary of a grade.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Grade {
     /// What all tasks together are worth.
     pub points: u32,
