@@ -1,4 +1,4 @@
-//! `[[free]]`: facts that a lab leaves to the student on purpose.
+//! `[[free]]`: facts that a lab leaves to the learner on purpose.
 
 use std::fmt;
 

@@ -36,7 +36,7 @@ pub struct Lab {
     pub intro: String,
     /// Shown when every task is solved. May be empty.
     pub review: String,
-    /// How long the lab should take a prepared student.
+    /// How long the lab should take a prepared learner.
     pub minutes: u32,
     /// The CKA competencies it covers, as `domain/topic`.
     pub competencies: Vec<String>,
@@ -56,7 +56,7 @@ pub struct Lab {
     pub vars: BTreeMap<String, String>,
     /// The variables that were set explicitly instead of drawn.
     pub given: BTreeMap<String, String>,
-    /// The variables whose values the student can read in the lab's text. The others are secret.
+    /// The variables whose values the learner can read in the lab's text. The others are secret.
     pub shown: BTreeSet<String>,
     /// The variables that the lab's text depends on, whether or not it prints them.
     pub text_vars: BTreeSet<String>,
@@ -85,7 +85,7 @@ impl Lab {
         self.tasks.iter().map(|task| task.points).sum()
     }
 
-    /// The first task's node, where the student's shell opens.
+    /// The first task's node, where the learner's shell opens.
     pub fn home_node(&self) -> &str {
         self.tasks.first().map_or("controlplane", |task| &task.node)
     }
@@ -148,7 +148,7 @@ pub struct Setup {
     pub until: Option<Until>,
 }
 
-/// One thing that the student is asked to do.
+/// One thing that the learner is asked to do.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Task {
     /// A name that is unique within the lab.
@@ -158,7 +158,7 @@ pub struct Task {
     #[serde(default = "defaults::number::<1>")]
     #[schemars(range(min = 1, max = 100))]
     pub points: u32,
-    /// The node to work on. Defaults to the first node. The student's shell opens on the first
+    /// The node to work on. Defaults to the first node. The learner's shell opens on the first
     /// task's node.
     #[serde(default)]
     pub node: String,

@@ -22,7 +22,7 @@ pub struct Order {
     pub groups: Vec<Group>,
 }
 
-/// A course. A lab may be in several. New students are led through the first.
+/// A course. A lab may be in several. New learners are led through the first.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Track {
     /// What `--track` of `kubedrill list` takes.
@@ -69,7 +69,7 @@ impl Order {
     }
 
     /// The lab that comes after `lab`, whatever group it is in. If several tracks have `lab`, the
-    /// student is taken to follow the one in which the lab before it was `done` last, or else the
+    /// learner is taken to follow the one in which the lab before it was `done` last, or else the
     /// first.
     pub fn next_after<T: Ord>(
         &self,

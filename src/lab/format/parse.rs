@@ -70,7 +70,7 @@ struct Head {
     /// Shown when every task is solved.
     #[serde(default)]
     review: String,
-    /// How long the lab should take a prepared student.
+    /// How long the lab should take a prepared learner.
     #[serde(default = "defaults::number::<{ defaults::LAB_MINUTES }>")]
     #[schemars(range(min = 1, max = 600))]
     minutes: u32,

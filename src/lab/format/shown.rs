@@ -1,4 +1,4 @@
-//! Which variables a student can read in a lab's text, and which that text depends on.
+//! Which variables a learner can read in a lab's text, and which that text depends on.
 
 use serde_json::Value;
 

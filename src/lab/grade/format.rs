@@ -30,7 +30,7 @@ pub fn load_with(
 }
 
 /// Like [`load_with`], but the variables that the lab's text depends on are drawn from `text_seed`.
-/// So a student can be given the text, while `seed` keeps the answers secret.
+/// So a learner can be given the text, while `seed` keeps the answers secret.
 ///
 /// # Errors
 /// As for [`load_with`].

@@ -86,7 +86,7 @@ pub fn record_baseline(
     }
 }
 
-/// Records what works in a lab that the student is leaving.
+/// Records what works in a lab that the learner is leaving.
 ///
 /// # Errors
 /// The grader process failed.

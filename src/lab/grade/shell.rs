@@ -35,7 +35,7 @@ pub(crate) fn script(exec: &Exec, kubeconfig: Option<&str>) -> String {
     script + "\0"
 }
 
-/// The grader's own access to the API server at `address`. The student's kubeconfig could lead to
+/// The grader's own access to the API server at `address`. The learner's kubeconfig could lead to
 /// another server, or name a program to run.
 pub(crate) fn kubeconfig(certificates: &BTreeMap<String, String>, address: Ipv4Addr) -> String {
     let data = |name: &str| certificates.get(name).map(go::base64::encode);

@@ -144,7 +144,7 @@ async fn choose_server(request: &GradeRequest, api: Api) -> Api {
 }
 
 /// In a cluster that was created after the lab started, nothing is as the setup left it. Its
-/// revisions begin anew, so the original number would vouch for the student's own writes.
+/// revisions begin anew, so the original number would vouch for the learner's own writes.
 async fn for_this_cluster(baseline: &Baseline, request: &GradeRequest, api: &Api) -> Baseline {
     let mut baseline = baseline.clone();
     if request.has_new_ca {

@@ -19,7 +19,7 @@ use crate::{
 /// The time limit for each of a query's two steps: finding the members, and reading from one.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The size limit for responses. A student may have replaced etcd with anything.
+/// The size limit for responses. A learner may have replaced etcd with anything.
 pub(crate) const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// Gives up on `work` after [`TIMEOUT`].
@@ -58,7 +58,7 @@ impl<'a> Lab<'a> {
         (self.sandbox.node_state(node)).is_ok_and(|state| state == NodeState::Up)
     }
 
-    /// Asks all machines at once, because a student may start a member on any.
+    /// Asks all machines at once, because a learner may start a member on any.
     pub(crate) async fn ask_all(&self) -> Answers<'a> {
         let names = || self.topology.addresses.keys().map(String::as_str);
         let answers = join_all(names().map(|node| within(self.ask(node)))).await;

@@ -22,7 +22,7 @@ pub(crate) enum Found {
     Missing,
 }
 
-/// The size limit for responses. A student may have replaced the server with anything.
+/// The size limit for responses. A learner may have replaced the server with anything.
 const MAX_BODY_BYTES: usize = 16 << 20;
 
 /// How much of an error response is shown.

@@ -37,7 +37,7 @@ impl Identity {
     }
 }
 
-/// The size limit for responses. A student may have replaced etcd with anything.
+/// The size limit for responses. A learner may have replaced etcd with anything.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// A client of the lab's etcd.

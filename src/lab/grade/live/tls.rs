@@ -59,7 +59,7 @@ pub(crate) async fn is_rejected(dialer: &Dialer) -> bool {
     matches!(cause, Some(rustls::Error::AlertReceived(_)))
 }
 
-/// Explains a failed connection to a student.
+/// Explains a failed connection to a learner.
 pub(crate) fn explain(dialer: &Dialer, error: &net::Error) -> String {
     match error.kind {
         ErrorKind::Refused => format!("nothing listens on {} (connection refused)", dialer.address),

@@ -12,10 +12,10 @@ use crate::{
 };
 
 /// Checks the answer to a multiple-choice question, whose options are the task's `choices`. The
-/// student writes their letters or their text, in any case and order.
+/// learner writes their letters or their text, in any case and order.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct ChoiceProbe {
-    /// The path of the file that the student writes.
+    /// The path of the file that the learner writes.
     #[serde(rename = "choice")]
     path: String,
     /// The right choices, each as its text or its letter. The answer must have all of them and no

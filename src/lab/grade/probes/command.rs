@@ -15,7 +15,7 @@ use crate::{
 /// Runs a command on the node as root, and checks its result. Exit status 125 means that the
 /// cluster kept it from looking: the check fails with the reason on its standard error. The check
 /// needs a `name`. Reports never show the script, only the last line that it printed, so make that a
-/// sentence for the student.
+/// sentence for the learner.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct CommandProbe {
     /// A bash script.

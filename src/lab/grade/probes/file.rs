@@ -25,7 +25,7 @@ pub(crate) struct FileProbe {
     #[serde(default)]
     mode: String,
     /// Lines that it must contain, ignoring surrounding whitespace. A failed check shows the
-    /// missing line, so use `answer` or `command` for anything that students have to find out.
+    /// missing line, so use `answer` or `command` for anything that learners have to find out.
     #[serde(default)]
     lines: Vec<String>,
 }

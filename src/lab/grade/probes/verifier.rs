@@ -15,7 +15,7 @@ use crate::{
 const GRACE_SECONDS: u32 = 10;
 
 /// Runs a script file inside the node as root, with the node's programs, files and kubeconfig, and
-/// passes if it exits with 0. This is for scripts from other platforms: students can read the script
+/// passes if it exits with 0. This is for scripts from other platforms: learners can read the script
 /// while it runs and forge its result, so prefer any other probe. A failure shows the last line that
 /// it printed.
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -1,4 +1,4 @@
-//! What worked in a lab when the student left it.
+//! What worked in a lab when the learner left it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,7 @@ pub(crate) struct Member {
     pub revision: i64,
 }
 
-/// The state of a lab when the student left it.
+/// The state of a lab when the learner left it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Checkpoint {
     /// When the newest process of each name was started, by node.

@@ -1,8 +1,8 @@
-//! A lab is suspended during a student's break: leaving it switches its nodes off, and resuming it
+//! A lab is suspended during a learner's break: leaving it switches its nodes off, and resuming it
 //! boots them again.
 //!
 //! On leaving, the grader takes a [`Checkpoint`]. On resuming, it waits until the lab is as it was,
-//! and adds what happened meanwhile to [`Suspensions`], so that probes don't blame the student.
+//! and adds what happened meanwhile to [`Suspensions`], so that probes don't blame the learner.
 
 mod checkpoint;
 pub(crate) mod workloads;

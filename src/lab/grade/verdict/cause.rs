@@ -1,5 +1,5 @@
 //! Decides whose fault it is if a check can't look. A submission must have no way to turn a failure
-//! into "could not check", so everything that a node can bring about counts against the student.
+//! into "could not check", so everything that a node can bring about counts against the learner.
 
 use std::io;
 
@@ -50,7 +50,7 @@ impl Outcome {
         }
     }
 
-    /// The check could not look, and nothing that a student does can be the reason.
+    /// The check could not look, and nothing that a learner does can be the reason.
     pub(crate) fn grader_error(location: impl Into<String>, reason: impl Into<String>) -> Self {
         Self::caused_by(Cause::Grader, location, reason)
     }

@@ -98,7 +98,7 @@ impl Outcome {
 /// A check with its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckReport {
-    /// What the check expects, as the student reads it.
+    /// What the check expects, as the learner reads it.
     pub name: String,
     /// The share of the task's points that it earns, provided that all checks without one pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -273,7 +273,7 @@ pub struct Report {
     /// A note on the whole run, such as an exceeded limit. Usually empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub remark: String,
-    /// The ids of the tasks whose solution the student was shown. Left out if there are none.
+    /// The ids of the tasks whose solution the learner was shown. Left out if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub helped: Vec<String>,
 }

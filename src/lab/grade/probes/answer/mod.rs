@@ -21,17 +21,17 @@ pub(crate) use kept::fingerprint_if_right;
 
 const ETCD_URL_PORT: u16 = 2379;
 
-/// Compares the student's written answer with the live cluster.
+/// Compares the learner's written answer with the live cluster.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct AnswerProbe {
-    /// The path of the file that the student writes.
+    /// The path of the file that the learner writes.
     #[serde(rename = "answer")]
     path: String,
     /// The label before the answer: `leader` matches `leader: m2` and `leader=m2`. By default the
     /// whole file is the answer.
     #[serde(default)]
     line: String,
-    /// What the student is asked for.
+    /// What the learner is asked for.
     fact: Fact,
     /// The key, prefix, snapshot or `kind/name` that the fact is about. Facts about the cluster
     /// don't take it.
@@ -51,7 +51,7 @@ pub(crate) struct AnswerProbe {
     containing: String,
 }
 
-/// Something about the live cluster that a student can be asked for.
+/// Something about the live cluster that a learner can be asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 enum Fact {
@@ -103,7 +103,7 @@ enum Fact {
     Log,
     /// The same for the container's previous run.
     PreviousLog,
-    /// The text `of` itself, such as a variable that the student has to discover.
+    /// The text `of` itself, such as a variable that the learner has to discover.
     Text,
 }
 

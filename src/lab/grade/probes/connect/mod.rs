@@ -1,5 +1,5 @@
 //! The `connect` probe. The client is the grader's own code on a thread in the source's network
-//! namespace, so a student can't replace it.
+//! namespace, so a learner can't replace it.
 
 mod client;
 mod endpoints;

@@ -115,7 +115,7 @@ fn uncovered(grants: &[Grant], wanted: &Grant) -> impl Iterator<Item = Value> + 
 }
 
 /// What a new cluster grants every user or service account. The roles aren't read from the
-/// cluster, where a student could widen them.
+/// cluster, where a learner could widen them.
 fn defaults() -> Vec<Grant> {
     let rules = [
         json!({"verbs": ["create"], "apiGroups": ["authorization.k8s.io"],
