@@ -42,7 +42,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "crictl" => |args| crictl::run(&words(&args[1..])),
         "etcd" => |args| with_etcd_version(etcd_daemon::run, args),
         "etcdctl" => |args| with_etcd_version(etcdctl, args),
-        "etcdutl" => |args| with_etcd_version(etcd_ctl::run_etcdutl, args),
+        "etcdutl" => |args| with_etcd_version(etcdutl, args),
         "kube-apiserver" => apiserver::run_apiserver,
         "kube-controller-manager" => controllers::run,
         "kube-proxy" => kube_proxy::run,
@@ -173,7 +173,11 @@ fn sandbox(args: Vec<OsString>) -> ExitCode {
 }
 
 fn etcdctl(args: Vec<OsString>) -> ExitCode {
-    etcd_ctl::run_etcdctl(args, etcd_legacy::v2_ctl::run)
+    etcd_ctl::run_etcdctl(args, etcd_legacy::ctl::HANDLERS, etcd_legacy::v2_ctl::run)
+}
+
+fn etcdutl(args: Vec<OsString>) -> ExitCode {
+    etcd_ctl::run_etcdutl(args, etcd_legacy::ctl::HANDLERS)
 }
 
 /// Runs one of etcd's programs as the selected minor version.

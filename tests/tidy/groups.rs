@@ -35,8 +35,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
 /// code, never by writing densely or dropping comments.
 const CEILINGS: &[(&[&str], usize)] = &[
     (&["base"], 10_000),
-    // The target is 57,000, which hasn't been reached. Until then, the group may not grow.
-    (&["etcd"], 58_200),
+    (&["etcd"], 57_000),
     (&["kube"], 100_000),
     (&["node", "addons"], 79_000),
     (&["lab"], 60_000),

@@ -27,6 +27,15 @@ pub enum Minor {
 static CURRENT: OnceLock<Minor> = OnceLock::new();
 
 impl Minor {
+    /// Splits a row of a text table into whether this release has it, and its text. A prefix such
+    /// as `[56] ` restricts the row to 3.5 and 3.6; all releases have a row without one.
+    pub fn split_row(self, row: &str) -> (bool, &str) {
+        match row.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
+            Some((minors, text)) => (minors.contains(&self.numbers().1.to_string()), text),
+            None => (true, row),
+        }
+    }
+
     /// All minor releases, oldest first.
     pub const ALL: [Self; 3] = [Self::V3_5, Self::V3_6, Self::V3_7];
 

@@ -7,8 +7,6 @@
 #![forbid(unsafe_code)]
 
 pub mod base64;
-pub mod cobra;
-pub mod completion;
 mod duration;
 pub mod flag;
 mod flag_syntax;

@@ -58,6 +58,7 @@ impl fmt::Display for Address {
 /// How to connect to one server.
 #[derive(Clone)]
 pub struct Dialer {
+    /// Where the server listens.
     pub address: Address,
     /// `None` connects without TLS.
     pub tls: Option<tls::ClientConfig>,

@@ -29,11 +29,13 @@ pub struct Record {
     pub weight: u16,
     /// With the final dot.
     pub host: String,
+    /// The port of the service on `host`.
     pub port: u16,
 }
 
 /// The name servers that are asked, one after the other.
 pub struct Resolver {
+    /// In the order in which they are tried.
     pub servers: Vec<SocketAddr>,
     /// The timeout of one query.
     pub wait: Duration,

@@ -22,23 +22,48 @@ pub enum ErrorKind {
     TooLarge,
 }
 
+/// What the peer did, in the cases that callers tell apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// It closed the connection too early.
+    Eof,
+    /// It sent a TLS alert, for example because it rejects the client's certificate.
+    Alert,
+    /// It answered a TLS handshake in another protocol.
+    NotTls,
+}
+
 /// A failure, displayed as Go's `net`, `crypto/tls` and `net/http` report it.
 #[derive(Debug, Clone)]
 pub struct Error {
+    /// How far the connection got.
     pub kind: ErrorKind,
+    /// Set for TLS handshakes and for sending requests, if a [`Cause`] applies.
+    pub cause: Option<Cause>,
     message: String,
 }
 
 impl Error {
+    /// An error without a [`Cause`]. The message is displayed unchanged.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
         Self {
             kind,
+            cause: None,
             message: message.into(),
         }
     }
 
     pub(crate) fn io(kind: ErrorKind, error: &io::Error) -> Self {
-        Self::new(kind, describe(error))
+        let cause = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+            Some(rustls::Error::AlertReceived(_)) => Some(Cause::Alert),
+            Some(error) => crate::tls_error::is_not_tls(error).then_some(Cause::NotTls),
+            None => (error.kind() == io::ErrorKind::UnexpectedEof).then_some(Cause::Eof),
+        };
+        Self {
+            kind,
+            cause,
+            message: describe(error),
+        }
     }
 
     /// The message as grpc-go wraps it: `connection error: desc = "transport: …"`.
@@ -70,17 +95,18 @@ impl From<hyper::Error> for Error {
         while let Some(inner) = cause.source().filter(|_| !cause.is::<io::Error>()) {
             cause = inner;
         }
-        let message = match cause.downcast_ref() {
-            Some(error) => describe(error),
-            None if error.is_parse() => {
-                "net/http: HTTP/1.x transport connection broken: malformed HTTP response".into()
-            }
+        let kind = ErrorKind::Transfer;
+        match cause.downcast_ref() {
+            Some(error) => Self::io(kind, error),
+            None if error.is_parse() => Self::new(
+                kind,
+                "net/http: HTTP/1.x transport connection broken: malformed HTTP response",
+            ),
             None if error.is_incomplete_message() || error.is_canceled() || error.is_closed() => {
-                "EOF".into()
+                Self::io(kind, &io::ErrorKind::UnexpectedEof.into())
             }
-            None => cause.to_string(),
-        };
-        Self::new(ErrorKind::Transfer, message)
+            None => Self::new(kind, cause.to_string()),
+        }
     }
 }
 
@@ -100,6 +126,20 @@ mod tests {
     use rustls::AlertDescription;
 
     use super::*;
+
+    #[test]
+    fn stream_errors_have_causes() {
+        let alert = rustls::Error::AlertReceived(AlertDescription::BadCertificate);
+        let plain = rustls::Error::from(rustls::InvalidMessage::InvalidContentType);
+        for (error, cause) in [
+            (io::ErrorKind::UnexpectedEof.into(), Some(Cause::Eof)),
+            (io::Error::other(alert), Some(Cause::Alert)),
+            (io::Error::other(plain), Some(Cause::NotTls)),
+            (io::ErrorKind::ConnectionReset.into(), None),
+        ] {
+            assert_eq!(Error::io(ErrorKind::Handshake, &error).cause, cause);
+        }
+    }
 
     #[test]
     fn stream_errors_match_go() {

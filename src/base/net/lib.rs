@@ -19,7 +19,7 @@ use std::pin::Pin;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 pub use dial::{Address, Dialer};
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Cause, Error, ErrorKind, Result};
 
 /// What a [`Stream`] can do.
 pub trait Io: AsyncRead + AsyncWrite + Send + Unpin {}

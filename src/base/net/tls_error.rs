@@ -16,6 +16,15 @@ fn rfc3339(time: &UnixTime, zone: &TimeZone) -> String {
     }
 }
 
+/// Whether the peer speaks another protocol, such as plain HTTP.
+pub(crate) fn is_not_tls(error: &rustls::Error) -> bool {
+    use InvalidMessage::{InvalidContentType, UnknownProtocolVersion};
+    matches!(
+        error,
+        rustls::Error::InvalidMessage(InvalidContentType | UnknownProtocolVersion)
+    )
+}
+
 /// Go's message for a TLS error.
 pub(crate) fn describe(error: &rustls::Error) -> String {
     match error {
@@ -33,9 +42,7 @@ pub(crate) fn describe(error: &rustls::Error) -> String {
         rustls::Error::NoCertificatesPresented => {
             "tls: client didn't provide a certificate".to_owned()
         }
-        rustls::Error::InvalidMessage(
-            InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion,
-        ) => "tls: first record does not look like a TLS handshake".to_owned(),
+        _ if is_not_tls(error) => "tls: first record does not look like a TLS handshake".to_owned(),
         rustls::Error::PeerIncompatible(reason) => {
             format!("tls: no protocol or cipher suite in common ({reason:?})")
         }
@@ -69,7 +76,9 @@ pub(crate) fn certificate(why: &CertificateError) -> String {
             "certificate specifies an incompatible key usage".to_owned()
         }
         CertificateError::BadEncoding => "malformed certificate".to_owned(),
-        CertificateError::Other(inner) if format!("{inner:?}").contains("CaUsedAsEndEntity") => {
+        CertificateError::Other(inner)
+            if inner.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity) =>
+        {
             "certificate is a CA's, and is not itself trusted".to_owned()
         }
         other => other.to_string(),

@@ -1,19 +1,19 @@
 //! Command failures and exit statuses.
 
 /// Exit statuses, as `pkg/cobrautl/error.go` of the reference names them.
-pub(crate) mod code {
+pub mod code {
     /// The server, or the command itself, failed.
-    pub(crate) const ERROR: u8 = 1;
+    pub const ERROR: u8 = 1;
     /// Connecting failed.
-    pub(crate) const BAD_CONNECTION: u8 = 2;
+    pub const BAD_CONNECTION: u8 = 2;
     /// Standard input (of `txn` and `watch -i`) was invalid.
-    pub(crate) const INVALID_INPUT: u8 = 3;
+    pub const INVALID_INPUT: u8 = 3;
     /// A known flag was given a value that isn't supported.
-    pub(crate) const BAD_FEATURE: u8 = 4;
+    pub const BAD_FEATURE: u8 = 4;
     /// An operation was interrupted.
-    pub(crate) const INTERRUPTED: u8 = 5;
+    pub const INTERRUPTED: u8 = 5;
     /// The arguments are wrong.
-    pub(crate) const BAD_ARGS: u8 = 128;
+    pub const BAD_ARGS: u8 = 128;
 }
 
 /// A command failure.
@@ -56,4 +56,4 @@ impl Exit {
 }
 
 /// The result of a command.
-pub(crate) type Outcome = Result<(), Exit>;
+pub type Outcome = Result<(), Exit>;

@@ -16,32 +16,35 @@ macro_rules! tell {
 }
 
 pub mod client;
-mod command;
-mod concurrency;
-mod etcdutl;
-mod exit;
-mod flags;
+pub mod command;
+pub mod etcdutl;
+pub mod exit;
+pub mod flags;
 mod json;
-mod log;
+pub mod log;
 pub mod password;
-mod print;
+pub mod print;
 mod snapshot;
-mod staging;
+pub mod staging;
 mod table;
 
-pub use etcdutl::backup;
+pub use command::tables::HANDLERS;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// Runs `etcdctl`; `args[0]` is the name it was called by. `run_v2` takes over if
-/// `ETCDCTL_API` is 2.
-pub fn run_etcdctl(args: Vec<OsString>, run_v2: fn(Vec<OsString>) -> ExitCode) -> ExitCode {
+/// Runs `etcdctl`; `args[0]` is the name it was called by. `legacy` has the commands that this
+/// crate lacks, and `run_v2` takes over if `ETCDCTL_API` is 2.
+pub fn run_etcdctl(
+    args: Vec<OsString>,
+    legacy: &flags::Handlers,
+    run_v2: fn(Vec<OsString>) -> ExitCode,
+) -> ExitCode {
     let api = std::env::var("ETCDCTL_API")
         .ok()
         .filter(|_| !etcd_version::since_3_6());
     match api.as_deref() {
-        None | Some("" | "3") => ExitCode::from(flags::run(&command::tables::ETCDCTL, args)),
+        None | Some("" | "3") => run(&command::tables::ETCDCTL, legacy, args),
         Some("2") => run_v2(args),
         Some(other) => {
             tell!("unsupported API version: {other}");
@@ -50,7 +53,15 @@ pub fn run_etcdctl(args: Vec<OsString>, run_v2: fn(Vec<OsString>) -> ExitCode) -
     }
 }
 
-/// Runs `etcdutl`; `args[0]` is the name it was called by.
-pub fn run_etcdutl(args: Vec<OsString>) -> ExitCode {
-    ExitCode::from(flags::run(&command::tables::ETCDUTL, args))
+/// Runs `etcdutl`. The parameters are as for [`run_etcdctl`].
+pub fn run_etcdutl(args: Vec<OsString>, legacy: &flags::Handlers) -> ExitCode {
+    run(&command::tables::ETCDUTL, legacy, args)
+}
+
+fn run(
+    program: &'static flags::Program,
+    legacy: &flags::Handlers,
+    args: Vec<OsString>,
+) -> ExitCode {
+    ExitCode::from(flags::run(program, &[HANDLERS, legacy].concat(), args))
 }

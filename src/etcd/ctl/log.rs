@@ -6,7 +6,7 @@ use std::io::Write as _;
 
 /// Log severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Level {
+pub enum Level {
     /// Progress.
     Info,
     /// Something that may need attention.
@@ -30,14 +30,14 @@ impl Level {
 
 /// A named value on a log line, already written as JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Field {
+pub struct Field {
     name: &'static str,
     json: String,
 }
 
 impl Field {
     /// A string field.
-    pub(crate) fn text(name: &'static str, value: &str) -> Self {
+    pub fn text(name: &'static str, value: &str) -> Self {
         let mut json = String::new();
         push_zap_string(&mut json, value);
         Self { name, json }
@@ -120,7 +120,7 @@ impl Json {
 }
 
 /// Writes a tab-separated line with the fields as JSON at its end, as `etcdutl` does.
-pub(crate) fn console(level: Level, caller: &str, message: &str, fields: &[Field]) {
+pub fn console(level: Level, caller: &str, message: &str, fields: &[Field]) {
     let mut line = format!(
         "{}\t{}\t{caller}\t{message}",
         now("%Y-%m-%dT%H:%M:%S"),

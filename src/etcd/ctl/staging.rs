@@ -19,7 +19,7 @@ impl FileError {
 }
 
 /// Staging directories, which etcd ignores until they are renamed.
-pub(crate) struct Staging {
+pub struct Staging {
     /// Becomes `member` in the data directory.
     pub member: PathBuf,
     /// Becomes the log's directory; it doesn't exist yet.
@@ -34,7 +34,7 @@ pub(crate) struct Staging {
 impl Staging {
     /// Creates `member.SUFFIX` with its `snap` directory. The log goes to `WAL_DIR.SUFFIX` if it has
     /// a directory of its own.
-    pub(crate) fn create(
+    pub fn create(
         data_dir: &Path,
         wal_dir: Option<&Path>,
         suffix: &str,
@@ -81,7 +81,7 @@ impl Staging {
     }
 
     /// Renames the directories into place, rolling back on failure.
-    pub(crate) fn finish(&mut self) -> Result<(), FileError> {
+    pub fn finish(&mut self) -> Result<(), FileError> {
         sync_dir(&self.member.join("snap"))?;
         sync_dir(&self.member)?;
         for (count, (from, to)) in self.renames.iter().enumerate() {

@@ -19,17 +19,22 @@ use serde_json::Value;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_LIMIT_BYTES: usize = 4 << 20;
 
+/// Why a member could not find its cluster through a discovery service.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
+    /// This member's ID is already registered.
     #[error("discovery: found duplicate id")]
     DuplicateId,
+    /// Two registered members have the same name.
     #[error("discovery: found duplicate name")]
     DuplicateName,
+    /// Other members have taken all places.
     #[error("discovery: cluster is full")]
     Full,
     /// Worth another try.
     #[error("client: etcd cluster is unavailable or misconfigured; error #0: {0}\n")]
     Unavailable(String),
+    /// Any other failure, with its whole message.
     #[error("{0}")]
     Other(String),
 }

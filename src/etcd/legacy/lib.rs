@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 pub mod concurrency;
+pub mod ctl;
 pub mod discovery;
 pub mod pprof;
 pub mod proxy;

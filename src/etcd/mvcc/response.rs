@@ -9,6 +9,7 @@ use crate::v2;
 /// The response to a request that went through the log.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
+#[expect(missing_docs, reason = "variants are named after their requests")]
 pub enum Response {
     /// For requests without a response (cluster version, member attributes, …) and entries that
     /// were already applied.

@@ -3,6 +3,7 @@
 
 /// A server error, or a wrapped state machine error.
 #[derive(Clone, Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum EtcdError {
     /// A state machine error.
     #[error(transparent)]
@@ -92,6 +93,7 @@ pub enum EtcdError {
     Panic {
         /// The source location of the same message in etcd 3.5.16.
         caller: &'static str,
+        /// The `msg` of the log line.
         message: String,
         /// The affected file, if etcd logs it.
         path: Option<String>,

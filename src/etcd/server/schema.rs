@@ -14,13 +14,17 @@ use prost_types::{
 /// One field of a message.
 #[derive(Debug)]
 pub struct Field {
+    /// Its tag on the wire.
     pub number: u32,
+    /// As the `.proto` file spells it.
     pub name: String,
     /// The name in camel case, which JSON may use too.
     pub json_name: String,
+    /// The type of one value, even if the field is repeated.
     pub kind: Type,
     /// The message or enum it holds; empty for others.
     pub type_name: String,
+    /// Whether it holds a list.
     pub repeated: bool,
     /// The `oneof` it belongs to, with its message.
     pub choice: Option<String>,
@@ -29,10 +33,12 @@ pub struct Field {
 /// A message type, with its fields in declaration order.
 #[derive(Debug, Default)]
 pub struct Shape {
+    /// Includes the members of each `oneof`.
     pub fields: Vec<Field>,
 }
 
 impl Shape {
+    /// Finds a field by its `.proto` name or its JSON name.
     pub fn by_name(&self, name: &str) -> Option<&Field> {
         self.fields
             .iter()
@@ -43,9 +49,13 @@ impl Shape {
 /// One method.
 #[derive(Debug)]
 pub struct Method {
+    /// The request's type, for [`Schema::message`].
     pub input: String,
+    /// The response's type, for [`Schema::message`].
     pub output: String,
+    /// Whether the client sends a stream of requests.
     pub streams_in: bool,
+    /// Whether the server sends a stream of responses.
     pub streams_out: bool,
 }
 
@@ -69,14 +79,17 @@ impl Schema {
         })
     }
 
+    /// Finds a message type by its full name, such as `.etcdserverpb.PutRequest`.
     pub fn message(&self, name: &str) -> Option<&Shape> {
         self.messages.get(name)
     }
 
+    /// The name of an enum's value; `None` if the enum or the number is unknown.
     pub fn enum_name(&self, type_name: &str, number: i32) -> Option<&str> {
         self.enums.get(type_name)?.get(&number).map(String::as_str)
     }
 
+    /// The inverse of [`Self::enum_name`].
     pub fn enum_number(&self, type_name: &str, name: &str) -> Option<i32> {
         self.enums
             .get(type_name)?
@@ -85,6 +98,7 @@ impl Schema {
             .map(|(number, _)| *number)
     }
 
+    /// Finds a method by its gRPC path, such as `/etcdserverpb.KV/Range`.
     pub fn method(&self, path: &str) -> Option<&Method> {
         self.methods.get(path)
     }

@@ -9,8 +9,11 @@ pub enum Error {
     /// A file operation failed.
     #[error("{action} {}: {source}", path.display())]
     Io {
+        /// The operation, such as `open`.
         action: &'static str,
+        /// The file or directory.
         path: PathBuf,
+        /// The system's error.
         #[source]
         source: io::Error,
     },
@@ -47,8 +50,11 @@ pub enum Error {
     /// A record, entry or snapshot can't be decoded.
     #[error("{what} in {}: {source}", path.display())]
     Decode {
+        /// What was being decoded.
         what: &'static str,
+        /// Where it was read from.
         path: PathBuf,
+        /// The decoder's error.
         #[source]
         source: prost::DecodeError,
     },

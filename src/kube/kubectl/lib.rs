@@ -60,7 +60,7 @@ pub fn run(words: &[String]) -> ExitCode {
 
 async fn execute(words: Vec<String>) -> Outcome {
     if let Some((first, words)) = words.split_first()
-        && let Some(described) = go::completion::wants_descriptions(first.as_bytes())
+        && let Some(described) = cobra::completion::wants_descriptions(first.as_bytes())
     {
         return complete::run(words, described).await;
     }

@@ -3,13 +3,17 @@
 /// A scalar, or the opening bracket of an array or object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Token<'a> {
+    /// `null`.
     Null,
+    /// `true` or `false`.
     Bool(bool),
     /// The source text.
     Number(&'a [u8]),
     /// Decoded, with invalid UTF-8 and unpaired surrogates replaced.
     String(String),
+    /// `[`. The elements are still to be read.
     Array,
+    /// `{`. The members are still to be read.
     Object,
 }
 

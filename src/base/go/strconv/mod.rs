@@ -12,11 +12,11 @@ pub use quote::{UnquoteError, quote, quote_char, unescape, unquote};
 pub struct ParseError {
     function: &'static str,
     text: Vec<u8>,
-    reason: &'static str,
+    reason: Reason,
 }
 
 impl ParseError {
-    fn new(function: &'static str, text: &[u8], reason: &'static str) -> Self {
+    fn new(function: &'static str, text: &[u8], reason: Reason) -> Self {
         Self {
             function,
             text: text.to_vec(),
@@ -26,12 +26,17 @@ impl ParseError {
 
     /// Whether the text is a number, but too large for its type.
     pub fn is_out_of_range(&self) -> bool {
-        self.reason == RANGE
+        self.reason == Reason::Range
     }
 }
 
-const SYNTAX: &str = "invalid syntax";
-const RANGE: &str = "value out of range";
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+enum Reason {
+    #[error("invalid syntax")]
+    Syntax,
+    #[error("value out of range")]
+    Range,
+}
 
 /// Parses a signed number that fits in `bits` bits (1 to 64). With `base` 0 the prefix selects
 /// the base (`0x`, `0o`, `0b`, `0`), and underscores may separate digits.
@@ -47,7 +52,7 @@ pub fn parse_int(text: &[u8], base: u32, bits: u32) -> Result<i64, ParseError> {
     if (-limit..limit).contains(&value) {
         Ok(value as i64)
     } else {
-        Err(fail(RANGE))
+        Err(fail(Reason::Range))
     }
 }
 
@@ -79,11 +84,11 @@ pub fn parse_bool(text: &[u8]) -> Result<bool, ParseError> {
     match text {
         b"1" | b"t" | b"T" | b"true" | b"TRUE" | b"True" => Ok(true),
         b"0" | b"f" | b"F" | b"false" | b"FALSE" | b"False" => Ok(false),
-        _ => Err(ParseError::new("ParseBool", text, SYNTAX)),
+        _ => Err(ParseError::new("ParseBool", text, Reason::Syntax)),
     }
 }
 
-fn parse_magnitude(text: &[u8], base: u32, bits: u32) -> Result<u64, &'static str> {
+fn parse_magnitude(text: &[u8], base: u32, bits: u32) -> Result<u64, Reason> {
     let (radix, digits) = if base == 0 {
         detect_base(text)
     } else {
@@ -91,14 +96,14 @@ fn parse_magnitude(text: &[u8], base: u32, bits: u32) -> Result<u64, &'static st
     };
     let mut value: u128 = 0;
     for &byte in digits.iter().filter(|&&byte| base != 0 || byte != b'_') {
-        let digit = char::from(byte).to_digit(radix).ok_or(SYNTAX)?;
+        let digit = char::from(byte).to_digit(radix).ok_or(Reason::Syntax)?;
         value = value * u128::from(radix) + u128::from(digit);
         if value >> bits != 0 {
-            return Err(RANGE);
+            return Err(Reason::Range);
         }
     }
     if digits.is_empty() || text.split(|&byte| byte == b'_').any(<[u8]>::is_empty) {
-        return Err(SYNTAX);
+        return Err(Reason::Syntax);
     }
     Ok(value as u64)
 }

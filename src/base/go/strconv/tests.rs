@@ -70,13 +70,13 @@ fn numbers_respect_their_size_and_separators() {
     for (text, expected) in [
         ("1_0", Ok(10)),
         ("0x_f", Ok(15)),
-        ("1__0", Err(SYNTAX)),
-        ("_1", Err(SYNTAX)),
-        ("1_", Err(SYNTAX)),
-        ("0x", Err(SYNTAX)),
+        ("1__0", Err(Reason::Syntax)),
+        ("_1", Err(Reason::Syntax)),
+        ("1_", Err(Reason::Syntax)),
+        ("0x", Err(Reason::Syntax)),
         ("-128", Ok(-128)),
-        ("128", Err(RANGE)),
-        ("999x", Err(RANGE)),
+        ("128", Err(Reason::Range)),
+        ("999x", Err(Reason::Range)),
     ] {
         assert_eq!(
             parse_int(text.as_bytes(), 0, 8).map_err(|error| error.reason),

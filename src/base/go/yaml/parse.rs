@@ -25,16 +25,22 @@ pub struct YamlError {
     go_line: Option<usize>,
     /// What is wrong.
     pub message: String,
-    /// Whether the only problem is an under-indented continuation of a quoted string.
-    unindented: bool,
+    problem: Problem,
 }
 
-const INVALID_SEPARATOR: &str = "invalid Yaml document separator: ";
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Problem {
+    /// Text follows a `---`.
+    Separator,
+    /// The continuation of a quoted string is indented too little.
+    Unindented,
+    Other,
+}
 
 impl YamlError {
     /// Whether the error is in a `---` line, which kubectl finds before it parses any YAML.
     pub fn is_in_separator(&self) -> bool {
-        self.message.starts_with(INVALID_SEPARATOR)
+        self.problem == Problem::Separator
     }
 }
 
@@ -144,8 +150,8 @@ fn split(text: &str) -> Vec<Result<(usize, &str), YamlError>> {
                     line: number + 1,
                     column: 1,
                     go_line: None,
-                    message: format!("{INVALID_SEPARATOR}{rest}"),
-                    unindented: false,
+                    message: format!("invalid Yaml document separator: {rest}"),
+                    problem: Problem::Separator,
                 }));
                 return chunks;
             }
@@ -166,7 +172,7 @@ fn parse_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
     let (mut indented, mut reread_bytes) = (0, 0);
     loop {
         match read_chunk(&text, lines_before, max_values) {
-            Err(e) if e.unindented && e.line - lines_before > indented => {
+            Err(e) if e.problem == Problem::Unindented && e.line - lines_before > indented => {
                 let deepest = text.lines().map(blanks).max().unwrap_or(0);
                 let lines = text.split_inclusive('\n');
                 let first = e.line - lines_before;
@@ -213,7 +219,7 @@ fn refuse_stray(read: Parsed, text: &str, lines_before: usize) -> Parsed {
             column: place.column + 1,
             go_line: (place.line > 1).then_some(place.line),
             message: message.to_owned(),
-            unindented: false,
+            problem: Problem::Other,
         }),
     }
 }
@@ -292,7 +298,7 @@ impl<'t> Reader<'t> {
             column: span.start.col() + 1,
             go_line: None,
             message,
-            unindented: false,
+            problem: Problem::Other,
         }
     }
 
@@ -330,10 +336,12 @@ impl<'t> Reader<'t> {
             column: e.marker().col() + 1,
             go_line: (go_line > 0).then_some(go_line),
             message,
-            unindented: matches!(
-                e.kind(),
-                ErrorKind::InvalidQuotedScalarIndent | ErrorKind::TabInIndentation
-            ),
+            problem: match e.kind() {
+                ErrorKind::InvalidQuotedScalarIndent | ErrorKind::TabInIndentation => {
+                    Problem::Unindented
+                }
+                _ => Problem::Other,
+            },
         }
     }
 

@@ -23,6 +23,7 @@ pub struct Pool {
 }
 
 impl Pool {
+    /// An empty pool. The first request opens a connection.
     pub fn new(dialer: Dialer) -> Self {
         Self {
             dialer,

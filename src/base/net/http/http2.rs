@@ -119,6 +119,7 @@ impl Connection {
         }
     }
 
+    /// Whether the connection has ended, so that it takes no more requests.
     pub fn is_closed(&self) -> bool {
         self.sender.is_closed()
     }

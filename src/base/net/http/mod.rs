@@ -25,7 +25,9 @@ pub use server::{Handler, Server, ServerOptions};
 pub async fn chunk(body: &mut Incoming) -> Result<Option<Bytes>> {
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| match Error::from(error) {
-            error if error.to_string() == "EOF" => Error::new(error.kind, "unexpected EOF"),
+            error if error.cause == Some(crate::Cause::Eof) => {
+                Error::new(error.kind, "unexpected EOF")
+            }
             error => error,
         })?;
         if let Ok(data) = frame.into_data() {

@@ -60,6 +60,7 @@ impl Default for Server {
 }
 
 impl Server {
+    /// A server that runs each HTTP/2 request in a task of its own.
     pub fn new(options: ServerOptions) -> Self {
         Self {
             options,

@@ -56,6 +56,7 @@ pub fn server(identity: KeyPair, clients: ClientAuth) -> ServerConfig {
 /// The allowed protocol versions and cipher suites. A configuration cannot be built if they
 /// leave no usable suite.
 pub struct Policy {
+    /// Must not be empty.
     pub versions: Vec<&'static SupportedProtocolVersion>,
     /// Empty allows all. As in Go, the suites of TLS 1.3 are always allowed.
     pub cipher_suites: Vec<CipherSuite>,
@@ -141,6 +142,7 @@ pub fn is_server_name(host: &str) -> bool {
 
 /// A connection after the server's side of the handshake.
 pub struct Accepted {
+    /// Reads and writes plain text.
     pub stream: Stream,
     /// The client's chain, leaf first; empty if it sent none. It has been verified only with
     /// [`ClientAuth::Require`].

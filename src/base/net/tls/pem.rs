@@ -25,6 +25,7 @@ pub enum KeyPairError {
     /// The key is malformed, or of a type or size that is not supported.
     #[error("tls: failed to parse private key")]
     UnusableKey,
+    /// The key belongs to another certificate.
     #[error("tls: private key does not match public key")]
     Mismatch,
 }

@@ -77,6 +77,7 @@ impl Roots {
         Self::from_pem(&pem.unwrap_or_default())
     }
 
+    /// Whether there is no usable certificate to trust.
     pub fn is_empty(&self) -> bool {
         self.store.is_empty()
     }

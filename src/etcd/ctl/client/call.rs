@@ -13,7 +13,7 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request};
 
 use super::balancer::Balancer;
-use super::error::RpcError;
+use super::error::{Reason, RpcError};
 use super::login;
 use super::raw::{BytesCodec, Messages, decode};
 use crate::log::{Field, Json, Level};
@@ -124,8 +124,7 @@ fn may_retry(error: &RpcError, options: &CallOptions) -> bool {
     if error.is_context() {
         return !error.expired && options.deadline.is_none_or(|d| Instant::now() < d);
     }
-    let learner =
-        error.message == "etcdserver: rpc not supported for learner" && options.endpoints > 1;
+    let learner = error.reason() == Some(Reason::NotForLearner) && options.endpoints > 1;
     learner || (options.retry == Retry::Repeatable && error.code == Code::Unavailable)
 }
 

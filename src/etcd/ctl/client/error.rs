@@ -20,7 +20,50 @@ const PREFIX: &str = "etcdserver: ";
 /// The prefix of an already wrapped message, such as a watch's cancel reason.
 const WRAPPED: &str = "rpc error: ";
 
+/// The errors of a server that a client reacts to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reason {
+    /// The cluster takes no logins.
+    AuthNotEnabled,
+    /// The token has expired or was never valid.
+    InvalidToken,
+    /// The call requires a leader, and the member knows none.
+    NoLeader,
+    /// Authentication can't be enabled until the user `root` has the role `root`.
+    NoRootRole,
+    /// The call had no credentials.
+    NoUser,
+    /// Only a voting member serves this call.
+    NotForLearner,
+    /// Users or roles have changed since the caller was identified.
+    OldAuthRevision,
+    /// The user's roles don't allow the call.
+    PermissionDenied,
+}
+
+impl Reason {
+    /// Recognises an error by its message, since etcd's protocol has nothing else that identifies it.
+    pub fn from_message(message: &str) -> Option<Self> {
+        Some(match message.strip_prefix(PREFIX)? {
+            "authentication is not enabled" => Self::AuthNotEnabled,
+            "invalid auth token" => Self::InvalidToken,
+            "no leader" => Self::NoLeader,
+            "root user does not have root role" => Self::NoRootRole,
+            "user name is empty" => Self::NoUser,
+            "rpc not supported for learner" => Self::NotForLearner,
+            "revision of auth store is old" => Self::OldAuthRevision,
+            "permission denied" => Self::PermissionDenied,
+            _ => return None,
+        })
+    }
+}
+
 impl RpcError {
+    /// `None` for an error that no client treats specially.
+    pub fn reason(&self) -> Option<Reason> {
+        Reason::from_message(&self.message)
+    }
+
     /// The caller's deadline passed; `reason` is the underlying cause.
     pub fn deadline(reason: impl Into<String>) -> Self {
         Self {

@@ -11,7 +11,7 @@ use wire::etcdserverpb as pb;
 
 use super::balancer::Balancer;
 use super::call::{self, CallOptions};
-use super::error::RpcError;
+use super::error::{Reason, RpcError};
 use crate::exit::Exit;
 use crate::flags::FlagSet;
 use crate::password;
@@ -20,8 +20,6 @@ use crate::password;
 const METADATA: &str = "token";
 
 const PATH: &str = "/etcdserverpb.Auth/Authenticate";
-
-const NOT_ENABLED: &str = "etcdserver: authentication is not enabled";
 
 /// A user with a password, and the token that the server gave for them.
 #[derive(Debug)]
@@ -110,7 +108,9 @@ pub fn log_in<'a>(
             call::unary(balancer, PATH, request, options).await;
         match answer {
             Ok(answer) => login.set(answer.token),
-            Err(error) if error.message == NOT_ENABLED => login.set(String::new()),
+            Err(error) if error.reason() == Some(Reason::AuthNotEnabled) => {
+                login.set(String::new())
+            }
             Err(error) => return Err(error),
         }
         Ok(())
@@ -128,10 +128,10 @@ pub async fn log_in_again(balancer: &Balancer, options: &CallOptions) -> Result<
 /// Whether retrying with a new token may help. A client without a user retries unchanged if the
 /// auth revision has changed.
 pub fn should_retry_login(error: &RpcError, login: Option<&Login>) -> bool {
-    match error.message.as_str() {
+    match error.reason() {
         _ if login.is_some_and(|login| login.name.is_empty()) => false,
-        "etcdserver: user name is empty" => login.is_some(),
-        "etcdserver: invalid auth token" | "etcdserver: revision of auth store is old" => true,
+        Some(Reason::NoUser) => login.is_some(),
+        Some(Reason::InvalidToken | Reason::OldAuthRevision) => true,
         _ => false,
     }
 }

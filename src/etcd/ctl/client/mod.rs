@@ -25,7 +25,7 @@ use crate::flags::Invocation;
 pub use balancer::Balancer;
 pub use call::{CallOptions, Retry, both_streams, next, server_stream, unary};
 pub use discovery::{client_records, find_endpoints};
-pub use error::RpcError;
+pub use error::{Reason, RpcError};
 use login::Login;
 use tls::Credentials;
 pub use tls::{TlsFlags, from_files as tls_from_files};

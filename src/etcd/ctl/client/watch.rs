@@ -10,7 +10,7 @@ use wire::etcdserverpb::watch_request::RequestUnion;
 
 use super::Client;
 use super::call::{self, CallOptions, Retry};
-use super::error::RpcError;
+use super::error::{Reason, RpcError};
 use super::raw::Messages;
 
 const PATH: &str = "/etcdserverpb.Watch/Watch";
@@ -131,7 +131,7 @@ impl<'a> Watcher<'a> {
 
     async fn broken(&mut self, error: RpcError) -> Result<(), RpcError> {
         self.stream = None;
-        if !error.is_transient() || error.message == "etcdserver: no leader" {
+        if !error.is_transient() || error.reason() == Some(Reason::NoLeader) {
             return Err(error);
         }
         self.pause = (self.pause + self.pause / 4).min(MAX_PAUSE);

@@ -4,14 +4,11 @@ use prost::Message as _;
 use wire::etcdserverpb as pb;
 
 use super::{Session, block_on, failed};
-use crate::client::{Retry, RpcError};
+use crate::client::{Reason, Retry, RpcError};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::json::Object;
 use crate::print::{self, Preformatted, json};
-
-/// The server's error when the root user lacks the root role.
-const NO_ROOT_ROLE: &str = "etcdserver: root user does not have root role";
 
 fn no_arguments(invocation: &Invocation, name: &str) -> Outcome {
     if invocation.args().is_empty() {
@@ -23,12 +20,12 @@ fn no_arguments(invocation: &Invocation, name: &str) -> Outcome {
 }
 
 /// `auth enable`. Also grants the root role to the root user if necessary.
-pub fn enable(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn enable(invocation: &mut Invocation) -> Outcome {
     no_arguments(invocation, "enable")?;
     let session = Session::open(invocation)?;
     block_on(async {
         while let Err(error) = try_enable(&session).await {
-            if error.message != NO_ROOT_ROLE {
+            if error.reason() != Some(Reason::NoRootRole) {
                 return Err(failed(error));
             }
             make_root(&session).await.map_err(failed)?;
@@ -64,7 +61,7 @@ async fn make_root(session: &Session) -> Result<(), RpcError> {
 }
 
 /// `auth disable`.
-pub fn disable(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn disable(invocation: &mut Invocation) -> Outcome {
     no_arguments(invocation, "disable")?;
     let session = Session::open(invocation)?;
     block_on(async {
@@ -78,7 +75,7 @@ pub fn disable(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `auth status`.
-pub fn status(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn status(invocation: &mut Invocation) -> Outcome {
     no_arguments(invocation, "status")?;
     let session = Session::open(invocation)?;
     block_on(async {

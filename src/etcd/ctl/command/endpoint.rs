@@ -8,13 +8,13 @@ use wire::etcdserverpb as pb;
 use wire::etcdserverpb::alarm_request::AlarmAction;
 
 use super::{block_on, configure, printer};
-use crate::client::{self, Client, Config, Retry, login};
+use crate::client::{self, Client, Config, Reason, Retry, login};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::print::{EndpointHash, EndpointHealth, EndpointStatus, Printer, Show};
 
 /// `endpoint health`.
-pub fn health(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn health(invocation: &mut Invocation) -> Outcome {
     invocation.apply_environment("ETCDCTL", &[])?;
     let printer = printer(invocation)?;
     client::check_flags(invocation)?;
@@ -72,7 +72,7 @@ async fn check(config: Config, deadline: tokio::time::Instant) -> EndpointHealth
     };
     match answer {
         // "Permission denied" still shows that consensus works.
-        Err(error) if error.message != "etcdserver: permission denied" => {
+        Err(error) if error.reason() != Some(Reason::PermissionDenied) => {
             line.error = error.to_string()
         }
         _ => {
@@ -110,7 +110,7 @@ fn alarm_text(response: &pb::AlarmResponse) -> String {
 }
 
 /// `endpoint status`.
-pub fn status(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn status(invocation: &mut Invocation) -> Outcome {
     let (config, printer) = configure(invocation, &[])?;
     let client = Client::open(config)?;
     block_on(async {
@@ -140,7 +140,7 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
 }
 
 /// `endpoint hashkv`.
-pub fn hashkv(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn hashkv(invocation: &mut Invocation) -> Outcome {
     let (config, printer) = configure(invocation, &[])?;
     let client = Client::open(config)?;
     let revision = invocation.int("rev");
@@ -174,7 +174,10 @@ where
 }
 
 /// The endpoints as typed or, with `--cluster`, those of the member list.
-pub async fn endpoints(invocation: &Invocation, config: &Config) -> Result<Vec<String>, Exit> {
+pub(crate) async fn endpoints(
+    invocation: &Invocation,
+    config: &Config,
+) -> Result<Vec<String>, Exit> {
     if !invocation.flag("cluster") {
         return Ok(invocation.parsed.list("endpoints").to_vec());
     }

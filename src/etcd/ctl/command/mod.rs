@@ -1,30 +1,26 @@
 //! The commands, one file each.
 
-pub mod alarm;
-pub mod auth;
-pub mod check;
-pub mod compaction;
-pub mod completion;
-pub mod defrag;
-pub mod del;
-pub mod downgrade;
-pub mod elect;
-pub mod endpoint;
-pub mod get;
-pub mod lease;
-pub mod lock;
-pub mod make_mirror;
-pub mod member;
-pub mod move_leader;
-pub mod put;
-pub mod role;
-pub mod snapshot;
-pub mod tables;
-pub mod txn;
-pub mod user;
-pub mod utl;
-pub mod version;
-pub mod watch;
+mod alarm;
+mod auth;
+mod compaction;
+mod completion;
+mod defrag;
+mod del;
+mod downgrade;
+mod endpoint;
+mod get;
+mod lease;
+mod member;
+mod move_leader;
+mod put;
+mod role;
+mod snapshot;
+pub(crate) mod tables;
+mod txn;
+mod user;
+mod utl;
+mod version;
+mod watch;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
@@ -32,25 +28,15 @@ use tokio::time::Instant;
 pub use crate::client::block_on;
 use crate::client::{self, CallOptions, Client, Config, Retry, RpcError, login};
 use crate::exit::{Exit, Outcome, code};
-use crate::flags::{self, Invocation};
+use crate::flags::{self, Invocation, help};
 use crate::print::{Format, Printer, Show, Style};
 use go::strconv;
 use wire::request::prefix_end;
 
-/// `etcdctl help`.
-pub fn help(invocation: &mut Invocation) -> Outcome {
-    flags::help_command(&tables::ETCDCTL, invocation)
-}
-
-/// `etcdutl help`.
-pub fn help_utl(invocation: &mut Invocation) -> Outcome {
-    flags::help_command(&tables::ETCDUTL, invocation)
-}
-
 /// `etcdctl options`.
-pub fn options(invocation: &mut Invocation) -> Outcome {
-    let flags = flags::flag_usages(&invocation.inherited(), "");
-    crate::print::stdout(format!("All commands take these flags:\n\n{flags}\n").as_bytes())
+fn options(invocation: &mut Invocation) -> Outcome {
+    let flags = cobra::flag_usages(&invocation.inherited());
+    crate::print::stdout(format!("All commands take these flags:\n\n{flags}").as_bytes())
 }
 
 /// The client and printer of an online command.
@@ -156,7 +142,7 @@ pub fn configure(
 }
 
 /// The printer that `--write-out` and `--hex` ask for.
-pub fn printer(invocation: &Invocation) -> Result<Printer, Exit> {
+fn printer(invocation: &Invocation) -> Result<Printer, Exit> {
     let format = Format::parse(invocation.text("write-out"))?;
     Ok(Printer {
         format,
@@ -202,7 +188,7 @@ pub fn failed(error: RpcError) -> Exit {
 }
 
 /// Reads a lease's ID from an argument.
-pub fn lease_id(argument: &[u8]) -> Result<i64, Exit> {
+fn lease_id(argument: &[u8]) -> Result<i64, Exit> {
     strconv::parse_i64(argument, 16)
         .map_err(|error| Exit::bad_args(format!("bad lease ID arg ({error}), expecting ID in Hex")))
 }
@@ -217,7 +203,7 @@ pub fn prefix_range(key: &[u8]) -> (Vec<u8>, Vec<u8>) {
 }
 
 /// Key and end of range of `--from-key`.
-pub fn from_key_range(key: &[u8]) -> (Vec<u8>, Vec<u8>) {
+fn from_key_range(key: &[u8]) -> (Vec<u8>, Vec<u8>) {
     (
         if key.is_empty() {
             vec![0]

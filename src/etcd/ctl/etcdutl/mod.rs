@@ -1,6 +1,5 @@
-//! `etcdutl`'s offline operations on data directories: backup, hashing, migration and checking.
+//! `etcdutl`'s offline operations on data directories: hashing, migration and checking.
 
-pub mod backup;
 pub(crate) mod check;
 pub(crate) mod hashkv;
 pub(crate) mod migrate;
@@ -41,7 +40,8 @@ pub enum OfflineError {
 }
 
 impl OfflineError {
-    fn database(path: &Path) -> impl Fn(bolt::Error) -> Self {
+    /// Converts the errors of the database at `path`, with bbolt's messages.
+    pub fn database(path: &Path) -> impl Fn(bolt::Error) -> Self {
         move |error| match error {
             bolt::Error::LockTimeout { .. } => Self::InUse(path.to_owned()),
             error => Self::Database {
@@ -53,28 +53,29 @@ impl OfflineError {
         }
     }
 
-    fn file(operation: &'static str, path: &Path) -> impl Fn(std::io::Error) -> Self {
+    /// Converts the errors of a file operation, which has Go's name, such as `open`.
+    pub fn file(operation: &'static str, path: &Path) -> impl Fn(std::io::Error) -> Self {
         move |source| FileError::new(operation, path, source).into()
     }
 }
 
 /// `DIR/member/snap`.
-fn snap_dir(data_dir: &Path) -> PathBuf {
+pub fn snap_dir(data_dir: &Path) -> PathBuf {
     data_dir.join("member").join("snap")
 }
 
 /// `DIR/member/wal`.
-fn wal_dir(data_dir: &Path) -> PathBuf {
+pub fn wal_dir(data_dir: &Path) -> PathBuf {
     data_dir.join("member").join("wal")
 }
 
 /// `DIR/member/snap/db`.
-pub(crate) fn database_file(data_dir: &Path) -> PathBuf {
+pub fn database_file(data_dir: &Path) -> PathBuf {
     snap_dir(data_dir).join("db")
 }
 
 /// Opens a database, failing if it is in use.
-fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
+pub fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
     // Opening would otherwise create a missing file.
     std::fs::metadata(path).map_err(OfflineError::file("open", path))?;
     let options = Options {

@@ -1,12 +1,13 @@
 //! The hidden `__complete` command, which supplies candidates to the shell completion scripts.
 
-use go::completion::{self, Answer, Directive, Request};
+use cobra::Found;
+use cobra::completion::{self, Answer, Directive, Request};
 
-use super::{Command, Program, find, flag_set, listed};
+use super::Program;
 use crate::exit::{Exit, Outcome};
 
 /// Prints the completions for the last word.
-pub fn print(program: &'static Program, words: &[Vec<u8>], described: bool) -> Outcome {
+pub(crate) fn print(program: &'static Program, words: &[Vec<u8>], described: bool) -> Outcome {
     let Some((last, before)) = words.split_last() else {
         return Err(Exit::error("requires at least 1 arg(s), only received 0"));
     };
@@ -19,12 +20,17 @@ pub fn print(program: &'static Program, words: &[Vec<u8>], described: bool) -> O
 }
 
 fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answer {
-    let Ok((path, rest)) = find::find(&program.root, before) else {
+    let found = cobra::find(&program.root, before);
+    if found.unknown_word().is_some() {
         return completion::unknown_command(before);
-    };
+    }
+    let Found {
+        path,
+        flags: mut parsed,
+        rest,
+    } = found;
     let command = path[path.len() - 1];
     let last = String::from_utf8_lossy(last);
-    let mut parsed = flag_set(&path);
     match completion::request(command.name, &mut parsed, &rest, &last) {
         Request::Answered(answer) => return answer,
         Request::Value { flag, .. } => return values(command.name, flag),
@@ -32,19 +38,23 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
     }
     let required = completion::required_flags(&parsed, &last);
     let mut answer = Answer::new(Vec::new(), Directive::Default);
-    let own_flag_set = command.flags.iter().any(|flag| parsed.changed(flag.name));
-    if parsed.args.is_empty() && !own_flag_set {
-        answer = children(command, &last);
+    if completion::expects_subcommand(command, &parsed) {
+        answer = Answer::new(completion::subcommands(command, &last), Directive::NoFiles);
     }
     answer.candidates.extend(required);
-    if let (Some(valid), true) = (command.one_argument, parsed.args.is_empty()) {
+    if let (Some(valid), true) = (&command.one_argument, parsed.args.is_empty()) {
         let matching = valid.iter().filter(|word| word.starts_with(&*last));
         answer
             .candidates
             .extend(matching.map(|word| ((*word).to_owned(), "")));
     }
     if command.name == "help" && path.len() == 2 {
-        return topics(&program.root, &parsed.args, &last);
+        let topic = cobra::find(&program.root, &parsed.args);
+        let candidates = match topic.unknown_word() {
+            Some(_) => Vec::new(),
+            None => completion::subcommands(topic.command(), &last),
+        };
+        return Answer::new(candidates, Directive::NoFiles);
     }
     if path
         .get(1)
@@ -70,26 +80,4 @@ fn values(command: &str, flag: &str) -> Answer {
         words.split_whitespace().map(str::to_owned),
         Directive::Default,
     )
-}
-
-fn children(command: &'static Command, start: &str) -> Answer {
-    let children = listed(command);
-    let directive = match children.is_empty() {
-        true => Directive::Default,
-        false => Directive::NoFiles,
-    };
-    let candidates = children
-        .iter()
-        .filter(|child| child.name.starts_with(start))
-        .map(|child| (child.name.to_owned(), child.about));
-    Answer::new(candidates.collect(), directive)
-}
-
-/// Commands below those that `help` names already.
-fn topics(root: &'static Command, words: &[Vec<u8>], start: &str) -> Answer {
-    let candidates = match find::topic(root, words) {
-        Some(path) => children(path[path.len() - 1], start).candidates,
-        None => Vec::new(),
-    };
-    Answer::new(candidates, Directive::NoFiles)
 }

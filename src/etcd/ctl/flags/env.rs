@@ -9,18 +9,13 @@ use crate::exit::{Exit, Outcome, code};
 use crate::log::{Field, Json, Level};
 
 /// `--write-out` is `ETCDCTL_WRITE_OUT`.
-pub fn variable(prefix: &str, name: &str) -> String {
+pub(crate) fn variable(prefix: &str, name: &str) -> String {
     format!("{prefix}_{}", name.replace('-', "_").to_uppercase())
 }
 
 /// Sets `flags` from the environment. A variable that conflicts with the command line is fatal, and
 /// an unknown one causes a warning.
-pub fn apply(
-    parsed: &mut FlagSet,
-    flags: &[&'static Flag],
-    prefix: &str,
-    extra: &[&str],
-) -> Outcome {
+pub(crate) fn apply(parsed: &mut FlagSet, flags: &[Flag], prefix: &str, extra: &[&str]) -> Outcome {
     let mut used = Vec::new();
     let mut shadowed = Vec::new();
     for flag in flags {

@@ -1,77 +1,36 @@
-//! Commands and flags: one table per program, and the parser both share.
+//! Runs the command that a command line names, for both programs.
 //!
 //! It behaves like cobra 1.8 with pflag 1.0.5, which etcd uses: flags may appear anywhere, commands
 //! may be abbreviated to a unique prefix, and error messages are identical.
 
 mod complete;
 mod env;
-mod find;
+mod table;
 #[cfg(test)]
 mod tests;
 mod usage_ctl;
-mod usage_utl;
 
 use std::ffi::OsString;
 use std::io::Write;
 use std::os::unix::ffi::OsStringExt;
 
+use cobra::{Command as _, Found, command_path};
+
 use crate::exit::{Exit, Outcome};
 
+pub(crate) use env::variable;
 pub use go::pflag::{Flag, FlagSet, Kind};
+pub use table::Command;
 
-/// A command and its subcommands.
-#[derive(Clone, Copy)]
-pub struct Command {
-    /// The command's name.
-    pub name: &'static str,
-    /// What follows the path of its parents in the usage line, name included.
-    pub usage: &'static str,
-    /// A line for lists of commands.
-    pub about: &'static str,
-    /// A longer description, in which `PROGRAM` stands for the program's name; empty
-    /// when there is none.
-    pub long: &'static str,
-    /// Flags of this command alone.
-    pub flags: &'static [Flag],
-    /// Flags of this command and its subcommands.
-    pub persistent: &'static [Flag],
-    /// The subcommands, which help sorts by name.
-    pub children: &'static [Command],
-    /// What it does; `None` shows the help.
-    pub run: Option<fn(&mut Invocation) -> Outcome>,
-    /// Set if it takes exactly one argument: the valid ones, or empty for any.
-    pub one_argument: Option<&'static [&'static str]>,
-    /// Works, but isn't listed.
-    pub hidden: bool,
-    /// The usage line ends without `[flags]`.
-    pub no_flags_in_usage: bool,
-    /// Printed before it runs; empty when it isn't deprecated.
-    pub deprecated: &'static str,
-}
+/// The function behind a command.
+pub type Handler = fn(&mut Invocation) -> Outcome;
 
-impl Command {
-    /// A command with nothing but its texts; the rest is filled in by struct update.
-    pub const fn new(name: &'static str, usage: &'static str, about: &'static str) -> Self {
-        Self {
-            name,
-            usage,
-            about,
-            long: "",
-            flags: &[],
-            persistent: &[],
-            children: &[],
-            run: None,
-            one_argument: None,
-            hidden: false,
-            no_flags_in_usage: false,
-            deprecated: "",
-        }
-    }
-}
+/// Handlers by their command's path, such as `etcdctl lease grant`.
+pub type Handlers = [(&'static str, Handler)];
 
 /// How a program shows its help.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum HelpStyle {
+pub(crate) enum HelpStyle {
     /// `NAME:`, `USAGE:`, `OPTIONS:`… on standard output, also after a usage error.
     Etcdctl,
     /// Cobra's default layout, on standard error after a usage error.
@@ -82,7 +41,7 @@ pub enum HelpStyle {
 }
 
 /// A program's commands and help style.
-pub struct Program {
+pub(crate) struct Program {
     /// The root command.
     pub root: Command,
     /// How help looks.
@@ -91,6 +50,7 @@ pub struct Program {
 
 /// A command that was called, with all its flags.
 pub struct Invocation {
+    program: &'static Program,
     /// From the root to the command itself.
     pub path: Vec<&'static Command>,
     /// Flags and arguments.
@@ -133,21 +93,15 @@ impl Invocation {
     }
 
     /// The inherited flags, sorted by name.
-    pub fn inherited(&self) -> Vec<&'static Flag> {
-        let (_, parents) = self
-            .path
-            .split_last()
-            .expect("a path holds at least the root");
-        let mut flags: Vec<_> = parents.iter().flat_map(|c| c.persistent).collect();
-        flags.sort_by_key(|f| f.name);
-        flags
+    pub fn inherited(&self) -> Vec<Flag> {
+        cobra::listed_flags(&self.parsed).1
     }
 }
 
 /// Runs a program on a command line and returns the exit status.
-pub fn run(program: &'static Program, words: Vec<OsString>) -> u8 {
+pub(crate) fn run(program: &'static Program, handlers: &Handlers, words: Vec<OsString>) -> u8 {
     let words: Vec<Vec<u8>> = words.into_iter().map(OsStringExt::into_vec).collect();
-    match dispatch(program, words) {
+    match dispatch(program, handlers, words) {
         Ok(()) => 0,
         Err(exit) => {
             if let Some(message) = exit.message {
@@ -159,19 +113,25 @@ pub fn run(program: &'static Program, words: Vec<OsString>) -> u8 {
     }
 }
 
-fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
+fn dispatch(program: &'static Program, handlers: &Handlers, words: Vec<Vec<u8>>) -> Outcome {
     let args = words.get(1..).unwrap_or_default();
     if let Some(described) = args
         .first()
-        .and_then(|word| go::completion::wants_descriptions(word))
+        .and_then(|word| cobra::completion::wants_descriptions(word))
     {
         return complete::print(program, &args[1..], described);
     }
-    let (path, rest) = find::find(&program.root, args).map_err(|message| {
+    let found = cobra::find(&program.root, args);
+    if let Some(message) = found.unknown_command() {
         tell!("Error: {message}");
         tell!("Run '{} --help' for usage.", program.root.name);
-        reported(program, message)
-    })?;
+        return Err(reported(program, message));
+    }
+    let Found {
+        path,
+        flags: mut parsed,
+        rest,
+    } = found;
     let command = *path.last().expect("a path holds at least the root");
     let failed = |message: String| {
         tell!("Error: {message}");
@@ -180,32 +140,36 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
                 print_stdout(&usage_ctl::usage(&path));
                 tell!("");
             }
-            style => tell!("{}", usage_utl::usage(style, &path)),
+            style => tell!("{}", cobra_usage(style, &path)),
         }
         reported(program, message)
     };
-    if !command.deprecated.is_empty() {
-        tell!(
-            "Command {:?} is deprecated, {}",
-            command.name,
-            command.deprecated
-        );
+    if let Some(notice) = command.deprecated {
+        tell!("Command {:?} is deprecated, {notice}", command.name);
     }
-    let parsed = parse(&path, &rest).map_err(failed)?;
-    let run = match command.run {
-        Some(run) if !parsed.boolean("help") => run,
-        _ => {
-            print_stdout(&usage(program.style, &path));
-            return Ok(());
-        }
-    };
+    parsed.parse(&rest).map_err(failed)?;
+    if !command.children.is_empty() || parsed.boolean("help") {
+        print_stdout(&usage(program.style, &path));
+        return Ok(());
+    }
     check_arguments(&path, &parsed.args).map_err(failed)?;
-    go::cobra::check_required(&parsed).map_err(failed)?;
+    cobra::check_required(&parsed).map_err(failed)?;
+    let run = find_handler(&path, handlers).expect("every command has a handler");
     run(&mut Invocation {
+        program,
         path,
         parsed,
         words,
     })
+}
+
+/// The handler of the last command in `path` that has one.
+pub fn find_handler(path: &[&Command], handlers: &Handlers) -> Option<Handler> {
+    let name = command_path(path);
+    match handlers.iter().find(|(known, _)| *known == name) {
+        Some((_, handler)) => Some(*handler),
+        None => find_handler(path.split_last()?.1, handlers),
+    }
 }
 
 /// The exit after a usage error was printed. All but etcdctl 3.6 and later print it again.
@@ -217,7 +181,7 @@ fn reported(program: &Program, message: String) -> Exit {
 }
 
 fn check_arguments(path: &[&'static Command], args: &[Vec<u8>]) -> Result<(), String> {
-    match (path[path.len() - 1].one_argument, args) {
+    match (path[path.len() - 1].one_argument.as_deref(), args) {
         (None, _) | (Some([]), [_]) => Ok(()),
         (Some(valid), [given]) if valid.iter().any(|word| word.as_bytes() == given) => Ok(()),
         (_, [given]) => Err(format!(
@@ -229,46 +193,53 @@ fn check_arguments(path: &[&'static Command], args: &[Vec<u8>]) -> Result<(), St
     }
 }
 
-/// The help of a command, found by its words below the root; the root's when
-/// there is no such command.
-pub fn help_for(program: &'static Program, words: &[Vec<u8>]) -> String {
-    match find::topic(&program.root, words) {
-        Some(path) => usage(program.style, &path),
-        None => usage(program.style, &[&program.root]),
-    }
-}
-
-/// The `help` command of a program.
-pub fn help_command(program: &'static Program, invocation: &Invocation) -> Outcome {
-    let words = invocation.args();
-    if find::topic(&program.root, words).is_none() {
+/// The `help` command. For an unknown topic, it shows the program's help.
+pub(crate) fn help(invocation: &mut Invocation) -> Outcome {
+    let (program, words) = (invocation.program, invocation.args());
+    let found = cobra::find(&program.root, words);
+    if found.unknown_word().is_some() {
         let topics: Vec<String> = words
             .iter()
             .map(|w| format!("`{}`", String::from_utf8_lossy(w)))
             .collect();
         tell!("Unknown help topic [{}]", topics.join(" "));
     }
-    print_stdout(&help_for(program, words));
+    print_stdout(&usage(program.style, &found.path));
     Ok(())
 }
 
 fn usage(style: HelpStyle, path: &[&'static Command]) -> String {
     match style {
         HelpStyle::Etcdctl => usage_ctl::usage(path),
-        HelpStyle::Cobra => usage_utl::usage(style, path),
+        HelpStyle::Cobra => cobra_usage(style, path),
         HelpStyle::Grouped(_) => {
             let command = path[path.len() - 1];
-            let about = match command.long {
-                "" => command.about,
-                long => long,
+            let about = match &command.description[..] {
+                [] => command.summary().to_owned(),
+                lines => lines.join("\n"),
             };
             format!(
-                "{}\n\n{}Use \"etcdctl options\" to list the flags that all commands take.\n",
-                about.replace("PROGRAM", path[0].name),
-                usage_utl::usage(style, path)
+                "{about}\n\n{}Use \"etcdctl options\" to list the flags that all commands take.\n",
+                cobra_usage(style, path)
             )
         }
     }
+}
+
+fn cobra_usage(style: HelpStyle, path: &[&Command]) -> String {
+    let command = path[path.len() - 1];
+    let (groups, flags) = match (style, path) {
+        (HelpStyle::Grouped(groups), [_]) => (groups, FlagSet::default()),
+        (HelpStyle::Grouped(_), [_, below @ ..]) => (&[][..], cobra::flag_set(below)),
+        _ => (&[][..], cobra::flag_set(path)),
+    };
+    let usage = cobra::Usage {
+        arguments: command.children.is_empty().then(|| command.arguments()),
+        groups,
+        flags: &flags,
+        help_flag: &format!("help for {}", command.name),
+    };
+    usage.render(path)
 }
 
 /// Prints to standard output, ignoring a closed pipe (`| head`).
@@ -276,71 +247,16 @@ fn print_stdout(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }
 
-/// The flags of the command at the end of `path`, with their defaults.
-fn flag_set(path: &[&'static Command]) -> FlagSet {
-    let copied = |flags: Vec<&Flag>| flags.into_iter().copied().collect::<Vec<_>>();
-    FlagSet::new(&copied(local_flags(path)), &copied(global_flags(path)))
-}
-
-/// Parses the words that are left for the command at the end of `path`.
-fn parse(path: &[&'static Command], words: &[Vec<u8>]) -> Result<FlagSet, String> {
-    let mut flags = flag_set(path);
-    flags.parse(words)?;
-    Ok(flags)
-}
-
-/// The commands below that help lists, sorted by name.
-fn listed(command: &'static Command) -> Vec<&'static Command> {
-    let mut children: Vec<_> = command.children.iter().filter(|c| !c.hidden).collect();
-    children.sort_by_key(|c| c.name);
-    children
-}
-
-/// Flags of the command itself (local and persistent), help included, sorted.
-fn local_flags(path: &[&'static Command]) -> Vec<&'static Flag> {
-    let command = path.last().expect("a path holds at least the root");
-    let mut flags: Vec<&'static Flag> = command.flags.iter().chain(command.persistent).collect();
-    flags.push(&go::pflag::HELP);
-    flags.sort_by_key(|f| f.name);
-    flags
-}
-
-/// Flags of the parents, sorted.
-fn global_flags(path: &[&'static Command]) -> Vec<&'static Flag> {
-    let parents = &path[..path.len() - 1];
-    let mut flags: Vec<&'static Flag> = parents.iter().flat_map(|c| c.persistent).collect();
-    flags.sort_by_key(|f| f.name);
-    flags
-}
-
-/// `etcdctl endpoint health`.
-fn command_path(path: &[&'static Command]) -> String {
-    path.iter().map(|c| c.name).collect::<Vec<_>>().join(" ")
-}
-
-/// `etcdctl get [options] <key> [range_end] [flags]`.
-fn use_line(path: &[&'static Command]) -> String {
-    let (command, parents) = path.split_last().expect("a path holds at least the root");
-    let mut line = command_path(parents);
-    if !line.is_empty() {
-        line.push(' ');
-    }
-    line.push_str(command.usage);
-    if !line.contains("[flags]") && !command.no_flags_in_usage {
-        line.push_str(" [flags]");
-    }
-    line
-}
-
 /// Parses a line as one of the program's commands, accepting only that command's own flags.
-pub fn parse_line(
+pub(crate) fn parse_line(
     program: &'static Program,
     words: &[Vec<u8>],
 ) -> Result<(&'static str, FlagSet), String> {
-    let (path, rest) = find::find(&program.root, words)?;
-    let command = *path.get(1).ok_or("no command")?;
-    Ok((command.name, parse(&path[1..], &rest)?))
+    let found = cobra::find(&program.root, words);
+    let Some(command) = found.path.get(1) else {
+        return Err(found.unknown_command().unwrap_or("no command".into()));
+    };
+    let mut flags = cobra::flag_set(&found.path[1..]);
+    flags.parse(&found.rest)?;
+    Ok((command.name, flags))
 }
-
-pub use env::variable;
-pub use usage_utl::flag_usages;

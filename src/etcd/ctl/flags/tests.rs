@@ -1,6 +1,5 @@
 use super::*;
-use crate::command::tables::{ETCDCTL, ETCDUTL};
-use crate::flags::find::find;
+use crate::command::tables::ETCDCTL;
 
 fn words(line: &str) -> Vec<Vec<u8>> {
     line.split_whitespace()
@@ -9,9 +8,10 @@ fn words(line: &str) -> Vec<Vec<u8>> {
 }
 
 fn read(line: &str) -> Result<(String, FlagSet), String> {
-    let (path, rest) = find(&ETCDCTL.root, &words(line))?;
-    let names: Vec<&str> = path.iter().map(|c| c.name).collect();
-    Ok((names.join(" "), parse(&path, &rest)?))
+    let mut found = cobra::find(&ETCDCTL.root, &words(line));
+    found.unknown_command().map_or(Ok(()), Err)?;
+    found.flags.parse(&found.rest)?;
+    Ok((command_path(&found.path), found.flags))
 }
 
 #[test]
@@ -62,8 +62,10 @@ fn errors_match_upstream() {
 
 #[test]
 fn names_are_unique_and_defaults_are_valid() {
-    fn walk(path: &mut Vec<&'static Command>) {
-        let flags = [local_flags(path), global_flags(path)].concat();
+    fn walk(path: &mut Vec<&Command>) {
+        let mut flags = path[path.len() - 1].local_flags();
+        flags.extend(path.iter().flat_map(|command| command.persistent_flags()));
+        flags.push(go::pflag::HELP);
         for flag in &flags {
             assert!(
                 flag.kind.parse(flag.default.as_bytes()).is_ok(),
@@ -76,12 +78,18 @@ fn names_are_unique_and_defaults_are_valid() {
         let count = names.len();
         names.dedup();
         assert_eq!(names.len(), count, "{:?}", path.last().map(|c| c.name));
-        for child in path[path.len() - 1].children {
+        for child in &path[path.len() - 1].children {
             path.push(child);
             walk(path);
             path.pop();
         }
     }
-    walk(&mut vec![&ETCDCTL.root]);
-    walk(&mut vec![&ETCDUTL.root]);
+    for table in [
+        include_str!("../command/etcdctl.txt"),
+        include_str!("../command/etcdutl.txt"),
+    ] {
+        for minor in etcd_version::Minor::ALL {
+            walk(&mut vec![&Command::parse(table, minor)]);
+        }
+    }
 }

@@ -1,11 +1,12 @@
 //! `etcdctl`'s help: the layout of `pkg/cobrautl/help.go`.
 
-use super::{Command, Flag, Kind, command_path, global_flags, listed, local_flags, use_line};
-
+use cobra::{Command as _, command_path};
 use go::{quote, tabwriter};
 
+use super::{Command, Flag, Kind};
+
 /// The help of the command at the end of `path`.
-pub fn usage(path: &[&'static Command]) -> String {
+pub(crate) fn usage(path: &[&'static Command]) -> String {
     let command = path[path.len() - 1];
     let name = match path.len() {
         1 => command.name.to_owned(),
@@ -13,8 +14,8 @@ pub fn usage(path: &[&'static Command]) -> String {
     };
     let mut text = format!(
         "NAME:\n\t{name} - {}\n\nUSAGE:\n\t{}\n",
-        command.about,
-        use_line(path)
+        command.summary(),
+        command_path(path) + &command.arguments()
     );
     if path.len() == 1 {
         text.push_str(&format!("\nVERSION:\n\t{}\n", etcd_version::version()));
@@ -26,17 +27,16 @@ pub fn usage(path: &[&'static Command]) -> String {
         ));
         list_commands(command, "", &mut text);
     }
-    if !command.long.is_empty() {
+    if !command.description.is_empty() {
         text.push_str("\nDESCRIPTION:\n");
-        let long = command.long.replace("PROGRAM", path[0].name);
-        for line in long.trim_matches(['\n', '\t', ' ']).split('\n') {
+        for line in &command.description {
             text.push_str(&format!("\t{line}\n"));
         }
     }
     let label = format!("help for {}", command.name);
     text.push_str("\nOPTIONS:\n");
-    list_flags(&local_flags(path), &label, &mut text);
-    let global = global_flags(path);
+    let (local, global) = cobra::listed_flags(&cobra::flag_set(path));
+    list_flags(&local, &label, &mut text);
     if !global.is_empty() {
         text.push_str("\nGLOBAL OPTIONS:\n");
         list_flags(&global, &label, &mut text);
@@ -51,16 +51,16 @@ pub fn usage(path: &[&'static Command]) -> String {
 }
 
 fn list_commands(command: &'static Command, prefix: &str, text: &mut String) {
-    for child in listed(command) {
+    for child in cobra::listed(command) {
         let name = format!("{prefix}{}", child.name);
-        if child.run.is_some() {
-            text.push_str(&format!("\t{name}\t{}\n", child.about));
+        if child.children.is_empty() {
+            text.push_str(&format!("\t{name}\t{}\n", child.summary()));
         }
         list_commands(child, &format!("{name} "), text);
     }
 }
 
-fn list_flags(flags: &[&'static Flag], help: &str, text: &mut String) {
+fn list_flags(flags: &[Flag], help: &str, text: &mut String) {
     for flag in flags {
         let names = match flag.short {
             Some(letter) => format!("  -{letter}, --{}", flag.name),

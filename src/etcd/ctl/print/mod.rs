@@ -17,7 +17,7 @@ pub(crate) use status::{Alarms, EndpointHash, EndpointHealth, EndpointStatus};
 
 /// `--write-out`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Format {
+pub enum Format {
     /// Human-readable text.
     Simple,
     /// One field per line.
@@ -56,7 +56,7 @@ impl Format {
 }
 
 /// Renders a response in the formats that it supports.
-pub(crate) trait Show {
+pub trait Show {
     /// Human-readable text.
     fn simple(&self, style: Style, out: &mut Vec<u8>);
     /// One field per line. Returns false if unsupported.
@@ -78,7 +78,7 @@ pub(crate) trait Show {
 
 /// Options for the simple format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Style {
+pub struct Style {
     /// Keys and values as `\x61`.
     pub hex: bool,
     /// Values without their keys.
@@ -87,7 +87,7 @@ pub(crate) struct Style {
 
 /// Prints responses in one format.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Printer {
+pub struct Printer {
     /// The output format.
     pub format: Format,
     /// Options for the simple format.
@@ -96,7 +96,7 @@ pub(crate) struct Printer {
 
 impl Printer {
     /// Prints a response to standard output.
-    pub(crate) fn show(&self, response: &(impl Show + ?Sized)) -> Outcome {
+    pub fn show(&self, response: &(impl Show + ?Sized)) -> Outcome {
         let mut out = Vec::new();
         let done = match self.format {
             Format::Simple => {
@@ -130,7 +130,7 @@ fn push_line(out: &mut Vec<u8>, line: Option<String>) -> bool {
 }
 
 /// Writes to standard output. On a broken pipe, exits silently with the status of SIGPIPE.
-pub(crate) fn stdout(bytes: &[u8]) -> Outcome {
+pub fn stdout(bytes: &[u8]) -> Outcome {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Exit::silent(141)),

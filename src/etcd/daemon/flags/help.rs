@@ -8,7 +8,7 @@ use super::{
 };
 
 /// What `etcd --help` and a wrong flag print on standard error.
-pub const USAGE: &str = "Usage:
+pub(crate) const USAGE: &str = "Usage:
 
   etcd [flags]
     Run a member.
@@ -41,13 +41,7 @@ struct Row {
 
 impl Row {
     fn parse(text: &'static str) -> Self {
-        let minor = Minor::current().numbers().1.to_string();
-        let restricted = text
-            .strip_prefix('[')
-            .and_then(|rest| rest.split_once("] "));
-        let (shown, text) = restricted.map_or((true, text), |(minors, rest)| {
-            (minors.contains(&minor), rest)
-        });
+        let (shown, text) = Minor::current().split_row(text);
         let (head, description) = text.split_once(" | ").unwrap_or((text, ""));
         let with_default = head.split_once(' ').filter(|_| head.starts_with("--"));
         let (name, default) = with_default.unwrap_or((head, ""));
@@ -62,7 +56,7 @@ impl Row {
 
 /// What `etcd --help` prints on standard output.
 #[must_use]
-pub fn help() -> String {
+pub(crate) fn help() -> String {
     let rows: Vec<Row> = include_str!("descriptions.txt")
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#'))

@@ -1,4 +1,4 @@
-//! How the flags of 3.6 and 3.7 differ from the table of 3.5. The rest of the server reads every
+//! How the flags of 3.6 and 3.7 differ from those of 3.5. The rest of the server reads every
 //! setting by its name in 3.5; [`translate`] makes that work.
 
 use std::sync::LazyLock;
@@ -8,94 +8,23 @@ use etcd_version::{since_3_6, since_3_7};
 use super::{
     gates,
     parse::Values,
-    table::{
-        self, Flag,
-        Kind::{Bool, Duration, Int, OneOf, Text, Words},
-        Support::{self, Full},
-        flag,
-    },
+    table::{self, Flag},
 };
 
 /// 3.6 gives each flag with this prefix a name without it, or a feature gate. 3.7 removes them.
 const EXPERIMENTAL: &str = "experimental-";
 
-const REMOVED_IN_3_6: &[&str] = &[
-    "enable-v2",
-    "experimental-enable-v2v3",
-    "proxy",
-    "proxy-dial-timeout",
-    "proxy-failure-wait",
-    "proxy-read-timeout",
-    "proxy-refresh-interval",
-    "proxy-write-timeout",
-];
-
-const REMOVED_IN_3_7: &[&str] = &["discovery", "discovery-proxy"];
-
-const DISCOVERY: Support =
-    Support::Refused("v3 discovery is not implemented; use --initial-cluster");
-const SKIP_V2_CHECK: &str = "write-only-skip-check";
-
-/// New flags, and flags with new values or defaults.
-const SINCE_3_6: &[Flag] = &[
-    flag("snapshot-count", table::Kind::Uint, "10000", Full),
-    flag(
-        "discovery-fallback",
-        OneOf(&["exit", "proxy"]),
-        "exit",
-        Full,
-    ),
-    flag(
-        "v2-deprecation",
-        OneOf(&["write-only", SKIP_V2_CHECK, "write-only-drop-data", "gone"]),
-        "write-only",
-        Full,
-    ),
-    flag(gates::FLAG, Text, "", Full),
-    flag("log-format", Text, "json", Full),
-    flag("max-learners", Int, "1", Full),
-    flag(
-        "experimental-warning-unary-request-duration",
-        Duration,
-        "0s",
-        Support::Warned("slow requests are logged according to --warning-apply-duration"),
-    ),
-    flag("discovery-token", Text, "", DISCOVERY),
-    flag("discovery-endpoints", Words, "", DISCOVERY),
-    flag("discovery-dial-timeout", Duration, "2s", DISCOVERY),
-    flag("discovery-request-timeout", Duration, "5s", DISCOVERY),
-    flag("discovery-keepalive-time", Duration, "2s", DISCOVERY),
-    flag("discovery-keepalive-timeout", Duration, "6s", DISCOVERY),
-    flag("discovery-insecure-transport", Bool, "true", DISCOVERY),
-    flag(
-        "discovery-insecure-skip-tls-verify",
-        Bool,
-        "false",
-        DISCOVERY,
-    ),
-    flag("discovery-cert", Text, "", DISCOVERY),
-    flag("discovery-key", Text, "", DISCOVERY),
-    flag("discovery-cacert", Text, "", DISCOVERY),
-    flag("discovery-user", Text, "", DISCOVERY),
-    flag("discovery-password", Text, "", DISCOVERY),
-];
-
 /// The flags of the selected release.
 pub(super) static FLAGS: LazyLock<Vec<Flag>> = LazyLock::new(|| {
-    let mut flags = table::FLAGS.to_vec();
+    let mut flags = table::FLAGS.clone();
+    flags.retain(|flag| flag.is_current);
     if since_3_6() {
-        flags.retain(|old| {
-            !REMOVED_IN_3_6.contains(&old.name) && SINCE_3_6.iter().all(|new| new.name != old.name)
-        });
-        flags.extend(SINCE_3_6);
         for old in flags.clone() {
             flags.extend(new_name(old.name).map(|name| Flag { name, ..old }));
         }
     }
     if since_3_7() {
-        flags.retain(|flag| {
-            !flag.name.starts_with(EXPERIMENTAL) && !REMOVED_IN_3_7.contains(&flag.name)
-        });
+        flags.retain(|flag| !flag.name.starts_with(EXPERIMENTAL));
     }
     flags
 });
@@ -107,7 +36,7 @@ pub(super) fn find(name: &str) -> Option<&'static Flag> {
 
 /// The default of a flag, even if the selected release doesn't have it; empty if no release does.
 pub(super) fn default(name: &str) -> &'static str {
-    let mut flags = FLAGS.iter().chain(table::FLAGS).chain(SINCE_3_6);
+    let mut flags = FLAGS.iter().chain(&*table::FLAGS);
     flags
         .find(|flag| flag.name == name)
         .map_or("", |flag| flag.default)
@@ -129,14 +58,14 @@ pub(super) fn successor(flag: &str) -> Option<String> {
 ///
 /// # Errors
 /// Settings that contradict each other, or values that only 3.5 accepts, with etcd's message.
-pub fn translate(values: &mut Values) -> Result<Vec<String>, String> {
+pub(crate) fn translate(values: &mut Values) -> Result<Vec<String>, String> {
     if !since_3_6() {
         return Ok(Vec::new());
     }
     let given = FLAGS.iter().filter(|flag| values.is_set(flag.name));
     let mut warnings = given.filter_map(|flag| deprecation(flag.name)).collect();
     gates::translate(values, &mut warnings)?;
-    for old in table::FLAGS.iter().chain(SINCE_3_6).map(|flag| flag.name) {
+    for old in table::FLAGS.iter().map(|flag| flag.name) {
         let Some(new) = new_name(old).filter(|new| values.is_set(new)) else {
             continue;
         };
@@ -148,7 +77,7 @@ pub fn translate(values: &mut Values) -> Result<Vec<String>, String> {
         values.imply(old, values.text(new).to_owned());
     }
     let stage = match values.text("v2-deprecation") {
-        SKIP_V2_CHECK => "not-yet",
+        "write-only-skip-check" => "not-yet",
         // 3.7 ignores the v2 store.
         _ if since_3_7() => "not-yet",
         _ => "write-only",

@@ -10,6 +10,7 @@ use etcd_server::{
 use go::url::Url;
 
 use super::{
+    Invalid,
     parse::Values,
     table::{Kind, Support},
     url,
@@ -23,7 +24,7 @@ const MIN_RAFT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All settings of one `etcd` process.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// The member's configuration.
     pub server: Config,
     /// `--listen-peer-urls`.
@@ -86,7 +87,7 @@ pub struct Options {
 
 /// How a new member finds the others.
 #[derive(Clone, Debug)]
-pub enum Discovery {
+pub(crate) enum Discovery {
     /// `--discovery`: a directory in the v2 store of another etcd.
     Service {
         /// The URL of the directory.
@@ -156,7 +157,7 @@ impl Options {
     ///
     /// # Errors
     /// An invalid or unsupported setting, with etcd's message if there is one.
-    pub fn from_values(values: &Values) -> Result<Self, String> {
+    pub(crate) fn from_values(values: &Values) -> Result<Self, Invalid> {
         let mut warnings = Vec::new();
         check_support(values, &mut warnings)?;
         let listen = Listen::read(values)?;
@@ -173,8 +174,8 @@ impl Options {
             && !values.bool("experimental-enable-lease-checkpoint")
         {
             return Err(
-                "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint"
-                    .into(),
+                Invalid::Other("setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint"
+                    .into()),
             );
         }
         if values.bool("experimental-enable-lease-checkpoint")
@@ -187,7 +188,8 @@ impl Options {
             return Err(format!(
                 "--experimental-compact-hash-check-time must be >0 (set to {})",
                 go::signed_duration(hash_check_nanos)
-            ));
+            )
+            .into());
         }
         let versions = (
             tls_version(values, "tls-min-version")?,
@@ -200,11 +202,14 @@ impl Options {
                 "min version ({}) is greater than max version ({})",
                 values.text("tls-min-version"),
                 values.text("tls-max-version")
-            ));
+            )
+            .into());
         }
         let cipher_suites = values.words("cipher-suites");
         if versions.0 == Some(TlsVersion::Tls13) && !cipher_suites.is_empty() {
-            return Err("cipher suites cannot be configured when only TLS1.3 is enabled".into());
+            return Err(Invalid::Other(
+                "cipher suites cannot be configured when only TLS1.3 is enabled".into(),
+            ));
         }
         let mut raft_timeout = |name: &str, line: &'static str| {
             let given = to_duration(values.nanos(name));
@@ -327,7 +332,7 @@ struct Listen {
 }
 
 impl Listen {
-    fn read(values: &Values) -> Result<Self, String> {
+    fn read(values: &Values) -> Result<Self, Invalid> {
         let listen = Self {
             peer: values.urls("listen-peer-urls"),
             client: values.urls("listen-client-urls"),
@@ -362,10 +367,7 @@ impl Listen {
             && values.is_set("listen-client-urls")
             && !values.is_set("advertise-client-urls")
         {
-            return Err(
-                "--advertise-client-urls is required when --listen-client-urls is set explicitly"
-                    .into(),
-            );
+            return Err(Invalid::NoAdvertiseUrls);
         }
         Ok(listen)
     }

@@ -14,7 +14,7 @@ use super::{
 
 /// What a command line asked for.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Action {
+pub(crate) enum Action {
     /// Run with these values.
     Run(Values),
     /// `-h`, `--help`.
@@ -23,7 +23,7 @@ pub enum Action {
 
 /// The validated flag values, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Values {
+pub(crate) struct Values {
     given: BTreeMap<&'static str, String>,
     /// Values under their names in 3.5 that follow from a later release's flags.
     implied: BTreeMap<&'static str, String>,
@@ -32,13 +32,13 @@ pub struct Values {
 impl Values {
     /// Whether the flag was given, even with its default value.
     #[must_use]
-    pub fn is_set(&self, name: &str) -> bool {
+    pub(crate) fn is_set(&self, name: &str) -> bool {
         self.given.contains_key(name)
     }
 
     /// The flag's value as typed, else its default.
     #[must_use]
-    pub fn text(&self, name: &str) -> &str {
+    pub(crate) fn text(&self, name: &str) -> &str {
         match self.implied.get(name).or(self.given.get(name)) {
             Some(value) => value,
             None => minors::default(name),
@@ -47,37 +47,37 @@ impl Values {
 
     /// A boolean flag's value.
     #[must_use]
-    pub fn bool(&self, name: &str) -> bool {
+    pub(crate) fn bool(&self, name: &str) -> bool {
         strconv::parse_bool(self.text(name).as_bytes()).unwrap_or(false)
     }
 
     /// An unsigned flag's value. [`Values::set`] has already validated it.
     #[must_use]
-    pub fn uint(&self, name: &str) -> u64 {
+    pub(crate) fn uint(&self, name: &str) -> u64 {
         strconv::parse_u64(self.text(name).as_bytes(), 0).unwrap_or(0)
     }
 
     /// A number that may be negative.
     #[must_use]
-    pub fn int(&self, name: &str) -> i64 {
+    pub(crate) fn int(&self, name: &str) -> i64 {
         strconv::parse_i64(self.text(name).as_bytes(), 0).unwrap_or(0)
     }
 
     /// A duration in nanoseconds.
     #[must_use]
-    pub fn nanos(&self, name: &str) -> i64 {
+    pub(crate) fn nanos(&self, name: &str) -> i64 {
         go::parse_duration(self.text(name)).unwrap_or(0)
     }
 
     /// A list of URLs, sorted; empty for an empty value and for `*`.
     #[must_use]
-    pub fn urls(&self, name: &str) -> Vec<Url> {
+    pub(crate) fn urls(&self, name: &str) -> Vec<Url> {
         url::parse_list(self.text(name)).unwrap_or_default()
     }
 
     /// A list of words; empty for an empty value.
     #[must_use]
-    pub fn words(&self, name: &str) -> Vec<String> {
+    pub(crate) fn words(&self, name: &str) -> Vec<String> {
         self.text(name)
             .split(',')
             .filter(|word| !word.is_empty())
@@ -86,7 +86,7 @@ impl Values {
     }
 
     /// The flags that were given a value other than their default.
-    pub fn changed(&self) -> impl Iterator<Item = (&'static Flag, &str)> {
+    pub(crate) fn changed(&self) -> impl Iterator<Item = (&'static Flag, &str)> {
         self.given
             .iter()
             .filter_map(|(name, value)| minors::find(name).map(|flag| (flag, value.as_str())))
@@ -97,7 +97,7 @@ impl Values {
     ///
     /// # Errors
     /// Go's message for the invalid value, without the flag's name.
-    pub fn set(&mut self, flag: &'static Flag, value: &str) -> Result<(), String> {
+    pub(crate) fn set(&mut self, flag: &'static Flag, value: &str) -> Result<(), String> {
         check(flag, value)?;
         let value = match self.given.get(flag.name) {
             Some(earlier) if flag.name == gates::FLAG => format!("{earlier},{value}"),
@@ -139,7 +139,7 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
             .map_err(|error| error.to_string()),
         Kind::Urls if value == flag.default || (value.is_empty() && flag.default != "*") => Ok(()),
         Kind::Urls => url::parse_list(value).map(drop),
-        Kind::OneOf(words) if words.contains(&value) => Ok(()),
+        Kind::OneOf(words) if words.split(',').any(|word| word == value) => Ok(()),
         Kind::OneOf(_) if flag.name == "v2-deprecation" => Err(format!("invalid value {value:?}")),
         Kind::OneOf(_) => Err("invalid value".to_owned()),
     }
@@ -150,7 +150,7 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
 /// # Errors
 /// What Go's `flag` package prints on standard error before the usage (exit status 2), or, as
 /// [`ParseError::Stray`], the first positional argument.
-pub fn command_line(mut words: &[String]) -> Result<Action, ParseError> {
+pub(crate) fn command_line(mut words: &[String]) -> Result<Action, ParseError> {
     let mut values = Values::default();
     let find = |name: &str| minors::find(name).map(|flag| (flag, go_kind(flag)));
     loop {
@@ -168,7 +168,7 @@ pub fn command_line(mut words: &[String]) -> Result<Action, ParseError> {
 
 /// Why a command line can't be read.
 #[derive(Debug, PartialEq, Eq)]
-pub enum ParseError {
+pub(crate) enum ParseError {
     /// Printed on standard error before the usage; exit status 2.
     Usage(String),
     /// A positional argument; exit status 1.
@@ -177,7 +177,7 @@ pub enum ParseError {
 
 /// Something to log about an environment variable.
 #[derive(Debug, PartialEq, Eq)]
-pub enum EnvNote {
+pub(crate) enum EnvNote {
     /// A variable was used: its name and value.
     Used(String, String),
     /// `ETCD_VERSION`, which would otherwise be taken for the flag: its value.
@@ -190,7 +190,7 @@ pub enum EnvNote {
 
 /// The environment variable of a flag.
 #[must_use]
-pub fn env_name(flag: &str) -> String {
+pub(crate) fn env_name(flag: &str) -> String {
     format!("ETCD_{}", flag.to_uppercase().replace('-', "_"))
 }
 
@@ -198,7 +198,7 @@ pub fn env_name(flag: &str) -> String {
 ///
 /// # Errors
 /// A variable has an invalid value. The message is etcd's.
-pub fn environment(
+pub(crate) fn environment(
     values: &mut Values,
     env: &BTreeMap<String, String>,
 ) -> Result<Vec<EnvNote>, String> {

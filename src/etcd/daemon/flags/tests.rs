@@ -16,6 +16,7 @@ fn read(words: &[&str]) -> Result<Values, ParseError> {
 
 fn options(words: &[&str]) -> Result<Options, String> {
     Options::from_values(&read(words).map_err(|error| format!("{error:?}"))?)
+        .map_err(|error| error.to_string())
 }
 
 #[test]
@@ -23,7 +24,7 @@ fn options(words: &[&str]) -> Result<Options, String> {
 fn every_default_is_valid() {
     for flag in table::FLAGS
         .iter()
-        .filter(|flag| flag.kind != table::Kind::Ignored)
+        .filter(|flag| flag.is_current && flag.kind != table::Kind::Ignored)
     {
         let mut values = Values::default();
         assert_eq!(values.set(flag, flag.default), Ok(()), "--{}", flag.name);
@@ -290,7 +291,7 @@ fn upstreams_sample_config_is_accepted() {
     };
     assert!(options.enable_pprof && !told("--proxy"));
     let (values, _) = parse_file("proxy: 'on'").expect("a good file");
-    let refused = Options::from_values(&values).err().unwrap_or_default();
+    let refused = Options::from_values(&values).unwrap_err().to_string();
     assert!(refused.starts_with("--proxy=\"on\" is not supported"));
 }
 
@@ -315,7 +316,7 @@ fn a_wildcard_listener_advertises_the_host_address() {
     let advertised = |words: &[&str], host: &str| {
         let mut values = read(words).expect("good flags");
         let used = values.advertise(host).expect("a host");
-        let options = Options::from_values(&values);
+        let options = Options::from_values(&values).map_err(|error| error.to_string());
         let urls = options.map(|options| {
             let cluster = options.server.initial_cluster;
             (

@@ -67,7 +67,12 @@ const READYZ: &[Check] = &[
 ];
 
 /// Handles a health request; `None` for any other path.
-pub async fn answer(server: &Server, method: &Method, path: &str, query: &str) -> Option<Response> {
+pub(crate) async fn answer(
+    server: &Server,
+    method: &Method,
+    path: &str,
+    query: &str,
+) -> Option<Response> {
     let (kind, rest) = match path.strip_prefix('/')?.split_once('/') {
         Some((kind, rest)) => (kind, Some(rest)),
         None => (&path[1..], None),
@@ -116,8 +121,7 @@ async fn run_checks(
     let (mut reason, mut failed) = (String::new(), false);
     for check in checks {
         let result = check.run(server).await;
-        let status = if result.is_ok() { "success" } else { "error" };
-        record(kind, check.name(), status);
+        record(kind, check.name(), result.is_ok());
         reason += &match result {
             Ok(()) => format!("[+]{} ok\n", check.name()),
             Err(error) => {
@@ -149,14 +153,15 @@ async fn run_checks(
     response
 }
 
-fn record(kind: &str, name: &str, status: &str) {
+fn record(kind: &str, name: &str, passed: bool) {
+    let status = if passed { "success" } else { "error" };
     let labels = [("type", kind), ("name", name)];
     metrics::gauge(
         "etcd_server_healthcheck",
         "The result of each kind of healthcheck.",
         &labels,
     )
-    .set(u64::from(status == "success"));
+    .set(u64::from(passed));
     let labels = [("type", kind), ("name", name), ("status", status)];
     metrics::counter(
         "etcd_server_healthchecks_total",
@@ -167,7 +172,7 @@ fn record(kind: &str, name: &str, status: &str) {
 }
 
 /// `/health` of a member that serves the v2 API: it reads from the v2 store instead.
-pub async fn health_of_v2(server: &Server, method: &Method, query: &str) -> Response {
+pub(crate) async fn health_of_v2(server: &Server, method: &Method, query: &str) -> Response {
     health(server, method, query, true).await
 }
 

@@ -22,7 +22,7 @@ use signal_hook::{
     low_level::emulate_default_handler,
 };
 
-use crate::flags::{self, Action, EnvNote, Options, ParseError, Values};
+use crate::flags::{self, Action, EnvNote, Invalid, Options, ParseError, Values};
 
 /// Runs a member or a proxy until it is told to stop. `args[0]` is the program's name.
 ///
@@ -76,7 +76,7 @@ fn configure(args: &[String]) -> Configured {
         print_version();
         return Configured::Done(ExitCode::SUCCESS);
     }
-    let read = values.and_then(read_settings);
+    let read = values.and_then(read_settings).map_err(Invalid::Other);
     let options = read.and_then(|mut values| {
         start_logging(&mut values)?;
         let host = host::default_host();
@@ -103,9 +103,10 @@ fn configure(args: &[String]) -> Configured {
             }
             Configured::Run(Box::new(options))
         }
-        Err(error) => {
+        Err(invalid) => {
+            let error = invalid.to_string();
             warn!("etcdmain/etcd.go:75", "failed to verify flags", "error" => error);
-            if error.starts_with("--advertise-client-urls is required") {
+            if matches!(invalid, Invalid::NoAdvertiseUrls) {
                 warn!("etcdmain/etcd.go:78", "advertise client URLs are not set", "error" => error);
             }
             Configured::Done(ExitCode::FAILURE)

@@ -16,6 +16,8 @@ mod watch;
 
 use std::{ffi::OsString, process::ExitCode};
 
+use cobra::Command as _;
+use etcd_ctl::flags::Command;
 use etcd_server::log::{self, Level, Output};
 use go::pflag::FlagSet;
 
@@ -25,19 +27,14 @@ use go::pflag::FlagSet;
 pub fn run(args: &[OsString]) -> Option<ExitCode> {
     let args = Vec::from_iter(args.iter().map(|arg| arg.to_string_lossy().into_owned()));
     let command = args.get(1)?.as_str();
-    let (summary, table) = match command {
-        "gateway" => ("forward TCP connections to a cluster", flags::GATEWAY),
-        "grpc-proxy" => ("forward gRPC calls to a cluster", flags::GRPC_PROXY),
-        _ => return None,
-    };
+    let root = Command::parse(include_str!("commands.txt"), etcd_version::Minor::V3_5);
+    let proxy = root.children.iter().find(|proxy| proxy.name == command)?;
+    let summary = proxy.summary();
     let words = &args[2..];
-    let is_start = go::cobra::first_argument(&FlagSet::new(&[], &[]), words)
+    let is_start = cobra::first_argument(&FlagSet::new(&[], &[]), words)
         .is_some_and(|at| words[at] == "start");
     let (mut flags, usage) = if is_start {
-        (
-            FlagSet::new(table, flags::COMMON),
-            "start [flags]".to_owned(),
-        )
+        (cobra::flag_set(&[&root, proxy]), "start [flags]".to_owned())
     } else {
         (
             FlagSet::new(&[], &[]),

@@ -12,6 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use etcd_ctl::client::Reason;
 use http::HeaderMap;
 use metrics::Cell;
 use net::http::Body;
@@ -202,7 +203,7 @@ impl Watches {
                 && (!matches!(
                     status.code(),
                     Code::Unavailable | Code::Internal | Code::Cancelled
-                ) || status.message() == "etcdserver: no leader")
+                ) || Reason::from_message(status.message()) == Some(Reason::NoLeader))
             {
                 self.edit(&topic, |feeds| {
                     for feed in feeds.extract_if(.., |feed| feed.id == id) {

@@ -1,134 +1,98 @@
 //! Command dispatch (`urfave/cli` 1.22: `app.go`, `command.go`).
 
-use std::time::Duration;
+use std::{sync::LazyLock, time::Duration};
 
-use super::VERSION;
+use cobra::Command as _;
+use etcd_ctl::flags::{Command, Flag};
+use etcd_version::Minor;
+
 use super::{
-    ExitError, code,
-    command::Action,
-    flags::{self, Flag, HELP, Values},
+    ExitError, VERSION, code,
+    command::action,
+    flags::{self, HELP, ParseError, Values},
     help, say,
-    tables::{COMMANDS, GLOBAL},
 };
 
-/// A command, or a group of them.
-pub struct Command {
-    pub name: &'static str,
-    /// One line.
-    pub help: &'static str,
-    /// The arguments in the usage line; empty for `[arguments...]`.
-    pub args: &'static str,
-    /// Overrides the whole usage line, if not empty.
-    pub usage: &'static str,
-    /// More lines, indented; may be empty.
-    pub description: &'static str,
-    pub flags: &'static [Flag],
-    /// What is done; `None` for a group.
-    pub action: Option<Action>,
-    pub children: &'static [Command],
-}
-
-impl Command {
-    /// Creates a command with defaults for the optional fields.
-    pub const fn new(name: &'static str, args: &'static str, help: &'static str) -> Self {
-        Self {
-            name,
-            help,
-            args,
-            usage: "",
-            description: "",
-            flags: &[],
-            action: None,
-            children: &[],
-        }
-    }
-}
+/// The program, with the flags that come before a command.
+pub(crate) static ROOT: LazyLock<Command> =
+    LazyLock::new(|| Command::parse(include_str!("commands.txt"), Minor::current()));
 
 /// What a command is run with.
-pub struct Context {
+pub(crate) struct Context {
     global: Values,
     local: Values,
-    local_flags: &'static [Flag],
+    command: &'static Command,
     /// The words that are not flags.
     pub args: Vec<String>,
 }
 
+fn flag(command: &Command, name: &str) -> Flag {
+    // Invariant: the names are constants of this folder, and tests run every command.
+    let mut known = command.local_flags().into_iter();
+    known
+        .find(|flag| flags::is_called(flag, name))
+        .expect("a flag of the table")
+}
+
 impl Context {
-    fn global_flag(name: &str) -> &'static Flag {
-        // Invariant: the names are constants of this folder, and tests run every command.
-        GLOBAL
-            .iter()
-            .find(|flag| flag.name() == name)
-            .expect("a global flag of the table")
-    }
-
-    fn local_flag(&self, name: &str) -> &'static Flag {
-        // Invariant: as above.
-        self.local_flags
-            .iter()
-            .find(|flag| flag.name() == name)
-            .expect("a flag of the command's table")
-    }
-
-    pub fn global(&self, name: &str) -> String {
-        self.global.text(Self::global_flag(name))
+    pub(crate) fn global(&self, name: &str) -> String {
+        self.global.text(&flag(&ROOT, name))
     }
 
     /// A global flag's value, falling back to an environment variable.
-    pub fn global_or(&self, name: &str, variable: &str) -> String {
+    pub(crate) fn global_or(&self, name: &str, variable: &str) -> String {
         match self.global(name) {
             text if text.is_empty() => std::env::var(variable).unwrap_or_default(),
             text => text,
         }
     }
 
-    pub fn global_is_set(&self, name: &str) -> bool {
-        self.global.is_set(Self::global_flag(name))
+    pub(crate) fn global_is_set(&self, name: &str) -> bool {
+        self.global.is_set(&flag(&ROOT, name))
     }
 
     /// A duration; `None` for zero or less.
-    pub fn global_duration(&self, name: &str) -> Option<Duration> {
-        let nanos: i64 = self.global(name).parse().unwrap_or_default();
+    pub(crate) fn global_duration(&self, name: &str) -> Option<Duration> {
+        let nanos = go::parse_duration(&self.global(name)).unwrap_or_default();
         u64::try_from(nanos)
             .ok()
             .filter(|nanos| *nanos > 0)
             .map(Duration::from_nanos)
     }
 
-    pub fn text(&self, name: &str) -> String {
-        self.local.text(self.local_flag(name))
+    pub(crate) fn text(&self, name: &str) -> String {
+        self.local.text(&flag(self.command, name))
     }
 
-    pub fn list(&self, name: &str) -> Vec<String> {
-        self.local.list(self.local_flag(name))
+    pub(crate) fn list(&self, name: &str) -> Vec<String> {
+        self.local.list(&flag(self.command, name))
     }
 
-    pub fn is_set(&self, name: &str) -> bool {
-        self.local.is_set(self.local_flag(name))
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        self.local.is_set(&flag(self.command, name))
     }
 
-    pub fn int(&self, name: &str) -> i64 {
+    pub(crate) fn int(&self, name: &str) -> i64 {
         self.text(name).parse().unwrap_or_default()
     }
 
     /// `simple`, `extended` or `json`, or whatever was asked for.
-    pub fn output(&self) -> String {
+    pub(crate) fn output(&self) -> String {
         self.global("output")
     }
 }
 
-/// Flags with `--help` among them.
-fn with_help(flags: &[Flag]) -> Vec<Flag> {
-    flags.iter().copied().chain([HELP]).collect()
+/// The command's flags, with `--help` among them.
+fn with_help(command: &Command) -> Vec<Flag> {
+    command.local_flags().into_iter().chain([HELP]).collect()
 }
 
 /// Runs a command line without the program's name.
-pub fn run(words: &[String]) -> Result<(), ExitError> {
-    let (global, rest) = flags::parse(&with_help(GLOBAL), words).map_err(|why| {
-        if !why.starts_with("Cannot use") {
-            say!("Incorrect Usage. {why}\n");
-        } else {
-            say!("{why}");
+pub(crate) fn run(words: &[String]) -> Result<(), ExitError> {
+    let (global, rest) = flags::parse(&with_help(&ROOT), words).map_err(|why| {
+        match why {
+            ParseError::Usage(_) => say!("Incorrect Usage. {why}\n"),
+            ParseError::TwoForms(..) => say!("{why}"),
         }
         help::app();
         ExitError::line(code::ERROR, why)
@@ -137,7 +101,7 @@ pub fn run(words: &[String]) -> Result<(), ExitError> {
         help::app();
         return Ok(());
     }
-    if global.is_set(Context::global_flag("version")) {
+    if global.is_set(&flag(&ROOT, "version")) {
         say!("etcdctl version: {VERSION}\nAPI version: 2");
         return Ok(());
     }
@@ -146,9 +110,9 @@ pub fn run(words: &[String]) -> Result<(), ExitError> {
         return Ok(());
     };
     if is_help(name) {
-        return help_about(COMMANDS, "etcdctl", rest.get(1));
+        return help_about(&ROOT.children, "etcdctl", rest.get(1));
     }
-    let command = find(COMMANDS, name)?;
+    let command = find(&ROOT.children, name)?;
     if command.children.is_empty() {
         run_command(command, "etcdctl", global, &rest[1..])
     } else {
@@ -178,7 +142,7 @@ fn help_about(
         None if above == "etcdctl" => help::app(),
         None => {
             let group = above.rsplit(' ').next().unwrap_or_default();
-            help::group(find(COMMANDS, group)?);
+            help::group(find(&ROOT.children, group)?);
         }
     }
     Ok(())
@@ -196,10 +160,10 @@ fn run_group(group: &'static Command, global: Values, words: &[String]) -> Resul
         _ if values.is_set(&HELP) => help::group(group),
         None => help::group(group),
         Some(name) if is_help(name) => {
-            return help_about(group.children, &above, rest.get(1));
+            return help_about(&group.children, &above, rest.get(1));
         }
         Some(name) => {
-            return run_command(find(group.children, name)?, &above, global, &rest[1..]);
+            return run_command(find(&group.children, name)?, &above, global, &rest[1..]);
         }
     }
     Ok(())
@@ -211,21 +175,42 @@ fn run_command(
     global: Values,
     words: &[String],
 ) -> Result<(), ExitError> {
-    let known = with_help(command.flags);
+    let known = with_help(command);
     let words = flags::reorder(&known, words);
     let (local, args) = flags::parse(&known, &words).map_err(|why| {
         say!("Incorrect Usage: {why}\n");
         help::command(command, above);
         ExitError::line(code::ERROR, why)
     })?;
-    let Some(action) = command.action.filter(|_| !local.is_set(&HELP)) else {
+    let path = format!("{above} {}", command.name);
+    let Some(action) = action(&path).filter(|_| !local.is_set(&HELP)) else {
         help::command(command, above);
         return Ok(());
     };
     action(&Context {
         global,
         local,
-        local_flags: command.flags,
+        command,
         args,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_has_an_action_or_subcommands() {
+        fn walk(command: &Command, path: &str) {
+            assert_eq!(
+                action(path).is_some(),
+                command.children.is_empty(),
+                "{path}"
+            );
+            for child in &command.children {
+                walk(child, &format!("{path} {}", child.name));
+            }
+        }
+        walk(&ROOT, "etcdctl");
+    }
 }

@@ -1,36 +1,29 @@
 //! Help, in the layout of `urfave/cli` 1.22 and in our own words.
 
-use super::VERSION;
-use super::{
-    app::Command,
-    flags::{Flag, HELP, Kind},
-    say,
-    tables::{COMMANDS, GLOBAL},
-};
+use cobra::Command as _;
+use etcd_ctl::flags::{Command, Flag, Kind};
+
+use super::{VERSION, app::ROOT, flags::HELP, say};
 
 /// `--name value, -n value` and what it is for.
 fn flag(flag: &Flag) -> (String, String) {
     let value = match flag.kind {
         Kind::Bool => String::new(),
-        _ if flag.value.is_empty() => " value".to_owned(),
-        _ => format!(" {}", flag.value),
+        Kind::Text if !flag.default.is_empty() => format!(" {}", flag.default),
+        _ => " value".to_owned(),
     };
     let names: Vec<String> = flag
-        .names
+        .name
         .split(',')
-        .map(str::trim)
         .map(|name| match name.len() {
             1 => format!("-{name}{value}"),
             _ => format!("--{name}{value}"),
         })
         .collect();
-    let default = match flag.kind {
-        Kind::Duration => {
-            let nanos = flag.default.parse().unwrap_or_default();
-            format!(" (default: {})", go::signed_duration(nanos))
-        }
-        _ if flag.default.is_empty() => String::new(),
-        _ => format!(" (default: {})", flag.default),
+    let default = match (flag.kind, flag.default) {
+        (Kind::Bool, _) | (_, "") => String::new(),
+        (Kind::Text, default) => format!(" (default: {})", go::quote(default)),
+        (_, default) => format!(" (default: {default})"),
     };
     (names.join(", "), format!("{}{default}", flag.help))
 }
@@ -46,24 +39,20 @@ fn columns(rows: &[(String, String)]) -> String {
 fn commands(commands: &[Command]) -> Vec<(String, String)> {
     commands
         .iter()
-        .map(|command| (command.name.to_owned(), command.help.to_owned()))
+        .map(|command| (command.name.to_owned(), command.summary().to_owned()))
         .collect()
 }
 
 /// Prints the program's help.
 pub(crate) fn app() {
-    let mut names = commands(COMMANDS);
+    let mut names = commands(&ROOT.children);
     names.push((
         "help, h".to_owned(),
         "Lists the commands, or shows help for one".to_owned(),
     ));
-    let flags: Vec<_> = GLOBAL
-        .iter()
-        .filter(|flag| flag.name() != "version")
-        .chain([&HELP])
-        .chain(GLOBAL.iter().filter(|flag| flag.name() == "version"))
-        .map(flag)
-        .collect();
+    let mut flags: Vec<_> = ROOT.local_flags().iter().map(flag).collect();
+    // `--version` stays last.
+    flags.insert(flags.len() - 1, flag(&HELP));
     let (names, flags) = (columns(&names), columns(&flags));
     say!(
         "NAME:\n   etcdctl - Command-line client for etcd (API v2).\n\nUSAGE:\n   etcdctl [global options] command [command options] [arguments...]\n\nVERSION:\n   {VERSION}\n\nCOMMANDS:\n{names}\nGLOBAL OPTIONS:\n{}",
@@ -74,33 +63,33 @@ pub(crate) fn app() {
 /// Prints the help for a command group.
 pub(crate) fn group(group: &Command) {
     let name = format!("etcdctl {}", group.name);
-    let (names, flags) = (columns(&commands(group.children)), columns(&[flag(&HELP)]));
+    let (names, flags) = (columns(&commands(&group.children)), columns(&[flag(&HELP)]));
     say!(
         "NAME:\n   {name} - {}\n\nUSAGE:\n   {name} command [command options] [arguments...]\n\nCOMMANDS:\n{names}\nOPTIONS:\n{flags}   ",
-        group.help
+        group.summary()
     );
 }
 
 /// Prints a command's help; `above` is what comes before its name.
 pub(crate) fn command(command: &Command, above: &str) {
     let name = format!("{above} {}", command.name);
-    let args = match command.args {
-        "" => "[arguments...]",
-        args => args,
+    let args = match command.usage.split_once(' ') {
+        Some((_, args)) => args,
+        None if command.children.is_empty() => " ",
+        None => "[arguments...]",
     };
-    let options = match command.flags {
-        [] => "",
-        _ => " [command options]",
+    let flags = command.local_flags();
+    let usage = match command.name {
+        // Upstream swaps this command's summary and usage line.
+        "backup" => "[deprecated] back up the data directory of a stopped member.".to_owned(),
+        _ if flags.is_empty() => format!("{name} {args}"),
+        _ => format!("{name} [command options] {args}"),
     };
-    let usage = match command.usage {
-        "" => format!("{name}{options} {args}"),
-        usage => usage.to_owned(),
+    let description = match &command.description[..] {
+        [] => String::new(),
+        lines => format!("\n\nDESCRIPTION:\n   {}", lines.join("\n")),
     };
-    let description = match command.description {
-        "" => String::new(),
-        text => format!("\n\nDESCRIPTION:\n   {text}"),
-    };
-    let flags = match command.flags {
+    let flags = match &flags[..] {
         [] => String::new(),
         flags => {
             let rows: Vec<_> = flags.iter().map(flag).collect();
@@ -109,7 +98,7 @@ pub(crate) fn command(command: &Command, above: &str) {
     };
     say!(
         "NAME:\n   {name} - {}\n\nUSAGE:\n   {usage}{description}{flags}",
-        command.help
+        command.summary()
     );
 }
 

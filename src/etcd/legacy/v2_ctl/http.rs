@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use net::http::{Body, Incoming, Pool};
 use net::tls::ClientConfig;
-use net::{Dialer, ErrorKind};
+use net::{Cause, Dialer, ErrorKind};
 use tokio::time::timeout;
 
 use super::client::Failure;
@@ -122,7 +122,7 @@ fn failure(error: net::Error) -> Failure {
     let text = error.to_string();
     match error.kind {
         ErrorKind::Refused | ErrorKind::Dial => Failure::Connection(text),
-        _ if text == "tls: first record does not look like a TLS handshake" => {
+        _ if error.cause == Some(Cause::NotTls) => {
             Failure::Other("http: server gave HTTP response to HTTPS client".to_owned())
         }
         _ => Failure::Other(text),

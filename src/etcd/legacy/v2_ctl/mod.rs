@@ -1,7 +1,7 @@
 //! `ETCDCTL_API=2 etcdctl`: the commands of etcd's v2 API (`etcdctl/ctlv2`, `client/v2`,
 //! 3.5.16).
 //!
-//! `app` dispatches the command line like `urfave/cli` 1.22, `tables` defines the commands and
+//! `app` dispatches the command line like `urfave/cli` 1.22, `commands.txt` has the commands and
 //! flags, `command` implements them, `client` handles failover, and `http` sends single requests.
 
 mod app;
@@ -14,7 +14,6 @@ mod http;
 mod keys;
 mod password;
 mod response;
-mod tables;
 
 use std::{ffi::OsString, process::ExitCode};
 

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 /// The v2 error codes that etcd 3.5 can still return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
+#[expect(missing_docs, reason = "`message` describes the variants")]
 pub enum Code {
     KeyNotFound = 100,
     TestFailed = 101,

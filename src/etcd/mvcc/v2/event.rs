@@ -7,6 +7,7 @@ use super::{Nanos, json};
 /// The operation that caused an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(missing_docs, reason = "the names are those of the v2 API")]
 pub enum Action {
     Get,
     Create,
@@ -28,6 +29,7 @@ pub struct NodeView {
     /// `None` for a directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
+    /// Whether it is a directory.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dir: bool,
     /// The expiry time; `None` if it never expires.

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 /// Counters since the store was created. They are persisted with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
+#[expect(missing_docs, reason = "the names are those of the v2 API")]
 pub struct Stats {
     pub gets_success: u64,
     pub gets_fail: u64,

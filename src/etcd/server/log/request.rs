@@ -163,13 +163,10 @@ fn internal_message(error: &mvcc::Error) -> String {
         E::PermissionNotGranted => "auth: permission is not granted to the role",
         E::InvalidAuthManagement => "auth: invalid auth management",
         E::AuthOldRevision => "auth: revision in header is old",
-        other => {
-            let text = other.to_string();
-            // Keyspace errors have their own prefix after the server's.
-            return text
-                .strip_prefix("etcdserver: mvcc: ")
-                .map_or(text.clone(), |rest| format!("mvcc: {rest}"));
-        }
+        E::Compacted => "mvcc: required revision has been compacted",
+        E::FutureRevision => "mvcc: required revision is a future revision",
+        E::NoSpace => "mvcc: database space exceeded",
+        other => return other.to_string(),
     };
     own.to_owned()
 }

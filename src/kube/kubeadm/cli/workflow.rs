@@ -4,11 +4,11 @@ use std::rc::Rc;
 
 use go::pflag::Flag;
 
-use super::{Command, Invocation, flags, help};
+use super::{Command, Invocation, flags};
 use crate::error::{Context as _, Result, go_list};
 
 /// What the phases of a command share.
-pub trait Data: Sized + 'static {
+pub(crate) trait Data: Sized + 'static {
     /// Reads the command line and the configuration. A phase that runs alone has fewer flags.
     fn load(invocation: &Invocation) -> Result<Self>;
 
@@ -29,7 +29,7 @@ pub trait Data: Sized + 'static {
 type Step<D> = Box<dyn Fn(&mut D) -> Result>;
 
 /// A phase. If it has children, its own step runs before theirs.
-pub struct Phase<D> {
+pub(crate) struct Phase<D> {
     usage: &'static str,
     /// Empty for a phase that has no command.
     summary: &'static str,
@@ -43,7 +43,7 @@ pub struct Phase<D> {
 
 impl<D> Phase<D> {
     /// `usage` is its name, followed by its argument if it takes one.
-    pub fn new(usage: &'static str, summary: &'static str) -> Self {
+    pub(crate) fn new(usage: &'static str, summary: &'static str) -> Self {
         Self {
             usage,
             summary,
@@ -56,30 +56,30 @@ impl<D> Phase<D> {
     }
 
     /// Adds flags that it has when it runs alone.
-    pub fn flags(mut self, flags: &[Flag]) -> Self {
+    pub(crate) fn flags(mut self, flags: &[Flag]) -> Self {
         self.flags.extend(flags);
         self
     }
 
     /// Names phases that must run in the same command.
-    pub fn needs(self, needs: &'static [&'static str]) -> Self {
+    pub(crate) fn needs(self, needs: &'static [&'static str]) -> Self {
         Self { needs, ..self }
     }
 
-    pub fn run(self, step: impl Fn(&mut D) -> Result + 'static) -> Self {
+    pub(crate) fn run(self, step: impl Fn(&mut D) -> Result + 'static) -> Self {
         Self {
             step: Some(Box::new(step)),
             ..self
         }
     }
 
-    pub fn children(mut self, children: impl IntoIterator<Item = Self>) -> Self {
+    pub(crate) fn children(mut self, children: impl IntoIterator<Item = Self>) -> Self {
         self.children.extend(children);
         self
     }
 
     /// Adds the subcommand `all`, with the flags of the children and `more`.
-    pub fn with_all(self, more: &[Flag]) -> Self {
+    pub(crate) fn with_all(self, more: &[Flag]) -> Self {
         let flags = self
             .children
             .iter()
@@ -166,7 +166,7 @@ fn run<D: Data>(phases: &[Phase<D>], only: Option<&str>, invocation: &Invocation
 }
 
 /// Makes `command` run the phases, and adds `--skip-phases` and the subcommand `phase`.
-pub fn bind<D: Data>(command: Command, phases: Vec<Phase<D>>) -> Command {
+pub(crate) fn bind<D: Data>(command: Command, phases: Vec<Phase<D>>) -> Command {
     let (phases, max_args) = (Rc::new(phases), command.max_args);
     let alone = |usage: &'static str, summary: &'static str, flags: &[Flag], name: String| {
         let phases = Rc::clone(&phases);
@@ -203,8 +203,8 @@ pub fn bind<D: Data>(command: Command, phases: Vec<Phase<D>>) -> Command {
     let listed = flatten(&phases)
         .into_iter()
         .filter(|(_, phase)| !phase.summary.is_empty());
-    let listing = help::section(
-        "Its phases are",
+    let listing = cobra::section(
+        "Its phases are:",
         listed
             .map(|(name, phase)| (name, phase.summary.into()))
             .collect(),

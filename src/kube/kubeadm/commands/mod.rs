@@ -35,7 +35,7 @@ Run 'kubeadm init' on the first control plane, and install a Pod network. Then r
 'kubeadm join' command that it has printed on each of the other machines.";
 
 /// The command `kubeadm`.
-pub fn root() -> Command {
+pub(crate) fn root() -> Command {
     let output = flags::text("output", "The format: yaml, json or short").short('o');
     Command::new(
         "kubeadm",
@@ -71,8 +71,8 @@ fn completion(invocation: &Invocation) -> Result {
         [shell] => shell.as_str(),
         _ => return Err("too many arguments. expected only the shell type".into()),
     };
-    let script =
-        go::completion::script(shell, "kubeadm", true).filter(|_| matches!(shell, "bash" | "zsh"));
+    let script = cobra::completion::script(shell, "kubeadm", true)
+        .filter(|_| matches!(shell, "bash" | "zsh"));
     host::print(&script.ok_or_else(|| {
         format!("unsupported shell type {shell:?}, the supported shell types are [bash zsh]")
     })?);

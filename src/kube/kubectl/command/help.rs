@@ -3,11 +3,12 @@
 use super::{Action, Command};
 use crate::flags::GLOBAL;
 use crate::wrap::{indent, wrap};
+use cobra::Command as _;
 use go::pflag::{Flag, Kind};
 use std::fmt::Write as _;
 
 /// The width at which help text is wrapped.
-pub const WIDTH: usize = 96;
+pub(crate) const WIDTH: usize = 96;
 
 const OPTIONS_HINT: &str = "Use \"kubectl options\" for a list of global command-line options (applies to all commands).\n";
 
@@ -37,7 +38,7 @@ fn group(command: &Command) -> String {
 }
 
 /// The help of one command.
-pub fn for_command(command: &Command) -> String {
+pub(crate) fn for_command(command: &Command) -> String {
     match command.action {
         Action::Group if command.is_root() => overview(command),
         Action::Group => group(command),
@@ -75,7 +76,7 @@ fn leaf_help(command: &Command) -> String {
 }
 
 /// The flags that every command has.
-pub fn global_options() -> String {
+pub(crate) fn global_options() -> String {
     options(GLOBAL.to_vec())
 }
 

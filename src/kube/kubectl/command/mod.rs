@@ -1,17 +1,18 @@
 //! The definition of a command. Each file in `verbs/` defines its own; parsing, help and shell
 //! completion all follow from it.
 
-pub mod help;
+pub(crate) mod help;
 
 use crate::cx::Cx;
 use crate::error::Outcome;
 use crate::flags::GLOBAL;
-use go::pflag::{Flag, FlagSet};
+use cobra::Command as _;
+use go::pflag::Flag;
 use kube_api::kubeconfig::Section;
 use std::pin::Pin;
 
 /// A command, or a group of commands.
-pub struct Command {
+pub(crate) struct Command {
     /// Its words after `kubectl`, such as `rollout status`; empty for kubectl itself.
     pub path: &'static str,
     /// Other names for the last word.
@@ -33,10 +34,10 @@ pub struct Command {
 }
 
 /// A command in progress.
-pub type CommandFuture<'a> = Pin<Box<dyn Future<Output = Outcome> + 'a>>;
+pub(crate) type CommandFuture<'a> = Pin<Box<dyn Future<Output = Outcome> + 'a>>;
 
 /// What a command does.
-pub enum Action {
+pub(crate) enum Action {
     /// Calls an async function: `Run(|cx| Box::pin(run(cx)))`.
     Run(fn(&Cx) -> CommandFuture<'_>),
     /// Calls a function that doesn't need the server.
@@ -48,7 +49,7 @@ pub enum Action {
 }
 
 /// What shell completion offers as a command's arguments.
-pub enum Arguments {
+pub(crate) enum Arguments {
     /// The shell's default: file names.
     Files,
     /// `TYPE NAME…` or `TYPE/NAME…` of these types; of any type if there are none.
@@ -69,7 +70,7 @@ pub enum Arguments {
 
 impl Command {
     /// The defaults for the fields that a definition leaves out.
-    pub const EMPTY: Self = Self {
+    pub(crate) const EMPTY: Self = Self {
         path: "",
         aliases: &[],
         about: "",
@@ -82,7 +83,7 @@ impl Command {
     };
 
     /// A command that is recognised only to explain that it is not supported.
-    pub const fn unsupported(path: &'static str, reason: &'static str) -> Self {
+    pub(crate) const fn unsupported(path: &'static str, reason: &'static str) -> Self {
         Self {
             path,
             action: Action::Unsupported(reason),
@@ -91,55 +92,64 @@ impl Command {
     }
 
     /// Whether this is kubectl itself.
-    pub fn is_root(&self) -> bool {
+    pub(crate) fn is_root(&self) -> bool {
         self.path.is_empty()
     }
 
-    /// The last word of the command.
-    pub fn name(&self) -> &'static str {
+    /// The subcommands that help and completion list.
+    pub(crate) fn listed_subcommands(&self) -> impl Iterator<Item = &'static Command> {
+        self.children
+            .iter()
+            .copied()
+            .filter(|child| !child.is_hidden())
+    }
+
+    /// The index of the first word that is neither a flag nor a flag's value.
+    pub(crate) fn first_argument(&self, words: &[String]) -> Option<usize> {
+        cobra::first_argument(&cobra::flag_set(&[self]), words)
+    }
+
+    /// Follows `words` to the deepest subcommand that they name.
+    pub(crate) fn find(&self, words: &[String]) -> cobra::Found<'_, Self> {
+        cobra::find(self, words)
+    }
+}
+
+impl cobra::Command for Command {
+    const ALLOWS_UNDERSCORES: bool = true;
+
+    fn name(&self) -> &'static str {
         self.path
             .split_whitespace()
             .next_back()
             .unwrap_or("kubectl")
     }
 
-    /// The subcommands that help and completion list.
-    pub fn listed_subcommands(&self) -> impl Iterator<Item = &'static Command> {
-        self.children
-            .iter()
-            .copied()
-            .filter(|child| !matches!(child.action, Action::Unsupported(_)))
+    fn summary(&self) -> &'static str {
+        self.about
     }
 
-    /// Its own and the global flags, with their defaults.
-    pub fn flag_set(&self) -> FlagSet {
-        let own = if self.is_root() {
+    fn local_flags(&self) -> Vec<Flag> {
+        self.flags.concat()
+    }
+
+    fn persistent_flags(&self) -> Vec<Flag> {
+        if self.is_root() {
             GLOBAL.to_vec()
         } else {
-            self.flags.concat()
-        };
-        FlagSet::new(&own, GLOBAL).allow_underscores()
-    }
-
-    /// The index of the first word that is neither a flag nor a flag's value.
-    pub fn first_argument(&self, words: &[String]) -> Option<usize> {
-        go::cobra::first_argument(&self.flag_set(), words)
-    }
-
-    /// Follows `words` to the deepest subcommand that they name. Returns it, or this command if
-    /// they name none, and the remaining words.
-    pub fn find(&'static self, words: &[String]) -> (&'static Command, Vec<String>) {
-        let (mut command, mut rest) = (self, words.to_vec());
-        while let Some(at) = command.first_argument(&rest) {
-            let word = rest[at].as_str();
-            let mut children = command.children.iter();
-            let Some(child) = children.find(|c| c.name() == word || c.aliases.contains(&word))
-            else {
-                break;
-            };
-            command = child;
-            rest.remove(at);
+            Vec::new()
         }
-        (command, rest)
+    }
+
+    fn subcommands(&self) -> Vec<&Self> {
+        self.children.to_vec()
+    }
+
+    fn alias_names(&self) -> &[&str] {
+        self.aliases
+    }
+
+    fn is_hidden(&self) -> bool {
+        matches!(self.action, Action::Unsupported(_))
     }
 }

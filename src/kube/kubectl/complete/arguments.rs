@@ -3,7 +3,7 @@
 use super::values::{containers, entries, objects};
 use crate::command::Arguments;
 use crate::cx::Cx;
-use go::completion::{Answer, Directive};
+use cobra::completion::{Answer, Directive};
 
 /// Resource types that lead to Pods.
 const WITH_PODS: [&str; 8] = [
@@ -18,7 +18,7 @@ const WITH_PODS: [&str; 8] = [
 ];
 
 /// Completions for the command's next argument, given the prefix `last`.
-pub async fn for_command(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
+pub(crate) async fn for_command(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
     let words = match (arguments, cx.args()) {
         (Arguments::Files, _) | (Arguments::OneOf(_), [_, ..]) => {
             return Answer::new(Vec::new(), Directive::Default);

@@ -12,7 +12,8 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags::Flags;
 use crate::verbs::KUBECTL;
-use go::completion::{self, Answer, Candidate, Directive, Request};
+use cobra::Command as _;
+use cobra::completion::{self, Answer, Candidate, Directive, Request};
 use go::pflag::FlagSet;
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// There is no word at all.
-pub async fn run(words: &[String], described: bool) -> Outcome {
+pub(crate) async fn run(words: &[String], described: bool) -> Outcome {
     let Some((last, before)) = words.split_last() else {
         return fail("requires at least 1 arg(s), only received 0");
     };
@@ -35,7 +36,8 @@ pub async fn run(words: &[String], described: bool) -> Outcome {
 }
 
 async fn complete(before: &[String], last: &str) -> Answer {
-    let (command, rest) = KUBECTL.find(before);
+    let found = KUBECTL.find(before);
+    let command = found.command();
     if command.is_root()
         && let Some(at) = command.first_argument(before)
     {
@@ -44,8 +46,8 @@ async fn complete(before: &[String], last: &str) -> Answer {
             _ => completion::unknown_command(before),
         };
     }
-    let mut flags = command.flag_set();
-    match completion::request(command.name(), &mut flags, &rest, last) {
+    let mut flags = found.flags;
+    match completion::request(command.name(), &mut flags, &found.rest, last) {
         Request::Answered(answer) => answer,
         Request::Value { flag, typed } => {
             values::for_flag(&Cx::new(command.path, Flags::new(flags)), flag, typed).await
@@ -57,15 +59,7 @@ async fn complete(before: &[String], last: &str) -> Answer {
 /// Completes a subcommand or an argument.
 async fn complete_word(command: &Command, flags: FlagSet, last: &str) -> Answer {
     let required = completion::required_flags(&flags, last);
-    let has_own_flag = command
-        .flags
-        .concat()
-        .iter()
-        .any(|flag| flags.changed(flag.name));
-    let mut answer = if command.listed_subcommands().next().is_some()
-        && flags.args.is_empty()
-        && !has_own_flag
-    {
+    let mut answer = if completion::expects_subcommand(command, &flags) {
         Answer::new(children(command, last), Directive::NoFiles)
     } else {
         arguments::for_command(
@@ -80,17 +74,10 @@ async fn complete_word(command: &Command, flags: FlagSet, last: &str) -> Answer 
 }
 
 fn children(parent: &Command, start: &str) -> Vec<Candidate> {
-    let mut children: Vec<Candidate> = parent
-        .listed_subcommands()
-        .map(|child| (child.name(), child.about))
-        .chain(
-            parent
-                .is_root()
-                .then_some(("help", "Help about any command")),
-        )
-        .filter(|(name, _)| name.starts_with(start))
-        .map(|(name, about)| (name.to_owned(), about))
-        .collect();
+    let mut children = completion::subcommands(parent, start);
+    if parent.is_root() && "help".starts_with(start) {
+        children.push(("help".into(), "Help about any command"));
+    }
     children.sort_unstable();
     children
 }
@@ -98,7 +85,7 @@ fn children(parent: &Command, start: &str) -> Vec<Candidate> {
 /// Completes `kubectl help WORDS`.
 fn topics(words: &[String], start: &str) -> Answer {
     let candidates = match KUBECTL.find(words) {
-        (command, rest) if rest.is_empty() => children(command, start),
+        found if found.rest.is_empty() => children(found.command(), start),
         _ => Vec::new(),
     };
     Answer::new(candidates, Directive::NoFiles)

@@ -5,7 +5,7 @@ use crate::error::Outcome;
 use crate::files;
 use crate::mapping;
 use crate::source;
-use go::completion::{Answer, Directive};
+use cobra::completion::{Answer, Directive};
 use kube_api::kubeconfig::Section;
 use kube_api::object::{list, text};
 
@@ -28,7 +28,7 @@ const FORMATS: [&str; 14] = [
 ];
 
 /// Completions for a flag's value, given the prefix `typed`.
-pub async fn for_flag(cx: &Cx, flag: &str, typed: &str) -> Answer {
+pub(crate) async fn for_flag(cx: &Cx, flag: &str, typed: &str) -> Answer {
     match flag {
         "namespace" => Answer::words(objects(cx, "namespaces", typed).await, Directive::NoFiles),
         "context" => entries(cx, Section::Contexts, typed),
@@ -53,7 +53,7 @@ pub async fn for_flag(cx: &Cx, flag: &str, typed: &str) -> Answer {
 }
 
 /// Names of a kubeconfig's section, sorted.
-pub fn entries(cx: &Cx, section: Section, start: &str) -> Answer {
+pub(crate) fn entries(cx: &Cx, section: Section, start: &str) -> Answer {
     // A kubeconfig that can't be read has none to offer.
     let names = files::load_kubeconfig(&cx.flags, true).map(|config| {
         list(&config.merged, section.list())
@@ -69,7 +69,7 @@ pub fn entries(cx: &Cx, section: Section, start: &str) -> Answer {
 
 /// The names of objects of the given types (`pods,svc`, `all`) in the current namespace, ignoring
 /// selectors. Empty if the request fails.
-pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
+pub(crate) async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
     let names: Outcome<Vec<String>> = async {
         let mut names = Vec::new();
         for word in types.split(',').filter(|word| !word.is_empty()) {
@@ -87,7 +87,7 @@ pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
 }
 
 /// Names of a Pod's containers; `None` if there is no such Pod.
-pub async fn containers(cx: &Cx, pod: Option<&String>, start: &str) -> Vec<String> {
+pub(crate) async fn containers(cx: &Cx, pod: Option<&String>, start: &str) -> Vec<String> {
     let names: Outcome<Vec<String>> = async {
         let Some(pod) = pod else {
             return Ok(Vec::new());

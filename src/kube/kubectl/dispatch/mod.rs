@@ -8,20 +8,20 @@ use crate::cx::{Cx, write_out};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{Flags, usage_error};
 use crate::verbs::{KUBECTL, as_diff_failure, kuberc, plugin};
-use go::cobra;
+use cobra::Command as _;
 use go::pflag::FlagSet;
 
 /// Runs a command line, given without the program's name.
 ///
 /// # Errors
 /// The command line is invalid, or the command fails.
-pub async fn run(mut words: Vec<String>) -> Outcome {
+pub(crate) async fn run(mut words: Vec<String>) -> Outcome {
     if let Some(at) = KUBECTL.first_argument(&words)
         && words[at] == "help"
     {
         words.remove(at);
         if let Some(at) = KUBECTL.first_argument(&words)
-            && KUBECTL.find(&words).0.is_root()
+            && KUBECTL.find(&words).command().is_root()
         {
             eprintln!(
                 "Unknown help topic [`{}`]\n\n{}",
@@ -33,7 +33,7 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
         words.push("--help".to_owned());
     }
     let preferences = kuberc::expand(&mut words)?;
-    match KUBECTL.find(&words).0.path {
+    match KUBECTL.find(&words).command().path {
         "" => plugin::exec(&words, 1)?,
         "create" => plugin::exec(&words, 2)?,
         _ => {}
@@ -60,20 +60,19 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
 }
 
 fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
-    let (command, rest) = KUBECTL.find(words);
+    let found = KUBECTL.find(words);
+    let command = found.command();
     let path = command.path;
     if let Action::Unsupported(reason) = command.action {
         return fail(format!(
             "'kubectl {path}' is not supported by this kubectl: {reason}"
         ));
     }
-    if command.is_root()
-        && let Some(at) = command.first_argument(words)
-    {
-        return Err(unknown_command(&words[0], &words[at]));
+    if let Some(word) = found.unknown_word() {
+        return Err(unknown_command(&words[0], word));
     }
-    let mut flags = command.flag_set();
-    match flags.parse(&rest) {
+    let mut flags = found.flags;
+    match flags.parse(&found.rest) {
         Ok(()) => Ok((command, flags)),
         Err(error) if path == "diff" => usage_error(path, error).map_err(as_diff_failure),
         Err(error) if command.is_root() => {
@@ -83,28 +82,23 @@ fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
     }
 }
 
-fn unknown_command(first_word: &str, name: &str) -> Error {
+fn unknown_command(first_word: &str, word: &[u8]) -> Error {
     // Upstream kubectl first tries an unknown command as a plugin.
     if first_word.starts_with('-') {
         return Error::Verbatim(format!(
             "Error: flags cannot be placed before plugin name: {first_word}"
         ));
     }
-    let names: Vec<&str> = KUBECTL.children.iter().map(|child| child.name()).collect();
-    let message = cobra::unknown_command(name.as_bytes(), "kubectl", &names);
-    let synonym = match name {
-        "list" | "ls" => "get",
-        "rm" | "remove" => "delete",
-        "inspect" => "describe",
-        "stats" => "top",
-        _ => return Error::Message(message),
+    let synonym = match word {
+        b"list" | b"ls" => Some("get"),
+        b"rm" | b"remove" => Some("delete"),
+        b"inspect" => Some("describe"),
+        b"stats" => Some("top"),
+        _ => None,
     };
-    let similar = names.iter().map(|name| (name, format!("\t{name}\n")));
-    let similar: String = similar
-        .filter_map(|(name, line)| (*name == synonym || message.contains(&line)).then_some(line))
-        .collect();
-    let first_line = message.lines().next().unwrap_or_default();
-    Error::Message(format!("{first_line}\n\nDid you mean this?\n{similar}"))
+    let names = KUBECTL.children.iter().map(|child| child.name());
+    let similar = names.filter(|name| synonym == Some(name) || cobra::is_similar(word, name));
+    Error::Message(cobra::unknown_command(word, "kubectl", similar))
 }
 
 /// Runs a group. Upstream's groups differ in where they print their help and how they exit.

@@ -52,7 +52,9 @@ fn arguments_resolve_to_commands() {
             "-n y deploy/x",
         ),
     ] {
-        let (command, found) = KUBECTL.find(&words(line));
+        let found = KUBECTL.find(&words(line));
+        let command = found.command();
+        let found = Vec::from_iter(found.rest.into_iter().flat_map(String::from_utf8));
         assert_eq!((command.path, found), (path, words(rest)));
     }
 }
@@ -123,10 +125,10 @@ fn every_command_is_reachable_and_has_valid_flags() {
     for command in descendants(&KUBECTL) {
         let path = command.path;
         assert!(
-            std::ptr::eq(KUBECTL.find(&words(path)).0, command),
+            std::ptr::eq(KUBECTL.find(&words(path)).command(), command),
             "{path}"
         );
-        let (set, own) = (command.flag_set(), command.flags.concat());
+        let (set, own) = (KUBECTL.find(&words(path)).flags, command.flags.concat());
         for flag in set.flags() {
             let name = flag.name;
             assert!(
@@ -180,7 +182,7 @@ fn descriptions_are_no_wider_than_a_terminal() {
 
 #[test]
 fn help_has_upstream_shape() {
-    let text = help::for_command(KUBECTL.find(&words("create namespace")).0);
+    let text = help::for_command(KUBECTL.find(&words("create namespace")).command());
     let parts = [
         "Create a namespace with the specified name.\n\nAliases:\nnamespace, ns\n",
         "\nExamples:\n  # Create a namespace\n  kubectl create namespace shop\n\n  # Only print the manifest\n",

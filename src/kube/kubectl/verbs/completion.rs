@@ -1,4 +1,4 @@
-//! `kubectl completion`: the scripts of `go::completion`.
+//! `kubectl completion`: the scripts of `cobra::completion`.
 //!
 //! Reference: `kubectl/pkg/cmd/completion/completion.go` of Kubernetes 1.37.
 
@@ -8,7 +8,7 @@ use crate::error::Outcome;
 use crate::flags::usage_error;
 
 #[rustfmt::skip]
-pub static COMPLETION: Command = Command {
+pub(crate) static COMPLETION: Command = Command {
     path: "completion",
     about: "Output shell completion code for the specified shell (bash, zsh, fish, or powershell)",
     usage: "SHELL",
@@ -24,7 +24,7 @@ pub static COMPLETION: Command = Command {
 fn run(cx: &Cx) -> Outcome {
     match cx.args() {
         [] => usage_error("completion", "Shell not specified."),
-        [shell] => match go::completion::script(shell, "kubectl", true) {
+        [shell] => match cobra::completion::script(shell, "kubectl", true) {
             Some(script) => write_out(&script),
             None => {
                 let shell = go::quote(shell);

@@ -12,7 +12,7 @@ use go::pflag::{Flag, FlagSet, Kind};
 use kube_api::object::{list, strings, text};
 use serde_json::{Value, json};
 
-pub static KUBERC: Command = Command {
+pub(crate) static KUBERC: Command = Command {
     path: "kuberc",
     about: "Manage kuberc configuration files",
     examples: VIEW.examples,
@@ -136,15 +136,16 @@ fn load(words: &[String]) -> Outcome<Value> {
 
 /// Expands an alias in a command line. Returns the alias, or else the command's entry in
 /// `defaults`, or else null.
-pub fn expand(words: &mut Vec<String>) -> Outcome<Value> {
+pub(crate) fn expand(words: &mut Vec<String>) -> Outcome<Value> {
     let preferences = load(words)?;
     let command_of = |entry: &Value| {
         Vec::from_iter(text(entry, "command").split_whitespace().map(str::to_owned))
     };
-    let (command, _) = KUBECTL.find(words);
+    let command = KUBECTL.find(words).command();
     if !command.is_root() {
         let mut defaults = list(&preferences, "defaults").iter();
-        let entry = defaults.find(|entry| KUBECTL.find(&command_of(entry)).0.path == command.path);
+        let entry =
+            defaults.find(|entry| KUBECTL.find(&command_of(entry)).command().path == command.path);
         return Ok(entry.cloned().unwrap_or_default());
     }
     let mut aliases = list(&preferences, "aliases").iter();
@@ -163,7 +164,7 @@ pub fn expand(words: &mut Vec<String>) -> Outcome<Value> {
 }
 
 /// Sets the flags that the result of [`expand`] has defaults for, unless they were given.
-pub fn apply_defaults(entry: &Value, flags: &mut FlagSet) -> Outcome {
+pub(crate) fn apply_defaults(entry: &Value, flags: &mut FlagSet) -> Outcome {
     for option in list(entry, "options") {
         let name = text(option, "name");
         if flags.by_name(name).is_none() {

@@ -9,7 +9,7 @@ use go::pflag::{Flag, Kind};
 use std::os::unix::{fs::PermissionsExt as _, process::CommandExt as _};
 use std::path::{Path, PathBuf};
 
-pub static PLUGIN: Command = Command {
+pub(crate) static PLUGIN: Command = Command {
     path: "plugin",
     about: "Provides utilities for interacting with plugins",
     examples: LIST.examples,
@@ -45,7 +45,7 @@ fn is_executable(path: &Path) -> bool {
 
 /// Replaces this process with the plugin that the most leading words name, at least `min_words`
 /// of them. Returns if there is none.
-pub fn exec(words: &[String], min_words: usize) -> Outcome {
+pub(crate) fn exec(words: &[String], min_words: usize) -> Outcome {
     let names = words.iter().take_while(|word| !word.starts_with('-'));
     let names: Vec<String> = names.map(|word| word.replace('-', "_")).collect();
     for count in (min_words..=names.len()).rev() {
@@ -112,7 +112,7 @@ fn list(cx: &Cx) -> Outcome {
             ));
         }
         let words: Vec<String> = name.split('-').skip(1).map(str::to_owned).collect();
-        let (command, _) = super::KUBECTL.find(&words);
+        let command = super::KUBECTL.find(&words).command();
         if !command.is_root() {
             warn(format!(
                 "{name} overwrites existing command: \"kubectl {}\"",

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use net::tls::{self, ClientConfig, Roots, Trust};
-use net::{Dialer, ErrorKind};
+use net::{Cause, Dialer, ErrorKind};
 use tokio::io::AsyncReadExt as _;
 
 use super::TIMEOUT;
@@ -49,7 +49,7 @@ pub(crate) fn dialer(config: &ClientConfig, address: Ipv4Addr, port: u16) -> Dia
 pub(crate) async fn is_rejected(dialer: &Dialer) -> bool {
     let mut stream = match dialer.dial().await {
         Ok(stream) => stream,
-        Err(error) => return error.to_string().starts_with("remote error: tls:"),
+        Err(error) => return error.cause == Some(Cause::Alert),
     };
     let read = tokio::time::timeout(TIMEOUT, stream.read_u8()).await;
     let error = read.ok().and_then(Result::err);

@@ -1,6 +1,5 @@
 //! `etcdutl`'s commands other than `snapshot` and `defrag`.
 
-pub(crate) mod backup;
 pub(crate) mod check;
 pub(crate) mod hashkv;
 pub(crate) mod migrate;

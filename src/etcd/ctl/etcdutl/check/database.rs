@@ -32,7 +32,7 @@ const BUCKETS: [&str; 11] = [
 
 /// The database state that the log must be consistent with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct State {
+pub(crate) struct State {
     /// Index of the last entry that is in the database; 0 if not recorded.
     pub consistent_index: u64,
     /// The term of that entry; 0 if not recorded.
@@ -42,7 +42,7 @@ pub struct State {
 }
 
 /// Checks a database. Returns `None` if it couldn't be read completely.
-pub fn check(
+pub(crate) fn check(
     path: &Path,
     shown: &Path,
     report: &mut Report,
@@ -53,9 +53,10 @@ pub fn check(
         Ok(db) => db,
         Err(error @ (OfflineError::InUse(_) | OfflineError::File(_))) => return Err(error),
         Err(error) => {
-            let text = error.to_string();
-            let prefix = format!("{}: ", path.display());
-            let why = text.strip_prefix(&prefix).unwrap_or(&text);
+            let why = match error {
+                OfflineError::Database { reason, .. } => reason,
+                other => other.to_string(),
+            };
             report.error(place, format!("not a valid database: {why}"));
             return Ok(None);
         }

@@ -3,7 +3,7 @@
 #[cfg(test)]
 pub(super) mod harness;
 
-use std::{process::ExitCode, sync::Arc, time::Duration};
+use std::{fmt::Display, process::ExitCode, sync::Arc, time::Duration};
 
 use etcd_legacy::v2_http::V2Handler;
 use etcd_server::{
@@ -49,29 +49,26 @@ pub(super) struct Failure {
     pub(super) caller: &'static str,
     pub(super) message: &'static str,
     pub(super) error: String,
+    /// Whether a new member logs "failed to start etcd" before the fatal line.
+    warns_first: bool,
     /// Set where the reference panics.
     panic: Option<Box<EtcdError>>,
 }
 
 impl Failure {
-    pub(super) fn start(error: impl ToString) -> Self {
+    pub(super) fn start(error: impl Display) -> Self {
         Self {
-            caller: "etcdmain/etcd.go:204",
-            message: "discovery failed",
-            error: error.to_string(),
-            panic: None,
+            warns_first: true,
+            ..Self::fatal("etcdmain/etcd.go:204", "discovery failed", &error)
         }
     }
 
-    pub(super) fn fatal(
-        caller: &'static str,
-        message: &'static str,
-        error: &dyn std::fmt::Display,
-    ) -> Self {
+    pub(super) fn fatal(caller: &'static str, message: &'static str, error: &dyn Display) -> Self {
         Self {
             caller,
             message,
             error: error.to_string(),
+            warns_first: false,
             panic: None,
         }
     }
@@ -84,13 +81,8 @@ impl Failure {
         }
     }
 
-    pub(super) fn listener(error: impl ToString) -> Self {
-        Self {
-            caller: "etcdmain/etcd.go:219",
-            message: "listener failed",
-            error: error.to_string(),
-            panic: None,
-        }
+    pub(super) fn listener(error: impl Display) -> Self {
+        Self::fatal("etcdmain/etcd.go:219", "listener failed", &error)
     }
 }
 
@@ -180,7 +172,7 @@ fn fail(options: &Options, initialized: bool, failure: &Failure) -> ExitCode {
     }
     log_close(options, "embed/etcd.go:378", "closing etcd server");
     log_close(options, "embed/etcd.go:380", "closed etcd server");
-    if !initialized && failure.message == "discovery failed" {
+    if !initialized && failure.warns_first {
         warn!("etcdmain/etcd.go:146", "failed to start etcd", "error" => failure.error);
     }
     fatal(

@@ -2,9 +2,8 @@
 
 use std::path::PathBuf;
 
-use etcd_ctl::backup::{Backup, backup};
-
 use super::ExitError;
+use crate::ctl::backup::{Backup, backup};
 use crate::v2_ctl::{Context, code};
 
 /// Copies a data directory that no member uses.

@@ -1,21 +1,21 @@
 //! The v2 commands, one per file.
 
-pub(crate) mod auth;
-pub(crate) mod backup;
-pub(crate) mod cluster_health;
-pub(crate) mod exec_watch;
-pub(crate) mod get;
-pub(crate) mod ls;
-pub(crate) mod member;
-pub(crate) mod mk;
-pub(crate) mod mkdir;
-pub(crate) mod rm;
-pub(crate) mod rmdir;
-pub(crate) mod role;
-pub(crate) mod set;
-pub(crate) mod update;
-pub(crate) mod user;
-pub(crate) mod watch;
+mod auth;
+mod backup;
+mod cluster_health;
+mod exec_watch;
+mod get;
+mod ls;
+mod member;
+mod mk;
+mod mkdir;
+mod rm;
+mod rmdir;
+mod role;
+mod set;
+mod update;
+mod user;
+mod watch;
 
 use std::io::Read as _;
 
@@ -27,6 +27,46 @@ use super::{
 
 /// What a command does.
 pub(crate) type Action = fn(&Context) -> Result<(), ExitError>;
+
+/// The action of a command in `commands.txt`, by its whole name; `None` for a group.
+pub(crate) fn action(path: &str) -> Option<Action> {
+    Some(match path {
+        "etcdctl auth disable" => auth::disable,
+        "etcdctl auth enable" => auth::enable,
+        "etcdctl backup" => backup::run,
+        "etcdctl cluster-health" => cluster_health::run,
+        "etcdctl exec-watch" => exec_watch::run,
+        "etcdctl get" => get::run,
+        "etcdctl ls" => ls::run,
+        "etcdctl member add" => member::add,
+        "etcdctl member list" => member::list,
+        "etcdctl member remove" => member::remove,
+        "etcdctl member update" => member::update,
+        "etcdctl mk" => mk::run,
+        "etcdctl mkdir" => mkdir::make,
+        "etcdctl rm" => rm::run,
+        "etcdctl rmdir" => rmdir::run,
+        "etcdctl role add" => role::add,
+        "etcdctl role get" => role::get,
+        "etcdctl role grant" => role::grant,
+        "etcdctl role list" => role::list,
+        "etcdctl role remove" => role::remove,
+        "etcdctl role revoke" => role::revoke,
+        "etcdctl set" => set::run,
+        "etcdctl setdir" => mkdir::set,
+        "etcdctl update" => update::run,
+        "etcdctl updatedir" => mkdir::update,
+        "etcdctl user add" => user::add,
+        "etcdctl user get" => user::get,
+        "etcdctl user grant" => user::grant,
+        "etcdctl user list" => user::list,
+        "etcdctl user passwd" => user::passwd,
+        "etcdctl user remove" => user::remove,
+        "etcdctl user revoke" => user::revoke,
+        "etcdctl watch" => watch::run,
+        _ => return None,
+    })
+}
 
 /// Returns the client and the key argument. Client errors are reported before a missing key.
 fn client_and_key(context: &Context) -> Result<(Client, &str), ExitError> {

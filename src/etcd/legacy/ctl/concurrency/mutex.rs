@@ -1,13 +1,13 @@
 //! A distributed lock, as in `mutex.go`.
 
+use etcd_ctl::client::{Client, Retry, RpcError};
 use wire::etcdserverpb as pb;
 use wire::request::{self, created_at, first_kv, oldest, put_op, range_op};
 
 use super::{CLEANUP_TIMEOUT, Error, Lease, call, get_key, own_key, txn, wait_for_older};
-use crate::client::{Client, Retry, RpcError};
 
 /// One contender's handle on a lock.
-pub struct Mutex<'a> {
+pub(crate) struct Mutex<'a> {
     client: &'a Client,
     prefix: Vec<u8>,
     key: Vec<u8>,
@@ -24,7 +24,7 @@ enum Attempt {
 
 impl<'a> Mutex<'a> {
     /// Creates a handle for the named lock, tied to a lease.
-    pub fn new(client: &'a Client, name: &[u8], lease: &Lease) -> Self {
+    pub(crate) fn new(client: &'a Client, name: &[u8], lease: &Lease) -> Self {
         let mut prefix = name.to_vec();
         prefix.push(b'/');
         Self {
@@ -36,12 +36,12 @@ impl<'a> Mutex<'a> {
     }
 
     /// This contender's key.
-    pub fn key(&self) -> &[u8] {
+    pub(crate) fn key(&self) -> &[u8] {
         &self.key
     }
 
     /// Waits for the lock until `interrupted`. Returns the revision at which it was acquired.
-    pub async fn lock(&self, interrupted: impl Future<Output = ()>) -> Result<i64, Error> {
+    pub(crate) async fn lock(&self, interrupted: impl Future<Output = ()>) -> Result<i64, Error> {
         let mut interrupted = std::pin::pin!(interrupted);
         let asked = tokio::select! {
             asked = self.try_acquire() => asked.map_err(Error::from)?,
@@ -98,7 +98,7 @@ impl<'a> Mutex<'a> {
     }
 
     /// Releases the lock.
-    pub async fn unlock(&self) -> Result<(), RpcError> {
+    pub(crate) async fn unlock(&self) -> Result<(), RpcError> {
         let request = pb::DeleteRangeRequest {
             key: self.key.clone().into(),
             ..Default::default()

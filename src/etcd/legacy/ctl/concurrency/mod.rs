@@ -8,25 +8,24 @@ mod mutex;
 use std::pin::pin;
 use std::time::Duration;
 
+use etcd_ctl::client::{self, Client, Retry, RpcError, WatchEvent, Watcher, keep_alive};
 use tokio::sync::watch;
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::range_request::SortOrder;
 use wire::request::{self, oldest};
 
-use crate::client::{self, Client, Retry, RpcError, WatchEvent, Watcher, keep_alive};
-
-pub use election::Election;
-pub use mutex::Mutex;
+pub(crate) use election::Election;
+pub(crate) use mutex::Mutex;
 
 /// The default session TTL (`session.go`).
-pub const DEFAULT_TTL_SECONDS: i64 = 60;
+pub(crate) const DEFAULT_TTL_SECONDS: i64 = 60;
 
 /// Timeout for cleaning up. After that, the key expires with its lease.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why acquiring a lock or leadership failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     /// A call failed.
     #[error(transparent)]
     Call(#[from] RpcError),
@@ -46,7 +45,7 @@ pub enum Error {
 
 /// A lease that is kept alive while the work runs.
 #[derive(Debug, Clone)]
-pub struct Lease {
+pub(crate) struct Lease {
     /// Its ID.
     pub id: i64,
     gone: watch::Receiver<bool>,
@@ -54,7 +53,7 @@ pub struct Lease {
 
 impl Lease {
     /// Waits until the lease is no longer being renewed.
-    pub async fn gone(&self) {
+    pub(crate) async fn gone(&self) {
         let mut gone = self.gone.clone();
         // The other end lives as long as the work does.
         let _ = gone.wait_for(|gone| *gone).await;
@@ -63,7 +62,7 @@ impl Lease {
 
 /// Runs `work` while keeping a lease of `ttl` seconds alive. Like upstream etcdctl, doesn't revoke
 /// the lease afterwards.
-pub async fn with_lease<T>(
+pub(crate) async fn with_lease<T>(
     client: &Client,
     ttl: i64,
     work: impl AsyncFnOnce(Lease) -> T,
@@ -111,7 +110,7 @@ async fn get(client: &Client, request: pb::RangeRequest) -> Result<pb::RangeResp
 }
 
 /// Reads one key.
-pub async fn get_key(client: &Client, key: &[u8]) -> Result<pb::RangeResponse, RpcError> {
+pub(crate) async fn get_key(client: &Client, key: &[u8]) -> Result<pb::RangeResponse, RpcError> {
     get(client, request::get(key)).await
 }
 

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use etcd_ctl::{
+    client::{self, Client, Retry},
+    exit::Exit,
+};
 use tokio::sync::{Mutex, mpsc};
 use wire::etcdserverpb as pb;
-
-use crate::client::{self, Client, Retry};
-use crate::exit::Exit;
 
 /// Maximum size of a 64-bit varint, the random part of each key.
 const RANDOM_BYTES: usize = 10;
 
 /// The keys and values to write.
 #[derive(Debug, Clone)]
-pub struct KeySpec {
+pub(crate) struct KeySpec {
     /// The key prefix.
     pub prefix: Vec<u8>,
     /// Bytes of a key without the prefix.
@@ -26,7 +27,7 @@ pub struct KeySpec {
 
 impl KeySpec {
     /// A put of a random key.
-    pub fn put(&self) -> Result<pb::PutRequest, Exit> {
+    pub(crate) fn put(&self) -> Result<pb::PutRequest, Exit> {
         let mut key = self.prefix.clone();
         let start = key.len();
         key.resize(start + self.key_bytes, 0);
@@ -47,7 +48,7 @@ struct PutResult {
 }
 
 /// Workers, one per client, that take puts from a queue.
-pub struct Workers {
+pub(crate) struct Workers {
     queue: mpsc::Sender<pb::PutRequest>,
     answers: mpsc::UnboundedReceiver<PutResult>,
     started: Instant,
@@ -55,7 +56,7 @@ pub struct Workers {
 
 impl Workers {
     /// Starts a worker for each client; the queue holds one put for each.
-    pub fn start(clients: &[Arc<Client>]) -> Self {
+    pub(crate) fn start(clients: &[Arc<Client>]) -> Self {
         let (queue, puts) = mpsc::channel::<pb::PutRequest>(clients.len());
         let puts = Arc::new(Mutex::new(puts));
         let (done, answers) = mpsc::unbounded_channel();
@@ -79,20 +80,20 @@ impl Workers {
     }
 
     /// Gives a put to the workers; waits while they are all busy.
-    pub async fn submit(&self, put: pb::PutRequest) {
+    pub(crate) async fn submit(&self, put: pb::PutRequest) {
         // The workers live as long as the queue does.
         let _ = self.queue.send(put).await;
     }
 
     /// Adds the results received so far to `stats`.
-    pub fn drain(&mut self, stats: &mut Stats) {
+    pub(crate) fn drain(&mut self, stats: &mut Stats) {
         while let Ok(answer) = self.answers.try_recv() {
             stats.add(answer);
         }
     }
 
     /// Waits for the outstanding results and returns the final statistics.
-    pub async fn finish(mut self, mut stats: Stats) -> Stats {
+    pub(crate) async fn finish(mut self, mut stats: Stats) -> Stats {
         drop(self.queue);
         while let Some(answer) = self.answers.recv().await {
             stats.add(answer);
@@ -115,7 +116,7 @@ async fn send(client: &Client, put: pb::PutRequest) -> PutResult {
 
 /// Statistics for a run, like etcd's `pkg/report`.
 #[derive(Debug, Clone, Default)]
-pub struct Stats {
+pub(crate) struct Stats {
     /// How long each put that succeeded took, in seconds.
     latencies: Vec<f64>,
     /// The count of each error.
@@ -133,22 +134,22 @@ impl Stats {
     }
 
     /// The number of results, including errors.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.latencies.len() + self.errors.values().sum::<usize>()
     }
 
     /// Successful puts per second.
-    pub fn per_second(&self) -> f64 {
+    pub(crate) fn per_second(&self) -> f64 {
         self.latencies.len() as f64 / self.total.as_secs_f64()
     }
 
     /// The highest latency in seconds; 0 if there are no results.
-    pub fn slowest(&self) -> f64 {
+    pub(crate) fn slowest(&self) -> f64 {
         self.latencies.iter().copied().fold(0.0, f64::max)
     }
 
     /// Standard deviation in seconds; 0 without any.
-    pub fn deviation(&self) -> f64 {
+    pub(crate) fn deviation(&self) -> f64 {
         let count = self.latencies.len().max(1) as f64;
         let average = self.latencies.iter().sum::<f64>() / count;
         let squares = self.latencies.iter().map(|l| (l - average).powi(2));

@@ -1,6 +1,6 @@
 //! `etcdctl check …`: load tests.
 
-pub mod datascale;
+pub(crate) mod datascale;
 mod load;
 mod perf;
 mod progress;
@@ -8,16 +8,18 @@ mod progress;
 use std::sync::Arc;
 use std::time::Duration;
 
+use etcd_ctl::{
+    client::{self, CallOptions, Client, Config, Retry, RpcError},
+    command::{failed, prefix_range},
+    exit::{Exit, Outcome, code},
+    flags::Invocation,
+    print,
+};
 use tokio::time::Instant;
 use wire::etcdserverpb as pb;
 
-pub use perf::run as perf;
+pub(crate) use perf::run as perf;
 
-use super::{failed, prefix_range};
-use crate::client::{self, CallOptions, Client, Config, Retry, RpcError};
-use crate::exit::{Exit, Outcome, code};
-use crate::flags::Invocation;
-use crate::print;
 use go::quote;
 
 /// How long cleaning up may take.

@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
+use etcd_ctl::{
+    client::{Client, Retry, block_on_all_cores},
+    command::{configure, signals},
+    exit::{Exit, Outcome, code},
+    flags::Invocation,
+};
 use tokio::signal::unix::{Signal, SignalKind};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::load::{KeySpec, Stats, Workers};
 use super::progress::{Progress, REFRESH};
 use super::{CLEANUP_TIMEOUT, Plan, clients, print_errors, say, size};
-use crate::client::{Client, Retry, block_on_all_cores};
-use crate::command::{configure, signals};
-use crate::exit::{Exit, Outcome, code};
-use crate::flags::Invocation;
 
 /// A workload size.
 #[derive(Debug, Clone, Copy)]
@@ -51,7 +53,7 @@ const SLOWEST_SECONDS: f64 = 0.5;
 const DEVIATION_SECONDS: f64 = 0.1;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let load = size(invocation.text("load"), LOADS)?;
     let plan = Plan::from_flags(invocation);
     let (config, _) = configure(invocation, &[])?;

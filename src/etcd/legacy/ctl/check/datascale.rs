@@ -1,14 +1,16 @@
 //! `etcdctl check datascale`: measures a member's memory usage for a given number of keys.
 
+use etcd_ctl::{
+    client::{Config, Retry, block_on_all_cores, metrics},
+    command::{configure, failed},
+    exit::{Exit, Outcome, code},
+    flags::Invocation,
+};
 use tokio::time::interval;
 
 use super::load::{KeySpec, Stats, Workers};
 use super::progress::{Progress, REFRESH};
 use super::{Plan, clients, print_errors, say, size};
-use crate::client::{Config, Retry, block_on_all_cores, metrics};
-use crate::command::{configure, failed};
-use crate::exit::{Exit, Outcome, code};
-use crate::flags::Invocation;
 
 /// A workload size.
 #[derive(Debug, Clone, Copy)]
@@ -43,7 +45,7 @@ const HALF_BYTES: usize = 512;
 const MEMORY: &str = "process_resident_memory_bytes";
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let load = size(invocation.text("load"), LOADS)?;
     let plan = Plan::from_flags(invocation);
     let (config, _) = configure(invocation, &[])?;

@@ -3,15 +3,17 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use etcd_ctl::{
+    client::{self, Client, Retry, RpcError, TlsFlags, WatchEvent, Watcher, login},
+    command::{Session, block_on, exclusive, failed},
+    exit::{Exit, Outcome},
+    flags::Invocation,
+    print,
+};
 use wire::etcdserverpb as pb;
 use wire::mvccpb::Event;
 use wire::mvccpb::event::EventType;
-
-use super::{Session, block_on, exclusive, failed, prefix_end};
-use crate::client::{self, Client, Retry, RpcError, TlsFlags, WatchEvent, Watcher, login};
-use crate::exit::{Exit, Outcome};
-use crate::flags::Invocation;
-use crate::print;
+use wire::request::prefix_end;
 
 /// Page size of the initial copy, in keys.
 const PAGE: i64 = 1000;
@@ -20,7 +22,7 @@ const PAGE: i64 = 1000;
 const REPORT: Duration = Duration::from_secs(30);
 
 /// The command. It ends only when something goes wrong.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let [destination] = invocation.args() else {
         return Err(Exit::bad_args("make-mirror takes one destination argument"));
     };

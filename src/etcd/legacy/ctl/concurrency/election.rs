@@ -1,21 +1,23 @@
 //! Leader election, as in `election.go`.
 
+use etcd_ctl::{
+    client::{Client, RpcError, WatchEvent, Watcher},
+    exit::Outcome,
+};
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 use wire::request::{self, created_at, delete_op, first_kv, oldest, prefix_end, put_op, range_op};
 
 use super::{CLEANUP_TIMEOUT, Error, Lease, get, is_delete, own_key, txn, wait_for_older};
-use crate::client::{Client, RpcError, WatchEvent, Watcher};
-use crate::exit::Outcome;
 
 /// A named election.
-pub struct Election<'a> {
+pub(crate) struct Election<'a> {
     client: &'a Client,
     prefix: Vec<u8>,
 }
 
 /// A candidate's key and its create revision.
-pub struct Candidate {
+pub(crate) struct Candidate {
     /// The key.
     pub key: Vec<u8>,
     revision: i64,
@@ -23,14 +25,14 @@ pub struct Candidate {
 
 impl<'a> Election<'a> {
     /// Creates a handle for the named election.
-    pub fn new(client: &'a Client, name: &[u8]) -> Self {
+    pub(crate) fn new(client: &'a Client, name: &[u8]) -> Self {
         let mut prefix = name.to_vec();
         prefix.push(b'/');
         Self { client, prefix }
     }
 
     /// Campaigns until elected or `interrupted`.
-    pub async fn campaign(
+    pub(crate) async fn campaign(
         &self,
         lease: &Lease,
         proposal: &[u8],
@@ -94,7 +96,7 @@ impl<'a> Election<'a> {
     }
 
     /// Withdraws from the election.
-    pub async fn resign(&self, candidate: &Candidate) -> Result<(), RpcError> {
+    pub(crate) async fn resign(&self, candidate: &Candidate) -> Result<(), RpcError> {
         let request = pb::TxnRequest {
             compare: vec![created_at(&candidate.key, candidate.revision)],
             success: vec![delete_op(&candidate.key)],
@@ -104,7 +106,7 @@ impl<'a> Election<'a> {
     }
 
     /// Calls `tell` with each leader's proclamations, until the watch or `tell` fails.
-    pub async fn observe(
+    pub(crate) async fn observe(
         &self,
         mut tell: impl FnMut(&pb::RangeResponse) -> Outcome,
     ) -> Result<Outcome, RpcError> {

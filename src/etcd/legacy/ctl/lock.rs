@@ -4,14 +4,16 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::process::{ExitStatus, Stdio};
 
-use super::{Interrupt, Session, block_on, failed};
-use crate::concurrency::{self, Lease, Mutex};
-use crate::exit::{Exit, Outcome, code};
-use crate::flags::Invocation;
+use super::concurrency::{self, Lease, Mutex};
+use etcd_ctl::{
+    command::{Interrupt, Session, block_on, failed},
+    exit::{Exit, Outcome, code},
+    flags::Invocation,
+};
 use go::os;
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let [name, command @ ..] = invocation.args() else {
         return Err(Exit::bad_args(
             "lock takes a lock name argument and an optional command to execute",

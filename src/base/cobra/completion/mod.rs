@@ -7,7 +7,9 @@
 
 use std::io::Write;
 
-use crate::pflag::{Flag, FlagSet, Kind};
+use go::pflag::{Flag, FlagSet, Kind};
+
+use crate::{Command, listed};
 
 /// The placeholder for the program's name in a script.
 const NAME: &str = "PROGRAM";
@@ -123,10 +125,10 @@ pub fn wants_descriptions(word: &[u8]) -> Option<bool> {
 /// The script of a shell for a program; `None` for another shell.
 pub fn script(shell: &str, program: &str, described: bool) -> Option<String> {
     let script = match shell {
-        "bash" => include_str!("completion/bash.txt"),
-        "fish" => include_str!("completion/fish.txt"),
-        "powershell" => include_str!("completion/powershell.txt"),
-        "zsh" => include_str!("completion/zsh.txt"),
+        "bash" => include_str!("bash.txt"),
+        "fish" => include_str!("fish.txt"),
+        "powershell" => include_str!("powershell.txt"),
+        "zsh" => include_str!("zsh.txt"),
         _ => return None,
     };
     let script = script.replace(NAME, program);
@@ -207,9 +209,27 @@ pub fn unknown_command(words: &[impl AsRef<[u8]>]) -> Answer {
     ))
 }
 
+/// Whether a subcommand may still follow: the line has neither an argument nor a local flag.
+pub fn expects_subcommand(command: &impl Command, flags: &FlagSet) -> bool {
+    let has_local_flag = command
+        .local_flags()
+        .iter()
+        .any(|flag| flags.changed(flag.name));
+    !listed(command).is_empty() && flags.args.is_empty() && !has_local_flag
+}
+
+/// The listed subcommands that begin with `start`, sorted by name.
+pub fn subcommands(command: &impl Command, start: &str) -> Vec<Candidate> {
+    listed(command)
+        .iter()
+        .filter(|child| child.name().starts_with(start))
+        .map(|child| (child.name().to_owned(), child.summary()))
+        .collect()
+}
+
 /// The required flags that are not set yet and begin with `start`.
 pub fn required_flags(flags: &FlagSet, start: &str) -> Vec<Candidate> {
-    candidates(&crate::cobra::missing(flags), start)
+    candidates(&crate::missing(flags), start)
 }
 
 /// The missing required flags, or else all that can still be added, inherited ones first.

@@ -2,21 +2,20 @@
 
 use std::time::{Duration, Instant};
 
-use crate::exit::Outcome;
-use crate::print;
+use etcd_ctl::{exit::Outcome, print};
 
 /// How often the line is written.
-pub const REFRESH: Duration = Duration::from_millis(200);
+pub(crate) const REFRESH: Duration = Duration::from_millis(200);
 
 /// Progress towards a number.
-pub struct Progress {
+pub(crate) struct Progress {
     total: u64,
     started: Instant,
 }
 
 impl Progress {
     /// Shows the line for the first time.
-    pub fn start(total: u64) -> Result<Self, crate::exit::Exit> {
+    pub(crate) fn start(total: u64) -> Result<Self, etcd_ctl::exit::Exit> {
         let progress = Self {
             total,
             started: Instant::now(),
@@ -27,12 +26,12 @@ impl Progress {
     }
 
     /// Shows the progress and the estimated time remaining.
-    pub fn show(&self, done: u64) -> Outcome {
+    pub(crate) fn show(&self, done: u64) -> Outcome {
         print::stdout(format!("\r{}", line(done, self.total, self.started.elapsed())).as_bytes())
     }
 
     /// Shows the end.
-    pub fn finish(&self, done: u64) -> Outcome {
+    pub(crate) fn finish(&self, done: u64) -> Outcome {
         self.show(done)?;
         print::stdout(b"\n")
     }

@@ -9,19 +9,20 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bolt::{Db, Options};
+use etcd_ctl::etcdutl::{OfflineError, database_file, open, snap_dir, wal_dir};
+use etcd_ctl::exit::{Exit, Outcome};
+use etcd_ctl::flags::Invocation;
+use etcd_ctl::log::{Field, Level, console};
+use etcd_ctl::staging::Staging;
 use mvcc::Member;
 use prost::Message as _;
 use wire::etcdserverpb::{InternalRaftRequest, Request};
 use wire::raftpb::{self, Entry, EntryType};
 use wire::walpb;
 
-use super::{OfflineError, database_file, open, snap_dir, wal_dir};
-use crate::log::{Field, Level, console};
-use crate::staging::Staging;
-
 /// The source and destination of a backup.
 #[derive(Debug, Clone)]
-pub struct Backup {
+pub(crate) struct Backup {
     /// The data directory.
     pub data_dir: PathBuf,
     /// The WAL directory, if separate.
@@ -38,8 +39,22 @@ pub struct Backup {
 const MEMBER_NAME: &str = "etcdctl-v2-backup";
 const PEER_URL: &str = "http://use-flag--force-new-cluster:2080";
 
+/// The command.
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
+    let path = |name: &str| PathBuf::from(invocation.text(name));
+    let optional = |name: &str| Some(path(name)).filter(|path| !path.as_os_str().is_empty());
+    backup(&Backup {
+        data_dir: path("data-dir"),
+        wal_dir: optional("wal-dir"),
+        backup_dir: path("backup-dir"),
+        backup_wal_dir: optional("backup-wal-dir"),
+        with_v3: invocation.flag("with-v3"),
+    })
+    .map_err(|error| Exit::error(error.to_string()))
+}
+
 /// Makes the copy.
-pub fn backup(plan: &Backup) -> Result<(), OfflineError> {
+pub(crate) fn backup(plan: &Backup) -> Result<(), OfflineError> {
     let source_wal = plan
         .wal_dir
         .clone()

@@ -1,12 +1,15 @@
 //! `etcdctl elect`.
 
-use super::{Interrupt, Session, block_on, failed};
-use crate::concurrency::{self, DEFAULT_TTL_SECONDS, Election, Lease};
-use crate::exit::{Exit, Outcome};
-use crate::flags::Invocation;
+use etcd_ctl::{
+    command::{Interrupt, Session, block_on, failed},
+    exit::{Exit, Outcome},
+    flags::Invocation,
+};
+
+use super::concurrency::{self, DEFAULT_TTL_SECONDS, Election, Lease};
 
 /// The command.
-pub fn run(invocation: &mut Invocation) -> Outcome {
+pub(crate) fn run(invocation: &mut Invocation) -> Outcome {
     let listen = invocation.flag("listen");
     let (name, proposal) = match invocation.args() {
         [_] if !listen => {
