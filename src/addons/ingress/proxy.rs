@@ -149,7 +149,7 @@ async fn forward<'a>(
             "Upstream request failed",
             &[("err", &cause), ("upstream", &backend.name)],
         );
-        status = if cause.ends_with("i/o timeout") {
+        status = if error.cause == Some(net::Cause::DialTimeout) {
             StatusCode::GATEWAY_TIMEOUT
         } else {
             StatusCode::BAD_GATEWAY

@@ -8,7 +8,7 @@ use std::{fmt, io};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
-use crate::{BoxFuture, Error, ErrorKind, Result, Stream, tls};
+use crate::{BoxFuture, Cause, Error, ErrorKind, Result, Stream, tls};
 
 /// Where a server listens.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,10 +41,10 @@ impl Address {
             Self::Tcp(_) => "tcp",
             Self::Unix(_) => "unix",
         };
-        Error::new(
-            ErrorKind::Dial,
-            format!("dial {network} {self}: i/o timeout"),
-        )
+        let message = format!("dial {network} {self}: i/o timeout");
+        let mut error = Error::new(ErrorKind::Dial, message);
+        error.cause = Some(Cause::DialTimeout);
+        error
     }
 }
 

@@ -31,6 +31,8 @@ pub enum Cause {
     Alert,
     /// It answered a TLS handshake in another protocol.
     NotTls,
+    /// It didn't accept the connection in time.
+    DialTimeout,
 }
 
 /// A failure, displayed as Go's `net`, `crypto/tls` and `net/http` report it.
@@ -38,7 +40,7 @@ pub enum Cause {
 pub struct Error {
     /// How far the connection got.
     pub kind: ErrorKind,
-    /// Set for TLS handshakes and for sending requests, if a [`Cause`] applies.
+    /// Set for dialling, TLS handshakes and sending requests, if a [`Cause`] applies.
     pub cause: Option<Cause>,
     message: String,
 }

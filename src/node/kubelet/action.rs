@@ -219,10 +219,10 @@ impl Target {
                 }
                 Ok(status.as_u16())
             }
-            Ok(Err(error)) => Err(failed(&error.to_string().replace(
-                "tls: first record does not look like a TLS handshake",
-                "http: server gave HTTP response to HTTPS client",
-            ))),
+            Ok(Err(error)) if error.cause == Some(net::Cause::NotTls) => {
+                Err(failed("http: server gave HTTP response to HTTPS client"))
+            }
+            Ok(Err(error)) => Err(failed(&error.to_string())),
             Err(_) => Err(failed(
                 "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
             )),

@@ -454,8 +454,8 @@ async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream, from:
         Ok(client) => client,
         Err(error) => {
             // Other errors come from port checks, which only connect.
-            if let Some((_, why)) = error.to_string().split_once("remote error: ") {
-                let text = format!("http: TLS handshake error from {from}: remote error: {why}");
+            if error.cause == Some(net::Cause::Alert) {
+                let text = format!("http: TLS handshake error from {from}: {error}");
                 log::info("log.go", &text);
             }
             return;
