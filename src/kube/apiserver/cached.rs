@@ -120,7 +120,7 @@ impl Cached {
 
 fn parse(text: &str) -> Value {
     // The text was written here, from a value that isn't too deep for the parser.
-    go::json::from_slice(text.as_bytes()).unwrap_or_default()
+    serde_json::from_slice(text.as_bytes()).unwrap_or_default()
 }
 
 #[cfg(test)]
