@@ -68,7 +68,7 @@ shopt -s histappend checkwinsize
 alias ls='ls --color=auto'
 alias ll='ls -alF'
 alias grep='grep --color=auto'
-if [ -r /usr/share/bash-completion/bash_completion ]; then
+if [[ $- = *i* && -r /usr/share/bash-completion/bash_completion ]]; then
   . /usr/share/bash-completion/bash_completion
 fi
 "#;

@@ -12,7 +12,7 @@ pub(crate) use self::cluster::{Starting, await_api};
 use crate::{
     Error, StartStep,
     host::{Home, Requirements, prerequisites, tools},
-    run::{node_program, provision::spare_key},
+    run::node_program,
     state::{
         private,
         session::{Lock, Session},
@@ -81,9 +81,6 @@ pub(crate) fn start_cluster(
     match is_copy {
         true => starting.start_copy()?,
         false => starting.initialize(lab, session)?,
-    }
-    if lab.cluster.is_initialized() {
-        spare_key::replace();
     }
     Ok((sandbox, topology))
 }

@@ -8,7 +8,7 @@ mod joined;
 mod layout;
 mod network;
 mod runtime;
-pub(crate) mod spare_key;
+mod spare_key;
 
 use std::path::Path;
 
