@@ -11,9 +11,9 @@ use super::{
 };
 
 /// The only repository besides the instructor's.
-pub const REPOSITORY: &str = "someone/kubedrill";
+pub(crate) const REPOSITORY: &str = "someone/kubedrill";
 
-pub struct GitHub<'a> {
+pub(crate) struct GitHub<'a> {
     world: &'a World,
     /// What expressions can name in every job.
     context: Variables,
@@ -35,7 +35,7 @@ struct Runner {
 }
 
 impl<'a> GitHub<'a> {
-    pub fn new(world: &'a World) -> Self {
+    pub(crate) fn new(world: &'a World) -> Self {
         let context = [
             ("github.event.repository.private", "true"),
             ("runner.environment", "github-hosted"),
@@ -58,16 +58,16 @@ impl<'a> GitHub<'a> {
         }
     }
 
-    pub fn set(&mut self, name: &str, value: &str) {
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
         self.context.insert(name.into(), value.into());
     }
 
-    pub fn artifact(&self, name: &str) -> PathBuf {
+    pub(crate) fn artifact(&self, name: &str) -> PathBuf {
         self.artifacts[name].clone()
     }
 
     /// Runs a workflow of the instructor's repository with its default inputs.
-    pub fn run(&mut self, file: &str) -> Outcome {
+    pub(crate) fn run(&mut self, file: &str) -> Outcome {
         let workflow = read_yaml(&self.world.course.join(".github/workflows").join(file));
         // In YAML 1.1, the key `on` is `true`.
         only_keys(&workflow, "name true permissions concurrency defaults jobs");
@@ -98,7 +98,7 @@ impl<'a> GitHub<'a> {
     }
 
     /// Runs a job named `job` that uses the action with these inputs, and then kubedrill.
-    pub fn run_action(&mut self, with: &Value) -> Outcome {
+    pub(crate) fn run_action(&mut self, with: &Value) -> Outcome {
         let checkout =
             json!({"repository": REPOSITORY, "path": "action", "persist-credentials": false});
         let job = json!({"steps": [

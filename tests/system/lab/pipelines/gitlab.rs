@@ -9,7 +9,7 @@ use super::{Outcome, SECRET, Variables, World, entries, items, merge, only_keys,
 
 const NOT_JOBS: [&str; 4] = ["workflow", "variables", "stages", "default"];
 
-pub struct GitLab<'a> {
+pub(crate) struct GitLab<'a> {
     world: &'a World,
     file: Value,
     variables: Variables,
@@ -19,7 +19,7 @@ pub struct GitLab<'a> {
 }
 
 impl<'a> GitLab<'a> {
-    pub fn new(world: &'a World) -> Self {
+    pub(crate) fn new(world: &'a World) -> Self {
         let file = read_yaml(&world.course.join(".gitlab-ci.yml"));
         let defaults =
             entries(&file["variables"]).map(|(name, it)| (name.clone(), text(&it["value"])));
@@ -36,12 +36,12 @@ impl<'a> GitLab<'a> {
         gitlab
     }
 
-    pub fn set(&mut self, name: &str, value: &str) {
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
         self.variables.insert(name.into(), value.into());
     }
 
     /// Runs the pipeline that an event such as `push` starts.
-    pub fn run(&mut self, source: &str) -> Outcome {
+    pub(crate) fn run(&mut self, source: &str) -> Outcome {
         self.set("CI_PIPELINE_SOURCE", source);
         self.artifacts.clear();
         let mut outcome = Outcome::default();

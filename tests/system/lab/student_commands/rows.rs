@@ -3,14 +3,14 @@
 //! made in an editor, and checks of the result.
 
 /// The note, the command, the exit status, and the expected output.
-pub type Row = (&'static str, &'static str, i32, &'static [&'static str]);
+pub(crate) type Row = (&'static str, &'static str, i32, &'static [&'static str]);
 
 /// Instead of an exit status: the command keeps running, and is ready once it prints the first
 /// expected text.
-pub const STAYS: i32 = -1;
+pub(crate) const STAYS: i32 = -1;
 
 /// Notes 000, 001 and 002, and the parts of 003 and 004 that need one member.
-pub const ONE_CONTROL_PLANE: &[Row] = &[
+pub(crate) const ONE_CONTROL_PLANE: &[Row] = &[
     // The client, on a node that has none.
     ("-", "rm -f $(type -ap etcdctl etcdutl); hash -r", 0, &[]),
     ("-", "etcdctl version", 127, &["not found"]),
@@ -344,7 +344,7 @@ pub const ONE_CONTROL_PLANE: &[Row] = &[
 ];
 
 /// Note 004 on stacked members, including the commands in its screenshots.
-pub const THREE_CONTROL_PLANES: &[Row] = &[
+pub(crate) const THREE_CONTROL_PLANES: &[Row] = &[
     (
         "004",
         "kubectl -n kube-system get pods",
@@ -511,7 +511,7 @@ pub const THREE_CONTROL_PLANES: &[Row] = &[
 
 /// Note 003's service from scratch, and everything that needs its own etcd: note 000's single
 /// member, members on five addresses, and the v2 API.
-pub const BARE_MACHINE: &[Row] = &[
+pub(crate) const BARE_MACHINE: &[Row] = &[
     ("003", "ETCD_VERSION=v3.5.12", 0, &[]),
     (
         "003",
@@ -697,7 +697,7 @@ pub const BARE_MACHINE: &[Row] = &[
 ];
 
 /// Note 000's way to find where etcd runs, and the other notes' commands, with external etcd.
-pub const EXTERNAL_ETCD: &[Row] = &[
+pub(crate) const EXTERNAL_ETCD: &[Row] = &[
     (
         "000",
         "kubectl get pods -n kube-system",

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::specification::Pod;
 
-pub struct Generator<'a> {
+pub(crate) struct Generator<'a> {
     pub seed: u64,
     pub pods: &'a [Pod],
 }
@@ -70,7 +70,7 @@ impl Generator<'_> {
     }
 
     /// A case of four policies, in the format of `policies.txt`.
-    pub fn case(&mut self) -> String {
+    pub(crate) fn case(&mut self) -> String {
         let policy = |_| {
             let spec = json!({
                 "podSelector": self.pod_selector(),

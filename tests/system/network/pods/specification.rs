@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use serde_json::Value;
 
-pub struct Pod {
+pub(crate) struct Pod {
     pub name: &'static str,
     pub namespace: &'static str,
     pub labels: Value,
@@ -15,7 +15,7 @@ pub struct Pod {
     pub address: Ipv4Addr,
 }
 
-pub struct Connection<'a> {
+pub(crate) struct Connection<'a> {
     pub from: &'a Pod,
     pub to: &'a Pod,
     pub protocol: &'a str,
@@ -32,7 +32,7 @@ fn is_empty_or_has(list: &Value, matches: impl Fn(&Value) -> bool) -> bool {
 }
 
 impl Connection<'_> {
-    pub fn is_allowed(&self, policies: &[Value]) -> bool {
+    pub(crate) fn is_allowed(&self, policies: &[Value]) -> bool {
         let sides = [
             ("Egress", "egress", "to", self.from, self.to),
             ("Ingress", "ingress", "from", self.to, self.from),

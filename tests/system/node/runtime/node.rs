@@ -11,7 +11,7 @@ use testkit::{TIMEOUT, ensure};
 
 use crate::support::program;
 
-pub const SOCKET: &str = "/run/containerd/containerd.sock";
+pub(crate) const SOCKET: &str = "/run/containerd/containerd.sock";
 
 const UNIT: &str =
     "[Service]\nType=notify\nExecStart=/usr/local/bin/containerd\nKillMode=process\n";
@@ -24,13 +24,13 @@ echo '{"ips":[{"address":"10.244.0.7/24"}]}'
 "#;
 
 /// A node, seen from the host.
-pub struct Node {
+pub(crate) struct Node {
     pub sandbox: Sandbox,
     _dir: tempfile::TempDir,
 }
 
 impl Node {
-    pub fn boot(adjust: &dyn Fn(&mut NodeSpec)) -> Node {
+    pub(crate) fn boot(adjust: &dyn Fn(&mut NodeSpec)) -> Node {
         let dir = tempfile::tempdir().expect("a directory");
         let mut spec = SandboxSpec::new(dir.path().join("session"));
         spec.program = program();
@@ -54,7 +54,7 @@ impl Node {
     }
 
     /// The output of a script, which is also printed.
-    pub fn bash(&self, script: &str) -> String {
+    pub(crate) fn bash(&self, script: &str) -> String {
         let mut command = self
             .sandbox
             .command("node", &Exec::bash(format!("exec 2>&1; {script}")))
@@ -71,7 +71,7 @@ impl Node {
     }
 
     /// Runs the current test on the node.
-    pub fn run_this_test(&self) {
+    pub(crate) fn run_this_test(&self) {
         let name = std::thread::current()
             .name()
             .expect("a test's thread")
@@ -91,12 +91,12 @@ impl Drop for Node {
     }
 }
 
-pub fn is_on_node() -> bool {
+pub(crate) fn is_on_node() -> bool {
     sandbox::container::node_program().is_some()
 }
 
 /// Runs a scenario on a new node, and checks that removing its Pods leaves nothing behind.
-pub fn on_a_node(scenario: fn(&Cri)) {
+pub(crate) fn on_a_node(scenario: fn(&Cri)) {
     if !is_on_node() {
         return Node::boot(&|_| {}).run_this_test();
     }
@@ -105,16 +105,16 @@ pub fn on_a_node(scenario: fn(&Cri)) {
     Cri::clean_up();
 }
 
-pub fn text(bytes: &[u8]) -> String {
+pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-pub fn words(words: &[&str]) -> Vec<String> {
+pub(crate) fn words(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
 #[track_caller]
-pub fn bash(script: &str) -> String {
+pub(crate) fn bash(script: &str) -> String {
     let output = Command::new("bash")
         .args(["-ec", script])
         .output()
@@ -125,21 +125,21 @@ pub fn bash(script: &str) -> String {
 
 /// Waits until `probe` returns `expected`.
 #[track_caller]
-pub fn await_output(expected: &str, probe: &dyn Fn() -> String) {
+pub(crate) fn await_output(expected: &str, probe: &dyn Fn() -> String) {
     testkit::eventually(&format!("{expected:?}"), || {
         let found = probe();
         ensure(found == expected, format!("{found:?}"))
     });
 }
 
-pub fn image(name: &str) -> Option<ImageSpec> {
+pub(crate) fn image(name: &str) -> Option<ImageSpec> {
     Some(ImageSpec {
         image: name.into(),
         ..Default::default()
     })
 }
 
-pub fn pod(name: &str, pid: NamespaceMode) -> RunPodSandboxRequest {
+pub(crate) fn pod(name: &str, pid: NamespaceMode) -> RunPodSandboxRequest {
     let mut request = RunPodSandboxRequest::default();
     let config = request.config.get_or_insert_default();
     config.metadata.get_or_insert_default().name = name.into();
@@ -158,7 +158,7 @@ pub fn pod(name: &str, pid: NamespaceMode) -> RunPodSandboxRequest {
     request
 }
 
-pub fn container(name: &str, script: &str) -> ContainerConfig {
+pub(crate) fn container(name: &str, script: &str) -> ContainerConfig {
     ContainerConfig {
         metadata: Some(ContainerMetadata {
             name: name.into(),
@@ -171,20 +171,20 @@ pub fn container(name: &str, script: &str) -> ContainerConfig {
     }
 }
 
-pub struct Cri {
+pub(crate) struct Cri {
     executor: tokio::runtime::Runtime,
     pub client: cri::Client,
 }
 
 impl Cri {
-    pub fn start() -> Cri {
+    pub(crate) fn start() -> Cri {
         bash("systemctl start containerd");
         let cri = Cri::connect();
         cri.pull("debian");
         cri
     }
 
-    pub fn connect() -> Cri {
+    pub(crate) fn connect() -> Cri {
         let executor = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -196,7 +196,7 @@ impl Cri {
     }
 
     #[track_caller]
-    pub fn wait<T>(&self, future: impl Future<Output = T>) -> T {
+    pub(crate) fn wait<T>(&self, future: impl Future<Output = T>) -> T {
         // Boxed, so that tokio's generic code is compiled once.
         let mut output = None;
         let future: std::pin::Pin<Box<dyn Future<Output = ()>>> =
@@ -208,7 +208,7 @@ impl Cri {
         output.expect("finished")
     }
 
-    pub fn try_call<Q: Message, R: Message + Default>(
+    pub(crate) fn try_call<Q: Message, R: Message + Default>(
         &self,
         method: Method<Q, R>,
         request: &Q,
@@ -218,11 +218,15 @@ impl Cri {
     }
 
     #[track_caller]
-    pub fn call<Q: Message, R: Message + Default>(&self, method: Method<Q, R>, request: &Q) -> R {
+    pub(crate) fn call<Q: Message, R: Message + Default>(
+        &self,
+        method: Method<Q, R>,
+        request: &Q,
+    ) -> R {
         self.try_call(method, request).expect("a response")
     }
 
-    pub fn pull(&self, name: &str) {
+    pub(crate) fn pull(&self, name: &str) {
         self.call(
             PULL_IMAGE,
             &PullImageRequest {
@@ -232,11 +236,11 @@ impl Cri {
         );
     }
 
-    pub fn run_pod(&self, name: &str) -> Id {
+    pub(crate) fn run_pod(&self, name: &str) -> Id {
         self.call(RUN_POD_SANDBOX, &pod(name, NamespaceMode::Container))
     }
 
-    pub fn try_run(&self, pod: &Id, config: ContainerConfig) -> Result<Id, String> {
+    pub(crate) fn try_run(&self, pod: &Id, config: ContainerConfig) -> Result<Id, String> {
         let id = self.try_call(
             CREATE_CONTAINER,
             &CreateContainerRequest {
@@ -249,11 +253,11 @@ impl Cri {
     }
 
     #[track_caller]
-    pub fn run(&self, pod: &Id, config: ContainerConfig) -> Id {
+    pub(crate) fn run(&self, pod: &Id, config: ContainerConfig) -> Id {
         self.try_run(pod, config).expect("a container")
     }
 
-    pub fn status(&self, id: &Id) -> ContainerStatus {
+    pub(crate) fn status(&self, id: &Id) -> ContainerStatus {
         let request = InspectRequest {
             id: id.id.clone(),
             verbose: false,
@@ -265,7 +269,7 @@ impl Cri {
 
     /// Waits for the exit, and returns its reason and code.
     #[track_caller]
-    pub fn exit(&self, id: &Id) -> String {
+    pub(crate) fn exit(&self, id: &Id) -> String {
         await_output("CONTAINER_EXITED", &|| {
             self.status(id).state().as_str_name().into()
         });
@@ -274,14 +278,14 @@ impl Cri {
     }
 
     /// The log's lines, without their prefixes.
-    pub fn log(&self, id: &Id) -> String {
+    pub(crate) fn log(&self, id: &Id) -> String {
         let log = fs::read_to_string(self.status(id).log_path).expect("a log");
         log.split_inclusive('\n')
             .filter_map(|line| line.splitn(4, ' ').nth(3))
             .collect()
     }
 
-    pub fn try_exec(&self, id: &Id, argv: &[&str], timeout: i64) -> Result<String, String> {
+    pub(crate) fn try_exec(&self, id: &Id, argv: &[&str], timeout: i64) -> Result<String, String> {
         let response = self.try_call(
             EXEC_SYNC,
             &ExecSyncRequest {
@@ -294,11 +298,11 @@ impl Cri {
     }
 
     #[track_caller]
-    pub fn exec(&self, id: &Id, script: &str) -> String {
+    pub(crate) fn exec(&self, id: &Id, script: &str) -> String {
         self.try_exec(id, &["bash", "-c", script], 0).expect("exec")
     }
 
-    pub fn clean_up() {
+    pub(crate) fn clean_up() {
         let cri = Cri::connect();
         for pod in cri.call(LIST_POD_SANDBOX, &Default::default()).items {
             cri.call(REMOVE_POD_SANDBOX, &Id { id: pod.id });
