@@ -34,7 +34,7 @@ use accumulate::{Accumulated, Build};
 use kustomization::Kustomization;
 use loader::Loader;
 
-/// Errors are Kustomize's messages. Nothing depends on their kind.
+/// Errors are Kustomize's messages, unless a caller must tell their kinds apart.
 type Result<T = (), E = String> = std::result::Result<T, E>;
 
 /// Where a build reads from.
