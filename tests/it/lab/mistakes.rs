@@ -2,7 +2,7 @@
 //! what was expected.
 //!
 //! `mistakes/NAME.toml` is the lab and `NAME.txt` the expected output. To regenerate that, run
-//! `KUBEDRILL_BLESS=1 cargo test --test it lab_mistakes`.
+//! `KUBEDRILL_BLESS=1 cargo test --release --test it lab::mistakes`.
 
 use std::fs;
 use std::path::PathBuf;
