@@ -115,15 +115,17 @@ pub(super) fn plan_new(request: &LabRequest, session: &Session) -> Result<Plan, 
 
 /// Serves a desk for the lab, and starts the lab unless it is running already.
 fn run_in_browser(request: &LabRequest, mode: StartMode, session: &Session) -> Result<u8, Error> {
-    let opened = Opened::new(Desk::for_browser(mode.format))?;
     let name = session.name.clone();
     let wants_new = mode.again || request.seed.is_some() || !request.given.is_empty();
-    if session.is_running() && !wants_new {
+    let plan = if session.is_running() && !wants_new {
         require_same_lab(session, &session.load()?.lab_dir, &request.dir)?;
+        None
     } else {
-        opened
-            .desk
-            .start_lab(&name, choose_plan(request, mode, session)?)?;
+        Some(choose_plan(request, mode, session)?)
+    };
+    let opened = Opened::new(Desk::for_browser(mode.format))?;
+    if let Some(plan) = plan {
+        opened.desk.start_lab(&name, plan)?;
     }
     opened.serve(Some(RunId {
         kind: Kind::Lab,
