@@ -51,8 +51,10 @@ fn a_second_run_repeats_only_the_steps_that_did_not_pass() {
     let dir = tempfile::tempdir().unwrap();
     for (commands, status, ran) in [
         (["false", "kill $$"], 130, "abc"),
-        (["false", "true"], 1, "abcbc"),
-        (["true", "false"], 0, "abcbcb"),
+        (["exit 77", "true"], 1, "abcbc"),
+        (["(skip 'no tool')", "false"], 0, "abcbcb"),
+        (["true", "false"], 0, "abcbcbb"),
+        (["false", "false"], 0, "abcbcbb"),
     ] {
         let mut bash = Command::new("bash");
         bash.args(["-c", script]).arg(root().join(".ci/steps"));
