@@ -38,7 +38,13 @@ async fn run(cx: &Cx) -> Outcome {
         _ => "txt",
     };
     let dump = async |path: String, file: &str| -> Outcome<Value> {
-        let objects = client.get(&path).await?;
+        let mut objects = client.get(&path).await?;
+        // Upstream asks for protobuf, in which an empty list becomes Go's nil.
+        if list(&objects, "items").is_empty()
+            && let Some(items) = objects.get_mut("items")
+        {
+            *items = Value::Null;
+        }
         write(
             cx,
             &format!("{file}.{extension}"),
