@@ -3,7 +3,7 @@
 use core::net::IpAddr;
 
 use ipnet::IpNet;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::address::{cidr, parse_sloppy};
 use super::field::Field;
@@ -32,15 +32,8 @@ pub(crate) fn address(address: &Field<'_>) {
     } else {
         parent.missing("");
     }
-    if address.old.is_some() && parent.changed() {
-        // The message shows the Go struct.
-        let fields = ["Group", "Resource", "Namespace", "Name"].map(|name| {
-            format!(
-                "{name:?}:{}",
-                Value::from(parent.text_at(&name.to_lowercase()))
-            )
-        });
-        parent.invalid_text(&format!("{{{}}}", fields.join(",")), "field is immutable");
+    if address.old.is_some() {
+        parent.declared().immutable();
     }
 }
 
