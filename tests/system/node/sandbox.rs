@@ -300,6 +300,11 @@ fn nodes_cannot_read_the_hosts_keyring() {
         .args(["-e", &join])
         .arg(inside.get_program())
         .args(inside.get_args())
+        .envs(
+            inside
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        )
         .output();
     let output = output.expect("perl runs");
     let printed = String::from_utf8_lossy(&output.stdout);

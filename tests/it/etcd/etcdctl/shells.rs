@@ -190,6 +190,10 @@ fn powershell_completes_with_our_script() {
             line.len()
         );
         let said = ask(dir.path(), &["pwsh", "-NoProfile", "-Command", &script]);
-        assert_eq!(said.lines().collect::<Vec<_>>(), *offered, "{line}");
+        // PowerShell replaces the whole word, so a value after `=` must come with its flag.
+        let word = line.rsplit(' ').next().expect("a word");
+        let flag = &word[..word.find('=').map_or(0, |at| at + 1)];
+        let expected = Vec::from_iter(offered.iter().map(|value| format!("{flag}{value}")));
+        assert_eq!(said.lines().collect::<Vec<_>>(), expected, "{line}");
     }
 }

@@ -42,6 +42,12 @@ fn future_versions_and_timeouts_get_the_reference_answers() {
             let running = Vec::from_iter(rows.map(|row| {
                 scope.spawn(move || (row, rows::run(server, row).answer(row).to_owned()))
             }));
+            // The reference sends a bookmark only if its cache has advanced since the watch began.
+            while !running.iter().all(|row| row.is_finished()) {
+                let row = "POST /api/v1/namespaces/default/secrets {metadata: {generateName: s}}";
+                rows::run(server, row);
+                std::thread::sleep(std::time::Duration::from_millis(500));
+            }
             running
                 .into_iter()
                 .map(|row| row.join().expect("an answer"))

@@ -6,7 +6,8 @@
 set -e
 references=$(realpath "$1")
 export references kubedrill=$2 shared=$3 work group=real-node-$$
-export PATH=$references/k1.37:$references/3.5:$references/node/bin:$references/debian:/usr/local/bin:/usr/sbin:/usr/bin
+# k1.37 is for kubectl. It may also have a kubeadm and a control plane, which don't fit this node.
+export PATH=$references/node/bin:$references/k1.37:$references/3.5:$references/debian:/usr/local/bin:/usr/sbin:/usr/bin
 [ -x "$references/node/bin/containerd" ] || { echo 'run .ci/node-references first'; exit 1; }
 [ -d /sys/fs/cgroup/memory ] || { echo 'the real node needs cgroup v1'; exit 1; }
 work=$(mktemp -d)
