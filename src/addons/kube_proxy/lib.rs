@@ -22,8 +22,8 @@ use std::{
 use component::log;
 use kube_api::{
     flags::Flags,
-    object::{list, text},
-    resources::{ENDPOINT_SLICES, NODES, SERVICES},
+    object::{list, strings, text},
+    resources::{ENDPOINT_SLICES, NODES, SERVICE_CIDRS, SERVICES},
 };
 use kube_client::{Client, Informer};
 use network::{
@@ -138,6 +138,8 @@ struct Proxy {
     nodes: Arc<Informer>,
     services: Arc<Informer>,
     slices: Arc<Informer>,
+    /// Only the nftables mode has rules for these.
+    service_cidrs: Option<Arc<Informer>>,
     installer: Installer,
     conntrack: conntrack::Cleaner,
     health: Health,
@@ -190,6 +192,7 @@ impl Proxy {
             &[],
         );
         let slices = watcher.watch(&ENDPOINT_SLICES, "");
+        let service_cidrs = (config.mode == "nftables").then(|| watcher.watch(&SERVICE_CIDRS, ""));
         watcher.synced().await;
         log::info_s("shared_informer.go", "Caches are synced", &[]);
         Ok(Proxy {
@@ -200,6 +203,7 @@ impl Proxy {
             nodes,
             services,
             slices,
+            service_cidrs,
             installer,
             conntrack: conntrack::Cleaner::default(),
             health,
@@ -271,7 +275,16 @@ impl Proxy {
         {
             node_port_ips.push(Ipv4Addr::LOCALHOST);
         }
+        let mut service_cidrs = Vec::new();
+        for object in self
+            .service_cidrs
+            .iter()
+            .flat_map(|informer| informer.all())
+        {
+            service_cidrs.extend(strings(&object, "spec.cidrs").filter_map(parse_cidr));
+        }
         Ok(rules::Settings {
+            service_cidrs,
             node_ip,
             node_port_ips,
             pod_cidr: match config.detect_local_mode.as_str() {

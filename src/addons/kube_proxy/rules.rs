@@ -31,6 +31,8 @@ pub(crate) struct Settings {
     pub node_port_ips: Vec<Ipv4Addr>,
     /// Where Pods' traffic comes from; `None` if that is unknown.
     pub pod_cidr: Option<Ipv4Net>,
+    /// The ranges in which traffic to an address without a Service is dropped.
+    pub service_cidrs: Vec<Ipv4Net>,
     pub masquerade_all: bool,
     pub masquerade_mark: u32,
 }
@@ -259,6 +261,15 @@ impl<'a> Builder<'a> {
             vec![to_cluster_ip(), Reject],
             "Reject traffic to invalid ports of ClusterIPs",
         );
+        for range in &self.settings.service_cidrs {
+            ports.commented_rule(
+                vec![
+                    InCidr(Destination, *range),
+                    Statement::Verdict(Verdict::Drop),
+                ],
+                "Drop traffic to unallocated ClusterIPs",
+            );
+        }
         let mut reject = Chain::new(REJECT_CHAIN);
         reject.comment = "helper for @no-endpoint-services / @no-endpoint-nodeports";
         reject.rule(vec![Reject]);

@@ -49,7 +49,8 @@ fn transcript(is_reference: bool) -> Transcript {
     for (question, answer) in output.split("== ").filter_map(|part| part.split_once('\n')) {
         // The reference creates chains in random order, and empties old ones before deleting them.
         let mut blocks: Vec<_> = answer
-            .trim_end_matches("}\n")
+            .strip_suffix("\n}\n")
+            .unwrap_or(answer)
             .split("\n\n")
             .map(str::trim_end)
             .collect();
@@ -62,11 +63,8 @@ fn transcript(is_reference: bool) -> Transcript {
 
 #[test]
 fn rules_and_errors_match_the_reference() {
-    // The block that was listed last has lost its closing brace, and timing decides which that is.
-    let without_braces = |text: &str| text.replace("\n\t}", "").trim_end().to_owned();
     let theirs = built::recorded("services/kube-proxy", || transcript(true));
-    let ours = transcript(false).masked(without_braces);
-    ours.assert_matches(&theirs.masked(without_braces));
+    transcript(false).assert_matches(&theirs);
 }
 
 #[test]
