@@ -142,12 +142,16 @@ fn notes(cluster: &Cluster, at: usize) -> BTreeSet<String> {
             || line["number-of-peers-checked"]
                 .as_i64()
                 .is_some_and(|n| n < 2);
+        // A periodic check can come while a follower has yet to apply one of the first puts.
+        let lags = at != ALTERED
+            && line["msg"] == "failed hash kv request"
+            && line["error"].to_string().contains("future revision");
         line.as_object_mut()?.remove("ts");
         let mut text = line.to_string();
         for (from, to) in &masks {
             text = text.replace(from, to);
         }
-        (about && !away).then_some(text)
+        (about && !away && !lags).then_some(text)
     });
     lines.collect()
 }
