@@ -26,7 +26,7 @@ fn a_new_lab_verifies_without_changes() {
     says("1 of 1 incomplete solutions lose points; 0 skipped as optional");
 
     let quick = run(home.kubedrill(["verify", "--quick"]).arg(&dir), "").expect(0);
-    assert!(quick.stdout.contains("2 passed, 0 failed"), "{quick:?}");
+    assert!(quick.stdout.contains("1 passed, 0 failed"), "{quick:?}");
 
     // Existing files are never overwritten.
     home.command(["new"])
@@ -38,6 +38,25 @@ fn a_new_lab_verifies_without_changes() {
         .assert()
         .code(2)
         .stderr(contains("is not a valid name"));
+}
+
+#[test]
+fn a_quick_proof_checks_the_grades_before_and_after_the_solution() {
+    for (command, reason) in [
+        ("true", "in the untouched lab: `extra` should fail"),
+        ("false", "`extra` should pass, but failed"),
+    ] {
+        let home = Home::new();
+        let file = new_lab(&home).join("lab.toml");
+        let task = format!(
+            "\n[[task]]\nid = 'extra'\ntext = 'Nothing.'\npoints = 1\n\
+             [[task.check]]\nname = 'constant'\ncommand = '{command}'\n"
+        );
+        fs::write(&file, fs::read_to_string(&file).expect("a lab") + &task).expect("written");
+        let mut verify = home.kubedrill(["verify", "--quick"]);
+        let ended = run(verify.arg(home.path().join("labs")), "").expect(1);
+        assert!(ended.stderr.contains(reason), "{ended:?}");
+    }
 }
 
 #[test]

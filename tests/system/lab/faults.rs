@@ -96,14 +96,13 @@ says = "found"
     fs::write(dir.join("line.sh"), mend).expect("written");
     fs::write(dir.join("mend.sh"), format!("{mend}{free}")).expect("written");
     // All cases but the one across breaks, at the same time.
-    let runs = [("--quick", 2), ("--only=line.sh", 1)].map(|(flag, cases)| {
+    let runs = ["--quick", "--only=line.sh"].map(|flag| {
         let mut verify = home.kubedrill(["verify", flag]);
-        (Running::start(verify.arg(&dir)), cases)
+        Running::start(verify.arg(&dir))
     });
-    for (verify, cases) in runs {
+    for verify in runs {
         let ended = verify.wait_while_printing().expect(0);
-        let summary = format!("{cases} passed, 0 failed");
-        assert!(ended.stdout.contains(&summary), "{ended:?}");
+        assert!(ended.stdout.contains("1 passed, 0 failed"), "{ended:?}");
     }
 }
 

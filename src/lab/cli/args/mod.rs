@@ -331,7 +331,7 @@ pub(crate) struct Verify {
     /// Solve each lab, change one fact at a time, and list the changes that still get full marks
     #[arg(long, conflicts_with_all = ["incomplete", "quick"])]
     pub mutate: bool,
-    /// Run only the untouched case and the first solution of each lab
+    /// Start each lab once, and grade it before and after its first solution
     #[arg(long, conflicts_with = "incomplete")]
     pub quick: bool,
     /// Run only cases with this text in their name, such as a script's file name, or `without:` for

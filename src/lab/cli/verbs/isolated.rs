@@ -31,6 +31,13 @@ pub(crate) fn run() -> Result<u8, Error> {
             Format::Json,
             render::json,
         ),
+        Job::GradeBeforeAndAfter(request, options) => {
+            let lab = start(&request)?;
+            let before = lab.check(&|_| ())?;
+            run_script(&lab, script, options, Format::Json, |after| {
+                render::json(&(&before, after))
+            })
+        }
         Job::Mutate(request, options) => {
             let lab = start(&request)?;
             let unsolved = mutation::State::read(&lab)?;

@@ -40,6 +40,8 @@ pub const SUBCOMMAND: &str = "isolated-run";
 pub enum Job {
     /// Runs the script in the lab, which is resumed if an earlier job has kept it. Prints the grade.
     Grade(LabRequest, ScriptOptions),
+    /// Like [`Self::Grade`], but also grades the lab before the script. Prints both grades.
+    GradeBeforeAndAfter(LabRequest, ScriptOptions),
     /// Like [`Self::Grade`], but then also grades mutations of the script's result.
     Mutate(LabRequest, ScriptOptions),
     /// Makes a template, prints whether it is usable, and keeps it until a signal arrives.

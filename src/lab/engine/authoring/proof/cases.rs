@@ -20,6 +20,17 @@ pub(crate) struct Scenario {
 }
 
 impl Scenario {
+    /// The case that runs no script.
+    pub(crate) fn untouched() -> Self {
+        Self {
+            name: "untouched".into(),
+            script: String::new(),
+            expectation: Expectation::Untouched,
+            says: String::new(),
+            given: BTreeMap::new(),
+        }
+    }
+
     /// Whether it must get full marks.
     pub(crate) fn is_solution(&self) -> bool {
         matches!(&self.expectation, Expectation::Loses(tasks) if tasks.is_empty())
@@ -112,13 +123,7 @@ pub const LEFT_OUT: &str = " without: ";
 
 /// The untouched case, then the solutions, then the wrong turns.
 pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
-    let mut scenarios = vec![Scenario {
-        name: "untouched".into(),
-        script: String::new(),
-        expectation: Expectation::Untouched,
-        says: String::new(),
-        given: BTreeMap::new(),
-    }];
+    let mut scenarios = vec![Scenario::untouched()];
     scenarios.extend(lab.solutions.iter().map(|solution| Scenario {
         name: scenario_name(solution),
         script: solution.text.clone(),

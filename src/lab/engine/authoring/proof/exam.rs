@@ -1,6 +1,6 @@
 //! `verify` for exam packs: an untouched exam must score 0, and a solved one 100 %.
 
-use std::path::Path;
+use std::{path::Path, time::Instant};
 
 use grade::{Provenance, verdict::points};
 use lab_format::{Lab, pack::Overrides};
@@ -119,6 +119,7 @@ fn prove_case(
         may_replace: true,
     };
     let job = Job::Exam(exam.pack.file.clone(), options);
+    let begun = Instant::now();
     let run = TemporaryHome::new()
         .and_then(|home| isolated::run_job::<Report>(&job, script.as_bytes(), &home));
     match run {
@@ -132,7 +133,7 @@ fn prove_case(
             proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
         }
-        Err(error) => proof.reason = error.to_string(),
+        Err(error) => proof.record_error(&error, begun.elapsed()),
     }
     proof
 }

@@ -7,6 +7,8 @@ use grade::{Report, TaskReport, verdict::points};
 pub(crate) enum Expectation {
     /// Every task fails, and none earns partial credit.
     Untouched,
+    /// The lab is graded as untouched before the script, and gets full marks after it.
+    UntouchedThenSolved,
     /// These tasks are lost, all others are solved.
     Loses(Vec<String>),
     /// At least one task is unsolved.

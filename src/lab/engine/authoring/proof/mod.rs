@@ -4,6 +4,7 @@ mod cases;
 mod exam;
 mod expectation;
 mod mutants;
+mod quick;
 mod read_only;
 mod result;
 mod suspend;
@@ -14,6 +15,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
     path::PathBuf,
     sync::{Arc, Mutex, OnceLock},
+    time::Instant,
 };
 
 use cases::Scenario;
@@ -66,7 +68,7 @@ pub struct ProofRequest {
 /// Which cases of each lab run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Coverage {
-    /// The untouched lab and its first solution.
+    /// The untouched lab and then its first solution, in one cluster.
     Quick,
     /// The untouched lab and the solutions for every fault, also across breaks, and all wrong turns.
     #[default]
@@ -169,16 +171,12 @@ fn plan(request: &ProofRequest) -> Result<(VecDeque<Job>, Vec<Optional>), Error>
             // Each repeat gets different values, which must not affect the verdicts.
             let lab = grade::load(dir, request.seed.wrapping_add(u64::from(repeat - 1)))?;
             let mut scenarios = match request.coverage {
-                Coverage::Quick => cases::scenarios(&lab),
+                Coverage::Quick => vec![quick::scenario(&lab)],
                 Coverage::Mutations => mutants::scenarios(&lab),
                 Coverage::All | Coverage::WithIncomplete => values::scenarios(&lab),
             };
-            match request.coverage {
-                Coverage::Quick => scenarios.truncate(1 + lab.solutions.len().min(1)),
-                Coverage::WithIncomplete if repeat == 1 => {
-                    scenarios.extend(cases::incomplete(&lab, &mut optional));
-                }
-                Coverage::All | Coverage::WithIncomplete | Coverage::Mutations => {}
+            if request.coverage == Coverage::WithIncomplete && repeat == 1 {
+                scenarios.extend(cases::incomplete(&lab, &mut optional));
             }
             scenarios.retain(|scenario| scenario.name.contains(&request.only));
             work.extend(jobs(&lab, scenarios, repeat)?);
@@ -259,11 +257,11 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
         output_limit: OUTPUT_LIMIT_MIB,
         ..Limits::default()
     };
-    let script = scenario.script.as_bytes();
+    let (script, begun) = (scenario.script.as_bytes(), Instant::now());
     if matches!(scenario.expectation, Expectation::CatchesMutants) {
         match mutants::run(lab, script, overrides) {
             Ok(run) => mutants::judge(lab, run, &mut proof),
-            Err(error) => proof.reason = error.to_string(),
+            Err(error) => proof.record_error(&error, begun.elapsed()),
         }
         return proof;
     }
@@ -275,6 +273,7 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
     };
     let run = match &scenario.expectation {
         Expectation::Missing(reason) => Err(Error::Failed(reason.clone())),
+        Expectation::UntouchedThenSolved => quick::prove(lab, script, &limits, overrides),
         Expectation::SolvesAcrossBreaks => suspend::prove(lab, script, &limits, overrides),
         _ => template()
             .map_or(Ok(None), Template::session)
@@ -291,7 +290,7 @@ fn prove(job: &Job, overrides: &BinaryOverrides) -> CaseResult {
             proof.passed = proof.reason.is_empty();
             proof.transcript = run.transcript;
         }
-        Err(error) => proof.reason = error.to_string(),
+        Err(error) => proof.record_error(&error, begun.elapsed()),
     }
     proof
 }

@@ -8,7 +8,7 @@ use grade::{
 };
 use serde::Serialize;
 
-use crate::authoring::mutation::Mutant;
+use crate::{Error, authoring::mutation::Mutant};
 
 /// The result of one run in a proof.
 #[derive(Debug, Clone, Serialize)]
@@ -68,6 +68,12 @@ impl CaseResult {
             transcript: String::new(),
             is_untouched: false,
         }
+    }
+
+    /// Notes why the case got no grade.
+    pub(super) fn record_error(&mut self, error: &Error, took: Duration) {
+        self.seconds = seconds(took);
+        self.reason = error.to_string();
     }
 
     /// Notes the grade that the case got.
