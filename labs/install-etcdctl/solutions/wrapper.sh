@@ -1,9 +1,10 @@
 # task: install
 # Keep the release in a directory of its own.
-wget https://github.com/etcd-io/etcd/releases/download/v3.5.16/etcd-v3.5.16-linux-amd64.tar.gz
-tar xf etcd-v3.5.16-linux-amd64.tar.gz
+arch=$(dpkg --print-architecture)
+wget https://github.com/etcd-io/etcd/releases/download/v3.5.16/etcd-v3.5.16-linux-$arch.tar.gz
+tar xf etcd-v3.5.16-linux-$arch.tar.gz
 mkdir -p /opt/etcd
-mv etcd-v3.5.16-linux-amd64/etcdctl /opt/etcd/
+mv etcd-v3.5.16-linux-$arch/etcdctl /opt/etcd/
 
 # A script in the PATH calls it.
 cat > /usr/local/bin/etcdctl <<'END'

@@ -76,12 +76,10 @@ pub(crate) async fn run(mut args: &[String]) -> Result<u8> {
 }
 
 fn print_version() {
-    let architecture = std::env::consts::ARCH
-        .replace("x86_64", "amd64")
-        .replace("aarch64", "arm64");
     println!(
-        "CoreDNS-{}\nlinux/{architecture}, kubedrill",
-        monitoring::version()
+        "CoreDNS-{}\nlinux/{}, kubedrill",
+        monitoring::version(),
+        go::ARCH
     );
 }
 

@@ -25,6 +25,6 @@ pub mod yaml;
 mod zone;
 
 pub use duration::{duration, parse_duration, signed_duration};
-pub use os::{directory_mode, errno};
+pub use os::{ARCH, directory_mode, errno};
 pub use strconv::quote;
 pub use zone::local_zone;

@@ -1,8 +1,16 @@
-//! System errors, worded as in Go.
+//! The architecture and system errors, worded as in Go.
 
 use std::{io, path::Path};
 
 use crate::quote;
+
+/// This machine's architecture, as in `runtime.GOARCH`. For x86-64 and ARM64, Debian has the same names.
+pub const ARCH: &str = match std::env::consts::ARCH.as_bytes() {
+    b"x86_64" => "amd64",
+    b"aarch64" => "arm64",
+    b"powerpc64" => "ppc64le",
+    _ => std::env::consts::ARCH,
+};
 
 /// A Go `PathError`: `open a.db: no such file or directory`.
 pub fn path_error(operation: &str, path: &Path, error: &io::Error) -> String {

@@ -93,12 +93,6 @@ impl fmt::Display for Version {
     }
 }
 
-const PLATFORM: &str = if cfg!(target_arch = "aarch64") {
-    "linux/arm64"
-} else {
-    "linux/amd64"
-};
-
 impl Version {
     /// The version with this tag; `None` if it isn't in the table.
     pub fn from_tag(tag: &str) -> Option<Self> {
@@ -116,7 +110,8 @@ impl Version {
     /// A program's `User-Agent`.
     pub fn user_agent(self, program: &str) -> String {
         format!(
-            "{program}/{self} ({PLATFORM}) kubedrill/{}",
+            "{program}/{self} (linux/{}) kubedrill/{}",
+            go::ARCH,
             env!("CARGO_PKG_VERSION")
         )
     }
@@ -131,7 +126,7 @@ impl Version {
             "buildDate" => self.release.build_date.into(),
             "goVersion" => self.release.go.into(),
             "compiler" => "gc".into(),
-            "platform" => PLATFORM.into(),
+            "platform" => format!("linux/{}", go::ARCH),
             _ => String::new(),
         })
     }

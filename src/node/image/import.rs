@@ -140,7 +140,7 @@ impl<'a> Import<'a> {
 
 fn is_native(platform: &Value) -> bool {
     platform["os"] == "linux"
-        && platform["architecture"] == oci::architecture()
+        && platform["architecture"] == go::ARCH
         && matches!(oci::text(&platform["variant"]), "" | "v1" | "v8")
 }
 

@@ -24,15 +24,6 @@ pub(crate) const MAX_MEDIA_TYPE_BYTES: usize = 255;
 const MAX_LAYERS: usize = 256;
 pub(crate) const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 
-/// This machine's architecture, as Go names it.
-pub(crate) fn architecture() -> &'static str {
-    match std::env::consts::ARCH {
-        "x86_64" => "amd64",
-        "aarch64" => "arm64",
-        other => other,
-    }
-}
-
 /// A well-formed SHA-256 digest, and therefore safe to use in paths and URLs.
 #[derive(Clone, PartialEq)]
 pub(crate) struct Digest(String);

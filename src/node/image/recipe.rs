@@ -204,7 +204,7 @@ impl Recipe {
             },
         });
         json!({
-            "architecture": oci::architecture(),
+            "architecture": go::ARCH,
             "os": "linux",
             "created": CREATED.0,
             "config": config,

@@ -224,9 +224,9 @@ async fn renew_lease(context: &Context, uid: &str) -> Result<()> {
 fn registration(context: &Context, report: &Report) -> Value {
     let (config, own) = (&context.config, &context.config.registration);
     let mut labels = json!({
-        "beta.kubernetes.io/arch": "amd64",
+        "beta.kubernetes.io/arch": go::ARCH,
         "beta.kubernetes.io/os": "linux",
-        "kubernetes.io/arch": "amd64",
+        "kubernetes.io/arch": go::ARCH,
         "kubernetes.io/hostname": config.node,
         "kubernetes.io/os": "linux",
     });
@@ -289,7 +289,7 @@ fn status(context: &Context, report: &Report, old: &Value) -> Value {
         "conditions": [memory, disk, pids, ready],
         "daemonEndpoints": { "kubeletEndpoint": { "Port": config.listeners.port } },
         "nodeInfo": {
-            "architecture": "amd64",
+            "architecture": go::ARCH,
             "bootID": read("/proc/sys/kernel/random/boot_id"),
             "containerRuntimeVersion": if health.is_down { "containerd://Unknown" } else { &health.version },
             "kernelVersion": read("/proc/sys/kernel/osrelease"),

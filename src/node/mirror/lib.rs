@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 pub use archive::sha256;
-pub use lookup::{Asset, Lookup, architecture};
+pub use lookup::{Asset, Lookup};
 pub use program_file::{ProgramFile, RUN_PROGRAM_FILE};
 
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
@@ -29,7 +29,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 /// What is at an `https` URL.
 pub fn download(url: &str) -> Lookup {
-    release::look_up(url, architecture())
+    release::look_up(url, go::ARCH)
 }
 
 /// The hosts of all URLs that are served, or refused with a reason.

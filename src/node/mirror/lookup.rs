@@ -25,13 +25,3 @@ pub enum Lookup {
     /// The mirror serves this file.
     Found(Asset),
 }
-
-/// This machine's architecture, as etcd calls it.
-pub fn architecture() -> &'static str {
-    match std::env::consts::ARCH {
-        "x86_64" => "amd64",
-        "aarch64" => "arm64",
-        "powerpc64" => "ppc64le",
-        other => other,
-    }
-}

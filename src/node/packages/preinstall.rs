@@ -46,7 +46,7 @@ impl System {
             "Package: base-files\nEssential: yes\nPriority: required\nSection: admin\n\
              Maintainer: kubedrill\nArchitecture: {}\nVersion: 1\n\
              Description: the node's basic directories\n",
-            mirror::architecture()
+            go::ARCH
         );
         let list = BASE_DIRECTORIES.replace(' ', "\n") + "\n";
         let mut system = Self {

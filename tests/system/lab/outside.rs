@@ -28,7 +28,7 @@ fn lab(home: &Home, id: &str, tables: &str, check: &str) -> PathBuf {
 /// Serves a release of Helm whose program is bash. Returns its URL, and the checksum that it publishes
 /// beside the archive.
 fn serve_release(dir: &Path) -> (String, String) {
-    let platform = format!("linux-{}", mirror::architecture());
+    let platform = format!("linux-{}", go::ARCH);
     fs::create_dir(dir.join(&platform)).unwrap();
     fs::copy("/bin/bash", dir.join(&platform).join("helm")).unwrap();
     let mut tar = Command::new("tar");
@@ -147,7 +147,7 @@ touch /root/done
     fs::write(dir.join("menu.yaml"), menu).unwrap();
     let archives =
         testkit::archived_directory("image-archives", &|_| panic!("the image crate records it"));
-    let archive = format!("docker-{}", mirror::architecture());
+    let archive = format!("docker-{}", go::ARCH);
     fs::copy(archives.path().join(archive), dir.join("web.tar")).unwrap();
     let submission = home.path().join("ada.sh");
     fs::write(&submission, SUBMISSION).unwrap();

@@ -12,7 +12,7 @@ use crate::support::nodes::{assert_outputs, sandbox};
 /// Removes what differs between runs and machines. The real apt also fetches indexes in parallel,
 /// so their lines are sorted.
 fn normalize(row: &str, text: &[u8]) -> String {
-    let mut text = String::from_utf8_lossy(text).replace(mirror::architecture(), "ARCH");
+    let mut text = String::from_utf8_lossy(text).replace(go::ARCH, "ARCH");
     for (pattern, replacement) in [
         (r"(?m)^(Fetched .*) in .*", "$1"),
         (r" \[IP: .*\]", ""),

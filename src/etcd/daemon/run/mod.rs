@@ -138,12 +138,7 @@ fn print_version() {
     println!("etcd Version: {}", etcd_version::version());
     println!("Git SHA: kubedrill-{}", env!("CARGO_PKG_VERSION"));
     println!("Go Version: none (Rust)");
-    let arch = match std::env::consts::ARCH {
-        "x86_64" => "amd64",
-        "aarch64" => "arm64",
-        other => other,
-    };
-    println!("Go OS/Arch: {}/{arch}", std::env::consts::OS);
+    println!("Go OS/Arch: {}/{}", std::env::consts::OS, go::ARCH);
 }
 
 /// Takes the configuration file, or else the environment, into account.

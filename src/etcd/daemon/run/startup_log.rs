@@ -78,7 +78,7 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
         "git-sha" => concat!("kubedrill-", env!("CARGO_PKG_VERSION")),
         "go-version" => "none (Rust)",
         "go-os" => std::env::consts::OS,
-        "go-arch" => if cfg!(target_arch = "x86_64") { "amd64" } else { "arm64" },
+        "go-arch" => go::ARCH,
         "max-cpu-set" => cpus,
         "max-cpu-available" => cpus,
         "member-initialized" => initialized,

@@ -59,14 +59,14 @@ pub struct Release {
 impl Release {
     /// The release of `tool` for this machine.
     pub fn of(tool: Tool) -> Self {
-        let platform = format!("linux-{}", mirror::architecture());
+        let platform = format!("linux-{}", go::ARCH);
         match tool {
             Tool::Helm => {
                 let (version, site) = ("v4.2.0", site("https://get.helm.sh"));
                 Self {
                     version,
                     url: format!("{site}/helm-{version}-{platform}.tar.gz"),
-                    sha256: match mirror::architecture() {
+                    sha256: match go::ARCH {
                         "amd64" => {
                             Some("97dbeb971be4ac4b27e3839976d9564c0fb35c6f3b1da89dd1e292d236af4096")
                         }

@@ -37,11 +37,7 @@ fn skopeos_archives_are_loaded() {
             }
         }
     });
-    let path = |format| {
-        files
-            .path()
-            .join(format!("{format}-{}", oci::architecture()))
-    };
+    let path = |format| files.path().join(format!("{format}-{}", go::ARCH));
     for format in ["docker", "oci"] {
         let (_dir, store) = new_store();
         let image = store.load(&path(format), None).unwrap().remove(0);

@@ -109,7 +109,7 @@ impl Sample {
             .map(|layer| layer.digest.to_string())
             .collect();
         let mut spec = json!({
-            "os": "linux", "architecture": oci::architecture(), "config": {"Cmd": ["run"]},
+            "os": "linux", "architecture": go::ARCH, "config": {"Cmd": ["run"]},
             "rootfs": {"type": "layers", "diff_ids": ids},
         });
         edit(&mut spec);

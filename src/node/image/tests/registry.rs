@@ -106,7 +106,7 @@ fn pull(store: &Store, name: &str, password: Option<&str>) -> Result<Image> {
 
 #[test]
 fn pulls_follow_tokens_indexes_and_redirects() {
-    let sample = Sample::new("a | b").with_index(oci::architecture());
+    let sample = Sample::new("a | b").with_index(go::ARCH);
     let host = hub(sample.clone());
     for (name, password) in [("web", None), ("private", Some("p")), ("basic", Some("p"))] {
         let (_dir, store) = new_store();
@@ -184,9 +184,7 @@ mod built_references {
         fs::write(dir.join("config"), config).unwrap();
         fs::write(
             dir.join("source"),
-            Sample::new("a b | .wh.a")
-                .with_index(oci::architecture())
-                .archive(),
+            Sample::new("a b | .wh.a").with_index(go::ARCH).archive(),
         )
         .unwrap();
         let mut command = Command::new(testkit::built::reference("debian/docker-registry"));

@@ -103,7 +103,7 @@ fn a_layer_must_match_the_configuration() {
 fn the_users_images_come_before_recipes() {
     let ((_a, user), (_b, node)) = (new_store(), new_store());
     let loaded = Sample::new("mine")
-        .with_index(oci::architecture())
+        .with_index(go::ARCH)
         .load(&user, "nginx")
         .unwrap();
     let _hostile = hold_lock(&user.dir);

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tar::EntryType;
 
-use crate::{ProgramFile, architecture, archive};
+use crate::{ProgramFile, archive};
 
 /// A file to pack. Its path is absolute.
 struct File {
@@ -80,7 +80,7 @@ impl Package {
 
     /// `kubelet_1.37.2-1.1_amd64.deb`.
     pub(super) fn file_name(&self) -> String {
-        format!("{}_{}_{}.deb", self.name, self.version, architecture())
+        format!("{}_{}_{}.deb", self.name, self.version, go::ARCH)
     }
 
     /// The control file.
@@ -91,7 +91,7 @@ impl Package {
              Installed-Size: {}\n{}",
             self.name,
             self.version,
-            architecture(),
+            go::ARCH,
             sizes.sum::<usize>() + 1,
             self.fields
         )

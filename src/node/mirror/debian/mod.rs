@@ -7,7 +7,7 @@ mod releases;
 
 use kube_api::version::{RELEASES, Release};
 
-use crate::{Asset, BINARY, Lookup, architecture, sha256};
+use crate::{Asset, BINARY, Lookup, sha256};
 pub use catalog::{containerd, kubernetes_programs, kubernetes_tools};
 pub use deb::Package;
 use openpgp::Key;
@@ -58,7 +58,7 @@ impl Repository<'_> {
 
     /// Where a package is, from the repository's root.
     fn path_of(self, package: &Package) -> String {
-        let (file, arch) = (package.file_name(), architecture());
+        let (file, arch) = (package.file_name(), go::ARCH);
         match self {
             Self::Debian => format!("pool/main/{}/{}/{file}", &package.name[..1], package.name),
             Self::Docker(suite) => format!("dists/{suite}/pool/stable/{arch}/{file}"),
@@ -69,8 +69,8 @@ impl Repository<'_> {
     /// Where `Packages` is, from the directory of `InRelease`.
     fn packages_path(self) -> String {
         match self {
-            Self::Debian => format!("main/binary-{}/Packages", architecture()),
-            Self::Docker(_) => format!("stable/binary-{}/Packages", architecture()),
+            Self::Debian => format!("main/binary-{}/Packages", go::ARCH),
+            Self::Docker(_) => format!("stable/binary-{}/Packages", go::ARCH),
             Self::Kubernetes(_) => "Packages".into(),
         }
     }
@@ -97,7 +97,7 @@ impl Repository<'_> {
         };
         let release = self.key().sign_text(&format!(
             "{names}\nDate: Tue, 10 Sep 2024 00:00:00 UTC\nArchitectures: {}\nSHA256:\n {} {} {}\n",
-            architecture(),
+            go::ARCH,
             sha256(packages.as_bytes()),
             packages.len(),
             self.packages_path()
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     fn get(url: &str) -> Option<Vec<u8>> {
-        match crate::download(&url.replace("ARCH", architecture())) {
+        match crate::download(&url.replace("ARCH", go::ARCH)) {
             Lookup::Found(asset) => Some(asset.bytes),
             _ => None,
         }

@@ -4,7 +4,7 @@
 use kube_api::version::{RELEASES, Version};
 
 use super::catalog;
-use crate::{ProgramFile, architecture, archive, sha256};
+use crate::{ProgramFile, archive, sha256};
 
 /// The file at a URL without its scheme.
 pub(super) fn find(url: &str) -> Option<Vec<u8>> {
@@ -12,7 +12,7 @@ pub(super) fn find(url: &str) -> Option<Vec<u8>> {
     match parts[..] {
         ["dl.k8s.io", "release", tag, "bin", "linux", arch, file]
         | ["dl.k8s.io", tag, "bin", "linux", arch, file]
-            if arch == architecture() =>
+            if arch == go::ARCH =>
         {
             program(tag, file)
         }
@@ -47,7 +47,7 @@ fn program(tag: &str, file: &str) -> Option<Vec<u8>> {
 fn cri_dockerd(number: &str, file: &str) -> Option<Vec<u8>> {
     let system = file
         .strip_prefix(&format!("cri-dockerd_{number}.3-0."))?
-        .strip_suffix(&format!("_{}.deb", architecture()))?;
+        .strip_suffix(&format!("_{}.deb", go::ARCH))?;
     let is_number = number.split('.').all(|part| part.parse::<u8>().is_ok());
     let (vendor, name) = system.split_once('-')?;
     let is_system = matches!(vendor, "debian" | "ubuntu") && name.chars().all(char::is_lowercase);
@@ -59,12 +59,12 @@ fn crictl(tag: &str, file: &str) -> Option<Vec<u8>> {
     let release = RELEASES.iter().find(|one| tag == format!("v{one}.0"));
     let version = release.map(|one| one.latest()).unwrap_or_default();
     let text = ProgramFile::new("crictl", Some(version.to_string())).text();
-    (file == format!("crictl-{tag}-linux-{}.tar.gz", architecture()))
+    (file == format!("crictl-{tag}-linux-{}.tar.gz", go::ARCH))
         .then(|| archive::pack_with_mode(&[("crictl".into(), text)], 0o755))
 }
 
 fn cni_plugins(tag: &str, file: &str) -> Option<Vec<u8>> {
     let plugins = catalog::CNI_PLUGINS.map(|name| (name.into(), catalog::cni_plugin(name)));
-    (file == format!("cni-plugins-linux-{}-{tag}.tgz", architecture()))
+    (file == format!("cni-plugins-linux-{}-{tag}.tgz", go::ARCH))
         .then(|| archive::pack_with_mode(&plugins, 0o755))
 }

@@ -146,7 +146,7 @@ impl Cache {
 
     /// The packages that a name or a pattern means.
     pub(crate) fn matching(&self, pattern: &str) -> Vec<&str> {
-        let own = format!(":{}", mirror::architecture());
+        let own = format!(":{}", go::ARCH);
         let pattern = pattern.strip_suffix(&own).unwrap_or(pattern);
         let expression = Some(pattern).filter(|text| text.starts_with('^') || text.ends_with('$'));
         let expression = expression.and_then(|text| regex_lite::Regex::new(text).ok());

@@ -126,7 +126,7 @@ pub(crate) fn packages(options: &Options, cache: &Cache, wanted: &[(&Offer, Path
     for (offer, path) in wanted.iter().filter(|(offer, path)| !is_at(offer, path)) {
         let (name, version) = (offer.fields.name(), offer.fields.version());
         let origin = cache.origins_of(offer).next().ok_or_else(|| {
-            let arch = mirror::architecture();
+            let arch = go::ARCH;
             format!("E: Can't find a source to download version '{version}' of '{name}:{arch}'")
         })?;
         let url = format!("{}/{}", origin.source.uri, offer.fields.get("Filename"));

@@ -19,7 +19,7 @@ pub(super) fn load() -> BTreeSet<String> {
 
 /// The file's contents.
 pub(crate) fn text<'a>(automatic: impl IntoIterator<Item = &'a String>) -> String {
-    let arch = mirror::architecture();
+    let arch = go::ARCH;
     let entry = |name| format!("Package: {name}\nArchitecture: {arch}\nAuto-Installed: 1\n\n");
     automatic.into_iter().map(entry).collect()
 }
@@ -80,7 +80,7 @@ pub(super) fn hold(options: &Options, hold: bool) -> Result {
     let mut database = Database::load().map_err(|error| format!("E: {error}"))?;
     for name in &names {
         let record = database.records.entry(name.clone());
-        let record = record.or_insert_with(|| Record::absent(name, mirror::architecture()));
+        let record = record.or_insert_with(|| Record::absent(name, go::ARCH));
         record.selection = match (hold, record.is_present()) {
             (true, _) => Selection::Hold,
             (false, true) => Selection::Install,

@@ -41,7 +41,7 @@ containerd.io, and a few of Debian's packages: `apt list` shows them.";
 pub(crate) fn run(name: &str, args: &[String]) -> u8 {
     let outcome = Options::parse(name, args).and_then(|options| {
         if options.has(Flag::Version) {
-            println!("apt for kubedrill nodes ({})", mirror::architecture());
+            println!("apt for kubedrill nodes ({})", go::ARCH);
         } else if options.has(Flag::Help) || options.verb.is_empty() {
             println!("{USAGE}");
             return Ok(u8::from(!options.has(Flag::Help)));

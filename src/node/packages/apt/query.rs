@@ -266,7 +266,7 @@ fn list_origins(cache: &Cache) {
             .collect();
         let component = match origin.index.component.as_str() {
             "" => String::new(),
-            name => format!("{name},b={}", mirror::architecture()),
+            name => format!("{name},b={}", go::ARCH),
         };
         println!(
             " 500 {}\n     release {values}c={component}",

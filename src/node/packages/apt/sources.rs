@@ -82,7 +82,7 @@ impl Source {
         if self.components.is_empty() {
             return vec![index("Packages".into(), "", self.shown_suite().into())];
         }
-        let (suite, arch) = (&self.suite, mirror::architecture());
+        let (suite, arch) = (&self.suite, go::ARCH);
         let components = self.components.iter().filter(|_| !self.is_foreign);
         let path = |name| format!("{name}/binary-{arch}/Packages");
         components
@@ -96,7 +96,7 @@ impl Source {
             "trusted" => self.is_trusted = value == "yes",
             "arch" => {
                 let mut names = value.split([',', ' ']);
-                self.is_foreign = !value.is_empty() && !names.any(|a| a == mirror::architecture());
+                self.is_foreign = !value.is_empty() && !names.any(|a| a == go::ARCH);
             }
             _ => {}
         }

@@ -149,8 +149,8 @@ fn act(options: &Options, args: &[String]) -> Result<u8, Fatal> {
     let action = options.action;
     match action.ok_or_else(|| Fatal::Usage("need an action option".into()))? {
         Action::Help => println!("{USAGE}"),
-        Action::Version => println!("dpkg for kubedrill nodes ({})", mirror::architecture()),
-        Action::Architecture => println!("{}", mirror::architecture()),
+        Action::Version => println!("dpkg for kubedrill nodes ({})", go::ARCH),
+        Action::Architecture => println!("{}", go::ARCH),
         Action::ForeignArchitectures => {}
         Action::Compare => return compare_versions(&options.operands),
         Action::Inspect => {

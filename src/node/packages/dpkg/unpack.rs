@@ -26,7 +26,7 @@ impl Session<'_> {
 
     fn unpack_archive(&mut self, archive: &Archive, path: &str) -> Result<(), String> {
         let (name, version) = (archive.control.name(), archive.control.version());
-        let (arch, own) = (archive.control.get("Architecture"), mirror::architecture());
+        let (arch, own) = (archive.control.get("Architecture"), go::ARCH);
         if arch != "all" && arch != own {
             return Err(format!(
                 "package architecture ({arch}) does not match system ({own})"
