@@ -420,15 +420,7 @@ fn add_external(lines: &[&str], port: &PortChain<'_>, rules: &mut Rules) {
 
 /// The endpoints among which the chain `name` chooses, each with the seconds of its session affinity.
 fn endpoints(listing: &Listing<'_>, name: &str) -> Vec<(String, Option<u64>)> {
-    let Some(rule) = listing.lines(name).last() else {
-        return Vec::new();
-    };
-    if let Some((_, only)) = rule.split_once("dnat to ") {
-        return vec![(only.into(), None)];
-    }
-    let choices = rule.split_once('{').map_or("", |(_, choices)| choices);
-    let endpoint = |choice: &str| {
-        let (_, target) = choice.trim_end_matches([' ', '}']).split_once(" : ")?;
+    let endpoint = |target: &str| {
         let Some(suffix) = target.strip_prefix("goto endpoint-") else {
             return Some((target.replace(" . ", ":"), None));
         };
@@ -437,7 +429,19 @@ fn endpoints(listing: &Listing<'_>, name: &str) -> Vec<(String, Option<u64>)> {
         let address = suffix.rsplit_once("__")?.1.replace('/', ":");
         Some((address, timeout.map(seconds).next()))
     };
-    choices.split(',').filter_map(endpoint).collect()
+    let targets = listing.lines(name).iter().flat_map(|rule| targets(rule));
+    targets.filter_map(endpoint).collect()
+}
+
+/// Where a rule sends new clients. On a kernel without `numgen`, each target has a rule of its own.
+fn targets(rule: &str) -> Vec<&str> {
+    if let Some((_, map)) = rule.split_once('{') {
+        let choices = map.trim_end_matches([' ', '}']).split(',');
+        return Vec::from_iter(choices.filter_map(|choice| Some(choice.split_once(" : ")?.1)));
+    }
+    let goto = rule.find("goto ").filter(|_| !rule.contains("@affinity-"));
+    let dnat = rule.split_once("dnat to ").map(|(_, target)| target);
+    Vec::from_iter(dnat.or(goto.map(|at| &rule[at..])))
 }
 
 /// Of a time such as `1h30m`.
@@ -495,6 +499,20 @@ fn add_balancer(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rules_without_numgen_have_one_target_each() {
+        for (rule, expected) in [
+            (
+                "meta l4proto tcp meta random < 9 dnat to 10.0.0.1:80",
+                &["10.0.0.1:80"][..],
+            ),
+            ("meta random < 9 goto endpoint-A", &["goto endpoint-A"]),
+            ("ip saddr @affinity-A goto endpoint-A", &[]),
+        ] {
+            assert_eq!(targets(rule), expected);
+        }
+    }
 
     #[test]
     fn the_real_nftables_rules_are_translated() {

@@ -9,7 +9,7 @@ use std::{
 
 use crate::{
     netfilter::{CONNTRACK_GET, IPV4, Socket},
-    nft::{Chain, Field, Hook, Installer, Statement, Table, Verdict},
+    nft::{Chain, Hook, Installer, Statement, Table, Verdict},
 };
 
 /// The internal command `kernel-features`. It prints the kernel options that labs need and this
@@ -35,14 +35,8 @@ fn missing() -> Vec<&'static str> {
         return vec!["NF_TABLES"];
     }
     let dnat = Statement::Dnat(vec![SocketAddrV4::new(Ipv4Addr::LOCALHOST, 1)]);
-    let random = Statement::RandomVerdict(vec![Verdict::Accept]);
     let outcomes = [
         ("NFT_CT", attempt(filter(), Statement::New)),
-        (
-            "NFT_FIB_IPV4",
-            attempt(filter(), Statement::IsLocal(Field::Source)),
-        ),
-        ("NFT_NUMGEN", attempt(filter(), random)),
         ("NFT_REJECT", attempt(filter(), Statement::Reject)),
         (
             "NFT_NAT",

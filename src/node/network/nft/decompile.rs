@@ -95,6 +95,7 @@ impl<'a> Decompiler<'a> {
             "meta" => match number(meta::KEY) {
                 meta::MARK => (meta::TO, "meta mark"),
                 meta::L4PROTO => (meta::TO, "meta l4proto"),
+                meta::RANDOM => (meta::TO, "meta random"),
                 meta::IIFNAME => (meta::TO, "iifname"),
                 meta::OIFNAME => (meta::TO, "oifname"),
                 _ => (meta::TO, "[meta]"),
@@ -191,6 +192,7 @@ impl<'a> Decompiler<'a> {
             ("ip saddr" | "ip daddr", Some(mask)) => {
                 format!("{}/{}", value(datatype::ADDRESS, right), mask.count_ones())
             }
+            ("meta random", None) => u32::from_be(native(right)).to_string(),
             ("meta l4proto", None) => value(datatype::PROTOCOL, right),
             ("iifname" | "oifname", None) => match std::ffi::CStr::from_bytes_until_nul(right) {
                 Ok(name) => format!("{name:?}"),

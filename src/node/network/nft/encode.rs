@@ -303,6 +303,10 @@ impl Expressions<'_> {
             Statement::VerdictMap(fields, set) => {
                 self.load(fields).look_up(set, Some(register::VERDICT))
             }
+            // The kernel compares bytes. Random ones need no conversion to the network's order.
+            Statement::RandomBelow(limit) => self
+                .push("meta", &[(meta::KEY, meta::RANDOM), (meta::TO, FIRST)])
+                .compare(cmp::BELOW, &limit.to_be_bytes()),
             Statement::RandomVerdict(verdicts) => self
                 .random(verdicts.len())
                 .look_up(map, Some(register::VERDICT)),
@@ -499,6 +503,7 @@ mod tests {
                 vec![S::InSet(pair, "pairs".into())],
                 "ip daddr . th dport @pairs",
             ),
+            (vec![S::RandomBelow(258)], "meta random < 258"),
             (vec![S::Established], "ct state established,related"),
             (
                 vec![S::WasDnatted, S::Masquerade],

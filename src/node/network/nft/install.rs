@@ -5,9 +5,13 @@ use std::{collections::BTreeMap, io, time::Duration};
 use super::{
     Chain, Set, Table,
     encode::{ELEMENTS_PER_MESSAGE, Requests},
+    fallback,
     uapi::{GENERATION, TABLE, elements, message},
 };
-use crate::netfilter::{IPV4, Messages, Socket};
+use crate::{
+    daemon::local_addresses,
+    netfilter::{IPV4, Messages, Socket},
+};
 
 /// A number that grows by one with each transaction in the network namespace.
 pub(super) fn generation(socket: &Socket) -> Option<u32> {
@@ -24,6 +28,8 @@ pub struct Installer {
     /// The kernel's generation, unless someone else has changed any table since the last check.
     generation: u32,
     set_count: u32,
+    /// Whether the kernel has refused a table, and accepted it after [`fallback::rewrite`].
+    needs_fallback: bool,
 }
 
 impl Installer {
@@ -41,6 +47,7 @@ impl Installer {
             installed: None,
             generation: 0,
             set_count: 0,
+            needs_fallback: false,
         })
     }
 
@@ -51,17 +58,32 @@ impl Installer {
     /// transactions, in which each chain and element still changes atomically.
     ///
     /// Fails with `EPERM` without `CAP_NET_ADMIN`, and with `ENOENT` if the table refers to a
-    /// missing chain or set, or needs an expression that the kernel lacks.
-    pub fn apply(&mut self, table: Table) -> io::Result<()> {
+    /// missing chain or set, or needs an expression that the kernel lacks. Without `numgen` or `fib`,
+    /// the table gets equivalent rules instead.
+    pub fn apply(&mut self, mut table: Table) -> io::Result<()> {
+        let outcome = (!self.needs_fallback).then(|| self.update(&table));
+        match outcome {
+            Some(Ok(())) => {}
+            Some(Err(error)) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {
+                fallback::rewrite(&mut table, &local_addresses()?);
+                self.update(&table)?;
+                self.needs_fallback = true;
+            }
+        }
+        self.installed = Some(table);
+        Ok(())
+    }
+
+    fn update(&mut self, table: &Table) -> io::Result<()> {
         let now = generation(&self.socket);
         let is_untouched = now == Some(self.generation);
         self.generation = now.unwrap_or_default();
         let old = self.installed.take();
         let old = old.filter(|old| is_untouched || self.is_intact(old));
-        if old.is_none() || self.send(old.as_ref(), &table).is_err() {
-            self.send(None, &table)?;
+        if old.is_none() || self.send(old.as_ref(), table).is_err() {
+            self.send(None, table)?;
         }
-        self.installed = Some(table);
         Ok(())
     }
 

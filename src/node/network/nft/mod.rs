@@ -4,6 +4,7 @@
 pub(crate) mod command;
 mod decompile;
 mod encode;
+mod fallback;
 mod install;
 mod print;
 mod uapi;
@@ -285,7 +286,9 @@ pub enum Statement {
     Update(&'static [Field], String),
     /// `ip daddr vmap @name`
     VerdictMap(&'static [Field], String),
-    /// `numgen random mod 2 vmap { … }`. The list must not be empty.
+    /// `meta random < 2147483647`, which matches half of the packets.
+    RandomBelow(u32),
+    /// `numgen random mod 2 vmap { … }`. The list must not be empty, and must have no jumps.
     RandomVerdict(Vec<Verdict>),
     /// `dnat to 10.0.0.1:80`, or to a random one of several. The list must not be empty.
     Dnat(Vec<std::net::SocketAddrV4>),

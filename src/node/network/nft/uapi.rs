@@ -150,6 +150,7 @@ pub(crate) mod meta {
     pub(crate) const IIFNAME: u32 = 6;
     pub(crate) const OIFNAME: u32 = 7;
     pub(crate) const L4PROTO: u32 = 16;
+    pub(crate) const RANDOM: u32 = 24;
 }
 
 pub(crate) mod ct {
@@ -177,6 +178,7 @@ pub(crate) mod cmp {
     pub(crate) const DATA: u16 = 3;
     pub(crate) const EQUAL: u32 = 0;
     pub(crate) const NOT_EQUAL: u32 = 1;
+    pub(crate) const BELOW: u32 = 2;
     pub(crate) const AT_MOST: u32 = 3;
     pub(crate) const AT_LEAST: u32 = 5;
 }
