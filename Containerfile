@@ -10,8 +10,6 @@
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
 # /proc are masked. No privileges are needed: kubedrill runs as an ordinary user.
 #
-# Don't use `--init`. It mounts a file below /usr, which makes /usr read-only on the nodes.
-#
 # The Job of `kubedrill grade --print-job` relies on this image's user ID and KUBEDRILL_HOME.
 
 FROM docker.io/library/rust:1-slim-trixie AS build

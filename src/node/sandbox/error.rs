@@ -80,6 +80,14 @@ pub enum Error {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Preflight {
+    /// The kernel has this release.
+    #[error(
+        "labs need Linux 5.14 or newer, but this is {0}: upgrade it (on Windows: `wsl --update`)"
+    )]
+    OldKernel(String),
+    /// These options are off, and no module can add them.
+    #[error("the kernel was built without {0}: use a distribution's standard kernel")]
+    KernelBuild(String),
     /// Kernel options are off, or their modules can't be loaded.
     #[error(
         "the kernel lacks {options}; install its modules, or reboot if it has just been upgraded"
@@ -102,9 +110,8 @@ pub enum Preflight {
     MaxUserNamespaces,
     /// Ubuntu's restriction since 23.10.
     #[error(
-        "AppArmor restricts unprivileged user namespaces \
-         (kernel.apparmor_restrict_unprivileged_userns = 1): allow them with `sudo sysctl -w \
-         kernel.apparmor_restrict_unprivileged_userns=0`"
+        "AppArmor allows user namespaces only to programs with a profile: `kubedrill doctor` \
+         prints the commands that add one"
     )]
     AppArmor,
     /// The kernel doesn't create user namespaces inside a chroot.

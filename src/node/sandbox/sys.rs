@@ -8,7 +8,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use nix::sched::CloneFlags;
-use nix::sys::resource::{Resource, setrlimit};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::socket::{ControlMessage, ControlMessageOwned, MsgFlags, recvmsg, sendmsg};
 
 /// Converts a system call's return value to a `Result`.
@@ -86,6 +86,14 @@ pub(crate) fn limit_node_process() {
     limit_processes(MAX_PROCESSES);
 }
 
+/// Replaces the umask and the soft limit on open files that came from the user's shell.
+pub(crate) fn reset_inherited_settings() {
+    nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o022));
+    if let Ok((_, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        let _ = setrlimit(Resource::RLIMIT_NOFILE, hard.min(16_384), hard);
+    }
+}
+
 /// Sets `RLIMIT_NPROC`, unless the hard limit is already lower. It also caps the total of any user
 /// namespace created afterwards.
 pub(crate) fn limit_processes(count: u64) {
@@ -103,20 +111,7 @@ pub(crate) fn close_on_exec_from(first: RawFd) -> io::Result<()> {
             libc::CLOSE_RANGE_CLOEXEC,
         )
     };
-    if answer == 0 {
-        return Ok(());
-    }
-    // Kernels before 5.11 lack the flag; mark them one by one.
-    for entry in std::fs::read_dir("/proc/self/fd")? {
-        let name = entry?.file_name();
-        if let Some(fd) = name.to_str().and_then(|name| name.parse::<RawFd>().ok())
-            && fd >= first
-        {
-            // SAFETY: F_SETFD with a plain value; a closed descriptor gives EBADF.
-            unsafe { libc::fcntl(fd, libc::F_SETFD, libc::FD_CLOEXEC) };
-        }
-    }
-    Ok(())
+    check(answer).map(drop)
 }
 
 /// Keeps a descriptor open across exec.
@@ -327,19 +322,19 @@ pub(crate) fn attach_mounts(mounts: &OwnedFd, target: &OwnedFd) -> io::Result<()
     .map(drop)
 }
 
-/// Makes the mounts at and below `path` read-only. Needs Linux 5.12.
+/// Makes the mounts at and below `path` read-only.
 pub(crate) fn make_mounts_read_only(path: &Path) -> io::Result<()> {
     const MOUNT_ATTR_RDONLY: u64 = 1;
     set_mount_attribute(path, MOUNT_ATTR_RDONLY)
 }
 
-/// Forbids executing or loading the files in the mounts at and below `path`. Needs Linux 5.12.
+/// Forbids executing or loading the files in the mounts at and below `path`.
 pub(crate) fn make_mounts_noexec(path: &Path) -> io::Result<()> {
     const MOUNT_ATTR_NOEXEC: u64 = 8;
     set_mount_attribute(path, MOUNT_ATTR_NOEXEC)
 }
 
-/// Forbids following the symbolic links in the mounts at and below `path`. Needs Linux 5.14.
+/// Forbids following the symbolic links in the mounts at and below `path`.
 pub(crate) fn make_mounts_nosymfollow(path: &Path) -> io::Result<()> {
     const MOUNT_ATTR_NOSYMFOLLOW: u64 = 0x20_0000;
     set_mount_attribute(path, MOUNT_ATTR_NOSYMFOLLOW)

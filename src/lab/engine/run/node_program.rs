@@ -55,9 +55,11 @@ pub(crate) fn substitute(spec: &SandboxSpec, session: &Session) -> Result<Sandbo
         && original.starts_with("/usr")
     {
         for node in &mut spec.nodes {
-            // The node's link of the same name already hides it for good.
+            // The node may have removed it for good, or replaced it by a link of the same name.
             let link = |name: &String| Path::new("/usr/local/bin").join(name);
-            if !node.programs.iter().any(|name| link(name) == original) {
+            if !node.hidden.contains(&original)
+                && !node.programs.iter().any(|name| link(name) == original)
+            {
                 node.binds.push(HostBind {
                     host: spec.program.clone(),
                     node: original.clone(),

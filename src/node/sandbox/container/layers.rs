@@ -171,6 +171,8 @@ fn borrow_as(root: &Path, path: &Path, target: &Path) -> Result<()> {
     let bind = Bind {
         mount_path: target.to_owned(),
         read_only: true,
+        // A node's `/usr/lib` may have a writable mount below it.
+        recursive_read_only: true,
         ..Bind::default()
     };
     bind_in(root, &open_path(path)?, &bind)

@@ -237,12 +237,9 @@ impl Container {
             let Some(shim) = self.running.shim else {
                 continue;
             };
-            // An error means that it has just ended.
-            let Ok(pidfd) = sys::pidfd_open(shim.pid) else {
-                continue;
-            };
+            let pidfd = sys::pidfd_open(shim.pid);
             if shim.is_alive() {
-                let watched = watch(pidfd).with_context(what)?;
+                let watched = pidfd.and_then(watch).with_context(what)?;
                 drop(watched.readable().await.with_context(what)?);
             }
         }
@@ -254,14 +251,12 @@ impl Container {
         let Some(init) = self.running.init else {
             return Ok(());
         };
-        let Ok(pidfd) = sys::pidfd_open(init.pid) else {
-            return Ok(());
-        };
+        let pidfd = sys::pidfd_open(init.pid);
         // The PID may have been reused. Checking after opening the pidfd avoids a race.
         if !init.is_alive() {
             return Ok(());
         }
-        match sys::pidfd_signal(pidfd.as_fd(), signal) {
+        match pidfd.and_then(|pidfd| sys::pidfd_signal(pidfd.as_fd(), signal)) {
             Err(error) if error.raw_os_error() != Some(libc::ESRCH) => {
                 Err(error).with_context(|| format!("signal container {}", self.files.id))
             }

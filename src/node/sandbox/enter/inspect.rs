@@ -16,9 +16,9 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, chdir, pivot_root};
 
-use super::{DEFAULT_PATH, Plan, User, clone_flag, enter, namespace, not_running_error, relay};
+use super::{Plan, User, clone_flag, enter, namespace, not_running_error, relay};
 use crate::error::{Context as _, Error, Result};
-use crate::node::{self, bind, ensure_dir, make_read_only, mount_new};
+use crate::node::{self, bind, ensure_dir, make_read_only, mirror, mount_new};
 use crate::paths::{LIBRARY, STAGING_DIR};
 use crate::process::Process;
 use crate::spec::Exec;
@@ -175,25 +175,6 @@ fn share(from: &Path, to: &Path, mount_points: &[&Path]) -> Result<()> {
     Ok(())
 }
 
-/// Makes `from` appear at the new path `to`, if it exists. Returns whether that took a mount.
-fn mirror(from: &Path, to: &Path) -> Result<bool> {
-    let what = || format!("create {}", to.display());
-    match fs::symlink_metadata(from) {
-        Err(_) => return Ok(false),
-        Ok(found) if found.is_symlink() => {
-            let link = fs::read_link(from).and_then(|target| symlink(target, to));
-            return link.with_context(what).map(|()| false);
-        }
-        Ok(found) if found.is_dir() => fs::create_dir(to).with_context(what)?,
-        Ok(_) => drop(fs::File::create_new(to).with_context(what)?),
-    }
-    match bind(from, to, true) {
-        // It was removed meanwhile.
-        Err(_) if fs::symlink_metadata(from).is_err() => Ok(false),
-        bound => bound.map(|()| true),
-    }
-}
-
 /// Links `names`, and the other binaries that the node was given.
 fn link_programs(names: &[String]) -> Result<()> {
     let given = fs::read_dir(Path::new(LIBRARY).join("bin"));
@@ -213,13 +194,8 @@ fn add_node_files(tree: OwnedFd) -> Result<()> {
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, NODE, None::<&str>, private, None::<&str>).context(what)?;
     // A link to /proc/self or /dev/fd would have the command read its own expected values.
-    for restrict in [sys::make_mounts_noexec, sys::make_mounts_nosymfollow] {
-        match restrict(Path::new(NODE)) {
-            // The kernel is too old.
-            Err(error) if matches!(error.raw_os_error(), Some(libc::ENOSYS | libc::EINVAL)) => {}
-            outcome => outcome.context(what)?,
-        }
-    }
+    sys::make_mounts_nosymfollow(Path::new(NODE)).context(what)?;
+    sys::make_mounts_noexec(Path::new(NODE)).context(what)?;
     let on_node = |path: &str| PathBuf::from(format!("{NODE}{path}"));
     for (dir, left_out) in [
         ("/", &node::SYSTEM_DIRECTORIES[..]),
@@ -280,7 +256,8 @@ fn plan(exec: &Exec) -> Plan {
     let mut env = user.login_environment();
     env.retain(|(name, _)| name != "PATH");
     let own = [
-        ("PATH", &*format!("{BIN}:{DEFAULT_PATH}")),
+        // `/usr/local` has the programs of the host's owner, which must not affect a grade.
+        ("PATH", &*format!("{BIN}:/usr/sbin:/usr/bin:/sbin:/bin")),
         ("TMPDIR", HOME),
         // The usual path leads through the link /var/run.
         (

@@ -133,6 +133,9 @@ pub(crate) fn exec_request() -> Result<u8> {
     let request: Request = serde_json::from_slice(json.as_bytes()).context("read the request")?;
     // This process can reach the host, so processes in the target must not be able to trace it.
     sys::set_dumpable(false).context("clear the dumpable flag")?;
+    if matches!(request.target, Target::Node { .. } | Target::Inspect { .. }) {
+        sys::reset_inherited_settings();
+    }
     if let Target::Inspect {
         first,
         node,

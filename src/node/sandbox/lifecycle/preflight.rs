@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::path::Path;
 use std::process::Command;
 
 use nix::mount::{MsFlags, mount};
@@ -55,9 +56,12 @@ pub(super) fn explain(namespace: &'static str, error: &io::Error) -> Error {
 }
 
 /// Runs the trial in a child process, because this one may have threads.
-pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
-    if !std::path::Path::new("/proc/self").exists() {
+pub(super) fn check(program: &Path) -> Result<(), Preflight> {
+    if !Path::new("/proc/self").exists() {
         return Err(Preflight::NoProc);
+    }
+    if let Ok(release) = fs::read_to_string("/proc/sys/kernel/osrelease") {
+        crate::features::check_basics(release.trim(), &|file| Path::new(file).exists())?;
     }
     let output = Command::new(program)
         .args(["sandbox-enter", "try"])

@@ -10,14 +10,10 @@ use std::path::{Path, PathBuf};
 use crate::spec::{Account, NodeSpec};
 
 /// The configuration that the host's programs need in order to work on a node.
-const ALLOWED: [&str; 41] = [
+const ALLOWED: [&str; 28] = [
     "adduser.conf",
-    "bash.bashrc",
-    "bash_completion.d",
     "ca-certificates.conf",
     "crypto-policies",
-    "debian_version",
-    "default/locale",
     "default/useradd",
     "ethertypes",
     "groff",
@@ -26,32 +22,23 @@ const ALLOWED: [&str; 41] = [
     "ld.so.conf",
     "ld.so.conf.d",
     "locale.alias",
-    "locale.conf",
-    "localtime",
     "login.defs",
-    "lsb-release",
     "magic",
     "man_db.conf",
     "manpath.config",
     "nanorc",
-    "os-release",
     "pam.conf",
     "pam.d",
     "pki/tls/cert.pem",
     "pki/tls/certs",
-    "profile",
-    "profile.d",
     "protocols",
     "rpc",
     "security",
     "services",
     "shells",
-    "skel",
     "ssl/openssl.cnf",
     "terminfo",
-    "timezone",
     "vim",
-    "wgetrc",
 ];
 
 /// Large directories that are mounted instead of copied: alternatives and CA certificates.

@@ -27,12 +27,14 @@ root\tALL=(ALL:ALL) ALL
 ";
 
 /// Directories of a node with their modes.
-const DIRECTORIES: [(&str, u32); 27] = [
+const DIRECTORIES: [(&str, u32); 29] = [
     ("/etc", 0o755),
     ("/etc/apt/keyrings", 0o755),
     ("/etc/apt/sources.list.d", 0o755),
+    ("/etc/bash_completion.d", 0o755),
     ("/etc/modprobe.d", 0o755),
     ("/etc/modules-load.d", 0o755),
+    ("/etc/profile.d", 0o755),
     ("/etc/sudoers.d", 0o755),
     ("/etc/sysctl.d", 0o755),
     ("/etc/systemd/system", 0o755),
@@ -59,7 +61,7 @@ const DIRECTORIES: [(&str, u32); 27] = [
 
 pub(crate) const NSSWITCH: &str = "passwd: files\ngroup: files\nhosts: files dns\n";
 
-const BASHRC: &str = r#"# The root user's shell.
+const BASHRC: &str = r#"# Read by interactive shells.
 [ -z "$PS1" ] && return
 PS1='\u@\h:\w\$ '
 HISTCONTROL=ignoredups
@@ -80,6 +82,45 @@ if [ -n "$BASH_VERSION" ] && [ -r ~/.bashrc ]; then
   . ~/.bashrc
 fi
 "#;
+
+const SYSTEM_PROFILE: &str = r#"# Read by the login shells of all users.
+export PATH=/usr/local/bin:/usr/bin:/bin:/usr/local/games:/usr/games
+[ "${EUID:-$(id -u)}" != 0 ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+[ -z "${BASH:+$PS1}" ] || . /etc/bash.bashrc
+for file in /etc/profile.d/*.sh; do
+  [ ! -r "$file" ] || . "$file"
+done
+unset file
+"#;
+
+/// A node has apt and Debian's repositories, whatever the host's distribution is.
+const OS_RELEASE: &str = r#"PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"
+NAME="Debian GNU/Linux"
+VERSION_ID="12"
+VERSION="12 (bookworm)"
+VERSION_CODENAME=bookworm
+ID=debian
+"#;
+
+/// The files that are the same on every new node.
+const FIRST_FILES: [(&str, &str); 13] = [
+    (
+        "/etc/bash.bashrc",
+        "[ -z \"$PS1\" ] || PS1='\\u@\\h:\\w\\$ '\n",
+    ),
+    ("/etc/debian_version", "12\n"),
+    ("/etc/fstab", ""),
+    ("/etc/modules", ""),
+    ("/etc/nsswitch.conf", NSSWITCH),
+    ("/etc/os-release", OS_RELEASE),
+    ("/etc/profile", SYSTEM_PROFILE),
+    ("/etc/skel/.bashrc", BASHRC),
+    ("/etc/skel/.profile", "[ -z \"$BASH\" ] || . ~/.bashrc\n"),
+    ("/etc/sysctl.conf", ""),
+    ("/etc/timezone", "Etc/UTC\n"),
+    ("/root/.bashrc", BASHRC),
+    ("/root/.profile", PROFILE),
+];
 
 /// Writes the node's files. Runs after `pivot_root`, when the host is no longer reachable.
 pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
@@ -110,13 +151,12 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             "/etc/resolv.conf",
             format!("nameserver {}\n", plan.subnet.gateway()),
         ))?;
-        for path in ["/etc/fstab", "/etc/modules", "/etc/sysctl.conf"] {
-            write_atomically(&File::new(path, ""))?;
+        for (path, text) in FIRST_FILES {
+            write_atomically(&File::new(path, text))?;
         }
-        write_atomically(&File::new("/etc/nsswitch.conf", NSSWITCH))?;
+        // It exists already if an earlier first boot was interrupted.
+        let _ = symlink("/usr/share/zoneinfo/Etc/UTC", "/etc/localtime");
         write_atomically(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
-        write_atomically(&File::new("/root/.bashrc", BASHRC))?;
-        write_atomically(&File::new("/root/.profile", PROFILE))?;
         write_atomically(&File::new("/etc/sudoers", SUDOERS).mode(0o440))?;
         for account in &node.users {
             etc::add_user(account).with_context(|| format!("add the user {}", account.name))?;
@@ -178,12 +218,12 @@ fn link_programs(names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Replaces the host's programs that units and scripts call by their full paths, if `/usr` is writable.
+/// Replaces the host's programs that units and scripts call by their full paths.
 fn link_in_sbin(programs: &[String]) {
     let is_called_by_path = |name: &&String| ["modprobe", "swapoff", "swapon"].contains(&&name[..]);
     for name in programs.iter().filter(is_called_by_path) {
         let path = Path::new("/usr/sbin").join(name);
-        let _ = fs::remove_file(&path);
+        usr::remove_file(&path);
         let _ = symlink(PROGRAM, &path);
     }
 }

@@ -27,8 +27,8 @@ use crate::{cgroup, sys};
 pub(crate) use files::{NSSWITCH, program_target, random_id};
 pub use mounts::writable_trees;
 pub(crate) use mounts::{
-    DEVICES, bind, ensure_dir, ensure_target, link_devices, make_read_only, mount_new, open_path,
-    overlay_with, path_of, remount_bind,
+    DEVICES, bind, ensure_dir, ensure_target, link_devices, make_read_only, mirror, mount_new,
+    open_path, overlay_with, path_of, remount_bind,
 };
 pub use proc::{Access, cover_in_proc, keep_uncovered_proc};
 
@@ -74,6 +74,8 @@ struct HostSide {
     dir: OwnedFd,
     old_root: OwnedFd,
     usr: OwnedFd,
+    /// The mount points below `/usr`, relative to it.
+    usr_mounts: Vec<PathBuf>,
     etc: OwnedFd,
     /// kubedrill and the replacement binaries.
     library: OwnedFd,
@@ -96,6 +98,7 @@ pub(crate) fn become_node(plan: &Plan<'_>, channel: &OwnedFd) -> Error {
 }
 
 fn set_up(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
+    sys::reset_inherited_settings();
     let cgroup = plan
         .cgroup
         .as_deref()
@@ -177,6 +180,7 @@ fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
         dir: open(&own)?,
         old_root: open(Path::new("/"))?,
         usr: open(Path::new("/usr"))?,
+        usr_mounts: usr::mount_points(),
         etc: open(Path::new("/etc"))?,
         library: open(&stage.join(format!("library-{}", plan.node.name)))?,
         binds,

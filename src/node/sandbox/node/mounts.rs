@@ -7,9 +7,8 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
 use std::path::{Component, Path, PathBuf};
 
 use nix::mount::{MsFlags, mount};
-use nix::sys::stat::{Mode, SFlag, mknod};
 
-use super::{HostSide, LIBRARY, Plan, etc};
+use super::{HostSide, LIBRARY, Plan, etc, usr};
 use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
@@ -19,31 +18,6 @@ pub(crate) const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urando
 /// From statvfs(3); the `libc` crate defines it only for glibc. With musl the flag is never
 /// reported, and the kernel then keeps the current setting.
 const ST_RELATIME: libc::c_ulong = 4096;
-
-/// Directories in `/usr` to create in the overlay's upper layer beforehand. Otherwise they would
-/// belong to the host's root and not be writable.
-const OWN_DIRECTORIES: [&str; 15] = [
-    "bin",
-    "sbin",
-    "lib",
-    "lib/systemd",
-    "libexec",
-    "share",
-    "share/keyrings",
-    "local",
-    "local/bin",
-    "local/sbin",
-    "local/lib",
-    "local/lib/systemd",
-    "local/share",
-    "local/etc",
-    "local/lib/kubedrill",
-];
-
-/// Directories in `/usr/lib` and `/usr/local/lib` that configure the host's boot. A node starts with
-/// empty ones.
-const BOOT_CONFIGURATION: [&str; 4] =
-    ["modprobe.d", "modules-load.d", "sysctl.d", "systemd/system"];
 
 /// Like [`sys::open_path`], with the path in the error.
 pub(crate) fn open_path(path: &Path) -> Result<OwnedFd> {
@@ -116,6 +90,25 @@ pub(crate) fn bind(source: &Path, target: &Path, recursive: bool) -> Result<()> 
         .with_context(|| format!("bind {} to {}", source.display(), target.display()))
 }
 
+/// Makes `from` appear at the new path `to`, if it exists. Returns whether that took a mount.
+pub(crate) fn mirror(from: &Path, to: &Path) -> Result<bool> {
+    let what = || format!("create {}", to.display());
+    match fs::symlink_metadata(from) {
+        Err(_) => return Ok(false),
+        Ok(found) if found.is_symlink() => {
+            let link = fs::read_link(from).and_then(|target| symlink(target, to));
+            return link.with_context(what).map(|()| false);
+        }
+        Ok(found) if found.is_dir() => fs::create_dir(to).with_context(what)?,
+        Ok(_) => drop(fs::File::create_new(to).with_context(what)?),
+    }
+    match bind(from, to, true) {
+        // It was removed meanwhile.
+        Err(_) if fs::symlink_metadata(from).is_err() => Ok(false),
+        bound => bound.map(|()| true),
+    }
+}
+
 /// Adds flags (`MS_RDONLY`, `MS_NOSUID`…) to a bind mount. The existing flags are passed again,
 /// because the kernel refuses to clear a locked one.
 pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
@@ -135,14 +128,11 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
     mount(None::<&str>, target, None::<&str>, flags, None::<&str>).with_context(what)
 }
 
-/// Makes a recursive bind mount from the host read-only, including the mounts below it if the kernel
-/// can.
+/// Makes a recursive bind mount from the host read-only, including the mounts below it.
 pub(crate) fn make_read_only(target: &Path) -> Result<()> {
     remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID)?;
-    match sys::make_mounts_read_only(target) {
-        Err(error) if error.raw_os_error() == Some(libc::ENOSYS) => Ok(()),
-        outcome => outcome.with_context(|| format!("make {} read-only", target.display())),
-    }
+    sys::make_mounts_read_only(target)
+        .with_context(|| format!("make {} read-only", target.display()))
 }
 
 /// Mounts a new file system of type `kind`.
@@ -171,7 +161,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         bind(&path_of(fd), &path, true)?;
         make_read_only(&path)?;
     }
-    mount_usr(host)?;
+    usr::mount(host)?;
     share_etc(host)?;
     mount_library(host)?;
 
@@ -222,31 +212,6 @@ fn remove_any(path: &Path) {
     let _ = fs::remove_dir_all(path);
 }
 
-/// Mounts the host's `/usr` as a writable overlay. If the file system doesn't support that, the
-/// upper layer is a tmpfs; if that fails too, everything except `/usr/local` is read-only.
-fn mount_usr(host: &HostSide) -> Result<()> {
-    let usr = Path::new("/usr");
-    ensure_dir(usr, 0o755)?;
-    let layers = path_of(&host.dir).join("usr");
-    prepare_layers(&layers, &path_of(&host.usr))?;
-    if overlay(&path_of(&host.usr), &layers, usr).is_ok() {
-        return Ok(());
-    }
-    mount_new(
-        "tmpfs",
-        "/usr",
-        MsFlags::MS_NOSUID | MsFlags::MS_NODEV,
-        "mode=755",
-    )?;
-    prepare_layers(usr, &path_of(&host.usr))?;
-    if overlay(&path_of(&host.usr), usr, usr).is_ok() {
-        return ensure_dir(Path::new(crate::paths::USR_COPY), 0o755);
-    }
-    bind(&path_of(&host.usr), usr, true)?;
-    make_read_only(usr)?;
-    bind(&layers.join("upper/local"), Path::new("/usr/local"), false)
-}
-
 /// Mounts the directories of `/etc` that hold hundreds of small files, since copying them would
 /// dominate the boot time. They are writable overlays if possible, otherwise read-only.
 fn share_etc(host: &HostSide) -> Result<()> {
@@ -286,7 +251,7 @@ pub fn writable_trees() -> Vec<(PathBuf, PathBuf)> {
     trees
 }
 
-fn overlay(lower: &Path, layers: &Path, target: &Path) -> Result<()> {
+pub(super) fn overlay(lower: &Path, layers: &Path, target: &Path) -> Result<()> {
     let options = format!("lowerdir={}", lower.display());
     overlay_with(
         &options,
@@ -303,11 +268,19 @@ pub(crate) fn overlay_with(
     target: &Path,
     flags: MsFlags,
 ) -> Result<()> {
-    let data = format!(
-        "userxattr,{options},upperdir={},workdir={}",
-        layers.join("upper").display(),
-        layers.join("work").display()
-    );
+    let (upper, work) = (layers.join("upper"), layers.join("work"));
+    mount_overlay(options, &upper, &work, target, flags)
+}
+
+pub(super) fn mount_overlay(
+    options: &str,
+    upper: &Path,
+    work: &Path,
+    target: &Path,
+    flags: MsFlags,
+) -> Result<()> {
+    let (upper, work) = (upper.display(), work.display());
+    let data = format!("userxattr,{options},upperdir={upper},workdir={work}");
     mount(
         Some("overlay"),
         target,
@@ -316,43 +289,6 @@ pub(crate) fn overlay_with(
         Some(data.as_str()),
     )
     .with_context(|| format!("mount the overlay on {}", target.display()))
-}
-
-fn prepare_layers(layers: &Path, usr: &Path) -> Result<()> {
-    ensure_dir(&layers.join("work"), 0o755)?;
-    let upper = layers.join("upper");
-    ensure_dir(&upper, 0o755)?;
-    for name in OWN_DIRECTORIES {
-        // On some systems `sbin` is a link to `bin`: a directory would hide it.
-        let is_link = fs::symlink_metadata(usr.join(name)).is_ok_and(|found| found.is_symlink());
-        if is_link && !name.starts_with("local") {
-            continue;
-        }
-        ensure_dir(&upper.join(name), 0o755)?;
-    }
-    for parent in ["lib", "local/lib"].map(Path::new) {
-        for name in BOOT_CONFIGURATION.map(|name| parent.join(name)) {
-            hide_lower(&upper.join(&name), &usr.join(&name))?;
-        }
-    }
-    Ok(())
-}
-
-/// Creates a directory in an overlay's upper layer that hides the contents of `lower`.
-fn hide_lower(upper: &Path, lower: &Path) -> Result<()> {
-    if fs::symlink_metadata(upper).is_ok() {
-        return Ok(());
-    }
-    ensure_dir(upper, 0o755)?;
-    if sys::mark_opaque(upper).is_err() {
-        // Without extended attributes, each entry needs a whiteout. A file system that has neither
-        // can't be an upper layer at all.
-        for entry in fs::read_dir(lower).into_iter().flatten().flatten() {
-            let whiteout = upper.join(entry.file_name());
-            let _ = mknod(&whiteout, SFlag::S_IFCHR, Mode::empty(), 0);
-        }
-    }
-    Ok(())
 }
 
 /// Mounts kubedrill and the replacement binaries so that the node's root can't modify them.

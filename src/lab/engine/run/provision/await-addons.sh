@@ -9,6 +9,7 @@ kubectl wait --for=condition=Ready node --all --timeout=240s >/dev/null || give_
 workloads=$(kubectl get daemonsets,deployments -A \
   -o jsonpath='{range .items[*]}{.metadata.namespace}/{.kind}/{.metadata.name} {end}') || exit
 for workload in $workloads; do
+  echo "waiting for: $workload"
   kubectl rollout status -n "${workload%%/*}" "${workload#*/}" --timeout=240s >/dev/null || give_up "$workload"
 done
 holds() { (eval "$1"); }

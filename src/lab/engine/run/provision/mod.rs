@@ -195,6 +195,7 @@ fn plain_node(session: &Session, overrides: &BinaryOverrides, machine: &Machine)
         .map(|(n, p)| (n.clone(), p.clone()))
         .collect();
     node.binds.push(socket_bind(session));
+    node.hidden.extend(runtime::host_programs());
     runtime::install_package_manager(&mut node);
     node
 }
@@ -230,13 +231,11 @@ fn program(name: &str, script: &str) -> File {
 
 /// Wrappers for the host's editors. `vi` always gets one, since other programs fall back on it.
 fn editors() -> impl Iterator<Item = File> {
-    let is_in = |directory: &str, name: &str| Path::new(directory).join(name).exists();
     [
         "editor", "emacs", "micro", "nano", "pico", "vi", "view", "vim",
     ]
     .into_iter()
-    .filter(move |name| *name == "vi" || is_in("/usr/bin", name))
-    .filter(move |name| !is_in("/usr/local/bin", name))
+    .filter(|name| *name == "vi" || Path::new("/usr/bin").join(name).exists())
     .map(|name| program(name, include_str!("editor.sh")))
 }
 

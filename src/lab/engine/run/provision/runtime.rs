@@ -48,7 +48,6 @@ pub(crate) fn install(
     node.programs
         .extend(Place::Kubernetes.programs().map(str::to_owned));
     node.binds.push(images_bind(session));
-    node.hidden.extend(host_programs());
     let mut system = System::base();
     let mut settings = vec![File::new(NODE_FILE, format!("{version}\n"))];
     if installed != Installed::Bare {
@@ -76,12 +75,20 @@ pub(crate) fn install(
     }
 }
 
-/// Where the host may have programs of its own that would pass for the packages', or precede them
-/// in the `PATH`.
+/// Where the host may have programs that would pass for the packages', or that only some labs
+/// provide. The host's kubedrill contains the solutions.
 pub(super) fn host_programs() -> impl Iterator<Item = PathBuf> {
-    let directories = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
-    let names = packages::PROGRAMS.into_iter();
-    let names = names.filter(|name| !Place::Kubernetes.programs().any(|own| own == *name));
+    let directories = ["/usr/sbin", "/usr/bin"];
+    let others = [
+        "ctr",
+        "docker",
+        "etcd",
+        "helm",
+        "kubedrill",
+        "nerdctl",
+        "podman",
+    ];
+    let names = packages::PROGRAMS.into_iter().chain(others);
     names.flat_map(move |name| directories.map(|directory| Path::new(directory).join(name)))
 }
 
