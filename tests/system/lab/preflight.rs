@@ -53,6 +53,64 @@ fn missing_requirements_are_reported_before_a_lab_starts() {
     }
 }
 
+/// WSL 2 mounts its drivers below `/usr/lib`, and `docker run --init` a file in `/usr/sbin`.
+#[test]
+fn nodes_install_packages_although_the_host_has_mounts_below_usr() {
+    let mounts = r#"for path in $(find /usr/lib/* -prune -type d | tail -n 1) \
+        $(find /usr/sbin/* -prune -type f | tail -n 1); do mount --bind $path $path; done"#;
+    let args = ["verify", "prepare-a-machine", "--only", "across breaks"];
+    run_on_broken_host(mounts, &args, "").expect(0);
+
+    let home = Home::new();
+    let lab = home.bare_lab("workers = 1").display().to_string();
+    let script = "kubectl run web --image=nginx && kubectl wait --for=condition=Ready pod/web --timeout=100s &&
+        { kubectl exec web -- touch /usr/lib/systemd/escaped; true; } &&
+        ssh -n node01 test ! -e /usr/lib/systemd/escaped && touch /root/none";
+    run_on_broken_host(mounts, &["start", "--discard", &lab], script).expect(0);
+}
+
+#[test]
+fn the_settings_and_programs_of_the_hosts_owner_stay_out_of_nodes() {
+    let settings = "umask 077; ulimit -Sn 256; export TZ=Asia/Tokyo
+        mount -t tmpfs -o mode=755 tmpfs /usr/local/bin; ln -s /bin/false /usr/local/bin/stat
+        printf 'ID=other\nexport LEAK=yes\n' >$home/text; chmod 644 $home/text
+        for file in os-release profile; do mount --bind $home/text /etc/$file; done";
+    let script = r#". /etc/os-release; . /etc/profile
+        echo "<$(umask) $(ssh -n localhost umask) $(stat -c %a /etc/passwd) $(($(ulimit -n) > 256)) $(date +%Z) $ID$LEAK>""#;
+    let home = Home::new();
+    let lab = home.bare_lab("workers = 0").display().to_string();
+    let ended = run_on_broken_host(settings, &["start", "--discard", &lab], script);
+    assert!(
+        ended.stdout.contains("<0022 0022 644 1 UTC debian>"),
+        "{ended:?}"
+    );
+}
+
+/// A copy of the program asks the kernel for an expression by a name that no kernel has.
+#[test]
+fn services_spread_traffic_without_numgen_and_fib() {
+    let renamed = r#"LC_ALL=C sed s/numgen/absent/g "$0" >$home/kubedrill; chmod +x $home/kubedrill
+        exec $home/kubedrill "$@""#;
+    let home = Home::new();
+    let lab = home.bare_lab("network = 'ptp'").display().to_string();
+    let script = include_str!("preflight/spread.sh");
+    run_on_broken_host(renamed, &["start", "--discard", &lab], script).expect(0);
+}
+
+#[test]
+fn doctor_reports_in_json() {
+    let args = ["doctor", "--format", "json"];
+    let ended = run_on_broken_host("KUBEDRILL_HOME=/proc/1", &args, "").expect(HOST);
+    let report: serde_json::Value = serde_json::from_str(&ended.stdout).expect("JSON");
+    let checks = report["checks"].as_array().expect("a list").iter();
+    let missing = checks.filter(|check| check["status"] == "missing");
+    assert_eq!(
+        Vec::from_iter(missing.map(|check| &check["name"])),
+        ["space"]
+    );
+    assert_eq!(report["can_run_labs"], false);
+}
+
 #[test]
 fn an_exam_names_a_read_only_home() {
     let trouble = "mount -t tmpfs -o ro tmpfs $home";

@@ -87,7 +87,14 @@ pub(crate) enum GraderVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum MachineVerb {
     /// Check whether this machine can run labs
-    Doctor,
+    Doctor {
+        /// The output format; attach the JSON to bug reports
+        #[arg(long, value_enum, default_value = "text")]
+        format: super::Format,
+        /// Print the AppArmor profile that Ubuntu requires, and check nothing
+        #[arg(long, conflicts_with = "format")]
+        apparmor_profile: bool,
+    },
     /// Manage real container images, which replace built-in ones
     #[command(subcommand)]
     Image(Image),

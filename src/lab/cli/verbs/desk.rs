@@ -88,7 +88,7 @@ impl Opened {
                 self.args.listen
             ));
         }
-        let missing = prerequisites::missing_for_learners();
+        let missing = prerequisites::missing(prerequisites::Need::Learners);
         if !missing.programs.is_empty() {
             let advice = missing.advice();
             say(&format!(

@@ -85,7 +85,11 @@ pub(crate) fn run(verb: Verb) -> Result<u8, Error> {
             GraderVerb::Report(args) => gradebook::run(&args),
         },
         Verb::Machine(verb) => match verb {
-            MachineVerb::Doctor => doctor::run(),
+            MachineVerb::Doctor {
+                apparmor_profile: true,
+                ..
+            } => Ok(doctor::print_apparmor_profile()),
+            MachineVerb::Doctor { format, .. } => doctor::run(format),
             MachineVerb::Image(command) => images::run(command),
             MachineVerb::Tools { command } => tools::run(command),
             MachineVerb::Completion { shell } => completion::run(shell),

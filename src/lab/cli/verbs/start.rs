@@ -69,7 +69,7 @@ pub(super) fn start(request: LabRequest, mode: StartMode) -> Result<u8, Error> {
             )
         })
     })?;
-    let missing = prerequisites::missing_for_learners();
+    let missing = prerequisites::missing(prerequisites::Need::Learners);
     if interactive && !missing.programs.is_empty() {
         let advice = missing.advice();
         eprintln!("Nodes use the tools on this machine, which is missing {advice}.");

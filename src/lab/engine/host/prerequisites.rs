@@ -1,84 +1,137 @@
 //! Checks for the host programs that nodes rely on, which a minimal installation may lack.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use lab_format::Lab;
 
-/// Groups of interchangeable programs, each with the package that provides the first one.
-const TOOLS: [(&[&str], &str); 6] = [
-    (&["nano", "vim", "vi", "emacs", "micro"], "nano"),
-    (&["less"], "less"),
-    (&["openssl"], "openssl"),
-    (&["jq"], "jq"),
-    (&["python3"], "python3"),
-    (&["bash"], "bash"),
+/// Package managers, with the command that installs packages.
+const MANAGERS: [(&str, &str); 3] = [
+    ("apt", "sudo apt install"),
+    ("dnf", "sudo dnf install"),
+    ("pacman", "sudo pacman -S"),
 ];
 
-/// How many entries at the start of [`TOOLS`] every student needs. The rest matter only if a script
-/// uses them.
-const FOR_LEARNERS: usize = 3;
+/// Who needs a program, from the most to the least urgent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd)]
+pub enum Need {
+    /// No lab starts without it.
+    EveryLab,
+    /// Learners need it for many tasks.
+    Learners,
+    /// Some labs need it, or learners expect it because the exam has it.
+    Expected,
+    /// Only an instructor's own scripts may need it.
+    Scripts,
+}
 
+/// A program's name or a file's path, and its package for each of [`MANAGERS`].
+type Tool = (Need, &'static str, [&'static str; 3]);
+
+const TOOLS: &[Tool] = &[
+    (Need::EveryLab, "bash", ["bash"; 3]),
+    (Need::EveryLab, "awk", ["mawk", "gawk", "gawk"]),
+    (Need::EveryLab, "grep", ["grep"; 3]),
+    (Need::EveryLab, "sed", ["sed"; 3]),
+    (Need::Learners, "vim", ["vim", "vim-enhanced", "vim"]),
+    (Need::Learners, "less", ["less"; 3]),
+    (Need::Learners, "openssl", ["openssl"; 3]),
+    (
+        Need::Expected,
+        "/usr/share/bash-completion/bash_completion",
+        ["bash-completion"; 3],
+    ),
+    (Need::Expected, "/usr/share/zoneinfo", ["tzdata"; 3]),
+    (
+        Need::Expected,
+        "column",
+        ["bsdextrautils", "util-linux", "util-linux"],
+    ),
+    (Need::Expected, "diff", ["diffutils"; 3]),
+    (Need::Expected, "find", ["findutils"; 3]),
+    (
+        Need::Expected,
+        "hostname",
+        ["hostname", "hostname", "inetutils"],
+    ),
+    (Need::Expected, "jq", ["jq"; 3]),
+    (Need::Expected, "man", ["man-db"; 3]),
+    (Need::Expected, "nano", ["nano"; 3]),
+    (
+        Need::Expected,
+        "newuidmap",
+        ["uidmap", "shadow-utils", "shadow"],
+    ),
+    (Need::Expected, "tar", ["tar"; 3]),
+    (Need::Expected, "tmux", ["tmux"; 3]),
+    (
+        Need::Expected,
+        "useradd",
+        ["passwd", "shadow-utils", "shadow"],
+    ),
+    (
+        Need::Expected,
+        "watch",
+        ["procps", "procps-ng", "procps-ng"],
+    ),
+    (Need::Scripts, "python3", ["python3", "python3", "python"]),
+];
+
+/// Whether nodes would have it. They don't see the host's `/usr/local`.
 fn is_installed(program: &str) -> bool {
-    ["/usr/bin", "/usr/sbin", "/usr/local/bin", "/bin", "/sbin"]
+    ["/usr/bin", "/usr/sbin", "/bin", "/sbin"]
         .iter()
         .any(|dir| Path::new(dir).join(program).exists())
 }
 
-/// Missing programs and the packages that provide them.
+/// Missing programs, and how to get them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Missing {
     /// The names of the commands that were not found.
     pub programs: Vec<&'static str>,
-    packages: Vec<&'static str>,
+    /// Installs them all. `None` if nothing is missing, or the package manager is unknown.
+    pub command: Option<String>,
 }
 
 impl Missing {
-    fn among(
-        tools: impl Iterator<Item = &'static (&'static [&'static str], &'static str)>,
-    ) -> Self {
-        let mut missing = Self::default();
-        for (programs, package) in tools {
-            if !programs.iter().any(|program| is_installed(program)) {
-                missing.programs.push(programs[0]);
-                missing.packages.push(package);
+    fn find(is_wanted: &dyn Fn(&Tool) -> bool, is_installed: &dyn Fn(&str) -> bool) -> Self {
+        let manager = MANAGERS.iter().position(|(name, _)| is_installed(name));
+        let (mut programs, mut packages) = (Vec::new(), BTreeSet::new());
+        for tool @ (_, program, names) in TOOLS {
+            if is_wanted(tool) && !is_installed(program) {
+                programs.extend(program.rsplit('/').next());
+                packages.extend(manager.map(|at| names[at]));
             }
         }
-        missing
+        let packages = Vec::from_iter(packages).join(" ");
+        let manager = manager.filter(|_| !packages.is_empty());
+        let command = manager.map(|at| format!("{} {packages}", MANAGERS[at].1));
+        Self { programs, command }
     }
 
     /// Lists the programs, followed by the command that installs them.
     pub fn advice(&self) -> String {
-        let list = match self.programs.split_last() {
-            Some((last, [])) => (*last).to_owned(),
-            Some((last, others)) => format!("{} and {last}", others.join(", ")),
-            None => String::new(),
-        };
-        format!(
-            "{list} (Debian and Ubuntu: `sudo apt install {}`)",
-            self.packages.join(" ")
-        )
+        let list = self.programs.join(", ");
+        match &self.command {
+            Some(command) => format!("{list} (`{command}`)"),
+            None => format!("{list} (in /usr/bin or /bin)"),
+        }
     }
 }
 
-/// The missing tools that every student needs.
-pub fn missing_for_learners() -> Missing {
-    Missing::among(TOOLS[..FOR_LEARNERS].iter())
+/// The missing tools whose need is at least this urgent.
+pub fn missing(need: Need) -> Missing {
+    Missing::find(&|tool| tool.0 <= need, &is_installed)
 }
 
-/// The missing tools that every lab requires.
-pub fn missing_for_labs() -> Missing {
-    missing_for(["bash"])
-}
-
-/// The missing tools that these scripts use.
+/// The missing tools that every lab needs, or that these scripts use.
 pub fn missing_for<'a>(scripts: impl IntoIterator<Item = &'a str>) -> Missing {
-    let used: Vec<&str> = scripts.into_iter().flat_map(words).collect();
-    let is_used = |program: &&str| used.contains(program);
-    // Skip the editors, which scripts don't need.
-    Missing::among(
-        TOOLS[1..]
-            .iter()
-            .filter(|(programs, _)| programs.iter().any(is_used)),
+    // The other names are also ordinary words, or commands for containers.
+    const RECOGNISED: [&str; 4] = ["jq", "openssl", "python3", "useradd"];
+    let used = scripts.into_iter().flat_map(words);
+    let used = BTreeSet::from_iter(used.filter(|word| RECOGNISED.contains(word)));
+    Missing::find(
+        &|tool| tool.0 == Need::EveryLab || used.contains(tool.1),
+        &is_installed,
     )
 }
 
@@ -95,7 +148,7 @@ pub fn scripts(lab: &Lab) -> impl Iterator<Item = &str> {
     let checks = lab.tasks.iter().flat_map(|task| &task.checks);
     let checks = checks.filter_map(grade::script_of);
     let setup = lab.setup.iter().map(|setup| setup.run.as_str());
-    setup.chain(checks).chain(["bash"])
+    setup.chain(checks)
 }
 
 #[cfg(test)]
@@ -120,16 +173,22 @@ mod tests {
     }
 
     #[test]
-    fn advice_names_programs_and_packages() {
-        const TOOLS: [(&[&str], &str); 3] = [
-            (&["no-such-ss"], "iproute2"),
-            (&["no-such-vi", "sh"], "vim"),
-            (&["no-such-less"], "less"),
-        ];
-        assert_eq!(
-            Missing::among(TOOLS.iter()).advice(),
-            "no-such-ss and no-such-less (Debian and Ubuntu: `sudo apt install iproute2 less`)"
-        );
-        assert_eq!(Missing::among(TOOLS[1..2].iter()), Missing::default());
+    fn advice_has_one_command_for_the_hosts_package_manager() {
+        for (absent, advice) in [
+            ("vim watch", "vim, watch (`sudo apt install procps vim`)"),
+            (
+                "apt newuidmap useradd",
+                "newuidmap, useradd (`sudo dnf install shadow-utils`)",
+            ),
+            (
+                "apt dnf /usr/share/zoneinfo",
+                "zoneinfo (`sudo pacman -S tzdata`)",
+            ),
+            ("apt dnf pacman bash", "bash (in /usr/bin or /bin)"),
+        ] {
+            let is_installed = |name: &str| absent.split(' ').all(|one| one != name);
+            assert_eq!(Missing::find(&|_| true, &is_installed).advice(), advice);
+        }
+        assert_eq!(Missing::find(&|_| true, &|_| true), Missing::default());
     }
 }
