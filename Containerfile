@@ -33,7 +33,7 @@ FROM docker.io/library/debian:trixie-slim
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends \
       bash-completion ca-certificates curl iproute2 iputils-ping jq less libcap2-bin man-db \
-      nano openssl procps tini uidmap vim \
+      nano openssl procps tini tmux uidmap vim \
  && rm -rf /var/lib/apt/lists/*
 # Subordinate IDs for the labs' users. As setuid programs, newuidmap and newgidmap would need more
 # capabilities than a container has. The range fits in a container that has only 65,536 IDs.

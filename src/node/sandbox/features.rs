@@ -12,33 +12,6 @@ use nix::{mount::MsFlags, sched::CloneFlags};
 
 use crate::{error::Preflight, netlink::Netlink, node::overlay_with, userns::in_user_namespace};
 
-/// The first release with `MOUNT_ATTR_NOSYMFOLLOW`, which protects checks from a node's links.
-const MIN_RELEASE: [u32; 2] = [5, 14];
-
-/// Options that can't be modules, each with a file that shows it.
-const BUILT_IN: [(&str, &str); 5] = [
-    ("CONFIG_CGROUPS", "/proc/self/ns/cgroup"),
-    ("CONFIG_PROC_CHILDREN", "/proc/thread-self/children"),
-    ("CONFIG_PROC_PAGE_MONITOR", "/proc/self/smaps_rollup"),
-    ("CONFIG_SECCOMP_FILTER", "/proc/sys/kernel/seccomp"),
-    ("CONFIG_SWAP", "/proc/swaps"),
-];
-
-/// Checks what every lab needs, and what takes no time to find out.
-pub(crate) fn check_basics(release: &str, exists: &dyn Fn(&str) -> bool) -> Result<(), Preflight> {
-    let numbers = release
-        .split(['.', '-'])
-        .map_while(|number| number.parse::<u32>().ok());
-    if numbers.lt(MIN_RELEASE) {
-        return Err(Preflight::OldKernel(release.into()));
-    }
-    let missing = BUILT_IN.iter().filter(|(_, file)| !exists(file));
-    match Vec::from_iter(missing.map(|(option, _)| *option)).join(", ") {
-        options if options.is_empty() => Ok(()),
-        options => Err(Preflight::KernelBuild(options)),
-    }
-}
-
 /// Checks everything that Services and Pod networks need, in a child process. Call
 /// [`preflight`](crate::preflight) first.
 pub fn check_kernel_features() -> Result<(), Preflight> {
@@ -107,27 +80,4 @@ fn missing() -> std::io::Result<Vec<&'static str>> {
         .into_iter()
         .filter_map(|(option, failed)| failed.then_some(option))
         .collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn old_and_reduced_kernels_are_refused() {
-        for release in ["5.14.0", "5.15.167.4-microsoft-standard-WSL2", "6.1-rc1"] {
-            assert_eq!(check_basics(release, &|_| true), Ok(()));
-        }
-        for release in ["4.19.0", "5.4.0-42-generic"] {
-            assert_eq!(
-                check_basics(release, &|_| true),
-                Err(Preflight::OldKernel(release.into()))
-            );
-        }
-        let without_swap = check_basics("6.1.0", &|file| file != "/proc/swaps");
-        assert_eq!(
-            without_swap,
-            Err(Preflight::KernelBuild("CONFIG_SWAP".into()))
-        );
-    }
 }

@@ -22,7 +22,7 @@ pub use crate::enter::{
 };
 pub use crate::error::Context;
 pub use crate::node::{Access, EXIT_REBOOT, cover_in_proc, keep_uncovered_proc};
-pub use crate::paths::{PROGRAM, SHUTDOWN_MARKER, SSH_KEY, USR_COPY};
+pub use crate::paths::{INSTALLED_PROGRAM, PROGRAM, SHUTDOWN_MARKER, SSH_KEY, USR_COPY};
 pub use crate::sys::{ignore_signals, read_proc, receive_fds, reset_signals, send_fds, start_time};
 
 /// Tells the sandbox that the node has booted. Only its init may call this.

@@ -6,6 +6,9 @@ pub(crate) const LIBRARY: &str = "/usr/local/lib/kubedrill";
 /// The program within `LIBRARY`.
 pub const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
 
+/// Where a package puts kubedrill on the host. Nodes never have that file.
+pub const INSTALLED_PROGRAM: &str = "/usr/bin/kubedrill";
+
 /// Exists from the moment at which the node begins to shut down.
 pub const SHUTDOWN_MARKER: &str = "/run/kubedrill/shutdown";
 

@@ -70,6 +70,22 @@ fn nodes_install_packages_although_the_host_has_mounts_below_usr() {
 }
 
 #[test]
+fn a_reboot_follows_no_link_to_the_host_and_removes_the_installed_program() {
+    let host = r#"echo kept >$home/certs
+        sed "s|HOME|$home|" | "$0" "$@"; grep kept $home/certs; exit"#;
+    let script = r#"ssh node01 bash <<'END'
+        etc=$(sed -n 's|.*lowerdir=\(/proc/self/fd/[0-9]*\)/ssl/certs.*|\1|p' /proc/mounts)
+        mv /etc/ssl /etc/ssl.old; ln -s "$etc/..HOME" /etc/ssl
+        touch /run/old /usr/bin/kubedrill; reboot
+END
+        eventually 'ssh node01 test ! -e /run/old' &&
+        ssh -n node01 test ! -e /usr/bin/kubedrill && touch /root/none"#;
+    let home = Home::new();
+    let lab = home.bare_lab("workers = 1").display().to_string();
+    run_on_broken_host(host, &["start", "--discard", &lab], script).expect(0);
+}
+
+#[test]
 fn the_settings_and_programs_of_the_hosts_owner_stay_out_of_nodes() {
     let settings = "umask 077; ulimit -Sn 256; export TZ=Asia/Tokyo
         mount -t tmpfs -o mode=755 tmpfs /usr/local/bin; ln -s /bin/false /usr/local/bin/stat

@@ -53,13 +53,12 @@ pub(crate) fn substitute(spec: &SandboxSpec, session: &Session) -> Result<Sandbo
     };
     if let Ok(original) = fs::canonicalize(ORIGINAL)
         && original.starts_with("/usr")
+        && original != Path::new(sandbox::guest::INSTALLED_PROGRAM)
     {
         for node in &mut spec.nodes {
-            // The node may have removed it for good, or replaced it by a link of the same name.
+            // The node's link of the same name already hides it for good.
             let link = |name: &String| Path::new("/usr/local/bin").join(name);
-            if !node.hidden.contains(&original)
-                && !node.programs.iter().any(|name| link(name) == original)
-            {
+            if !node.programs.iter().any(|name| link(name) == original) {
                 node.binds.push(HostBind {
                     host: spec.program.clone(),
                     node: original.clone(),

@@ -16,7 +16,7 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, chdir, pivot_root};
 
-use super::{Plan, User, clone_flag, enter, namespace, not_running_error, relay};
+use super::{DEFAULT_PATH, Plan, User, clone_flag, enter, namespace, not_running_error, relay};
 use crate::error::{Context as _, Error, Result};
 use crate::node::{self, bind, ensure_dir, make_read_only, mirror, mount_new};
 use crate::paths::{LIBRARY, STAGING_DIR};
@@ -167,7 +167,8 @@ fn share(from: &Path, to: &Path, mount_points: &[&Path]) -> Result<()> {
         };
     }
     ensure_dir(to, 0o755)?;
-    if is_real_dir(from) {
+    // What the host's owner has put in `/usr/local` must not affect a grade.
+    if is_real_dir(from) && from != Path::new("/usr/local") {
         for entry in fs::read_dir(from).into_iter().flatten().flatten() {
             share(&entry.path(), &to.join(entry.file_name()), mount_points)?;
         }
@@ -256,8 +257,7 @@ fn plan(exec: &Exec) -> Plan {
     let mut env = user.login_environment();
     env.retain(|(name, _)| name != "PATH");
     let own = [
-        // `/usr/local` has the programs of the host's owner, which must not affect a grade.
-        ("PATH", &*format!("{BIN}:/usr/sbin:/usr/bin:/sbin:/bin")),
+        ("PATH", &*format!("{BIN}:{DEFAULT_PATH}")),
         ("TMPDIR", HOME),
         // The usual path leads through the link /var/run.
         (

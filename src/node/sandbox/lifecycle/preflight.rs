@@ -11,6 +11,33 @@ use nix::sched::CloneFlags;
 use crate::error::{Error, Preflight};
 use crate::userns::{USER_MAP, in_user_namespace};
 
+/// The first release with `MOUNT_ATTR_NOSYMFOLLOW`, which protects checks from a node's links.
+const MIN_RELEASE: [u32; 2] = [5, 14];
+
+/// Options that can't be modules, each with a file that shows it.
+const BUILT_IN: [(&str, &str); 5] = [
+    ("CONFIG_CGROUPS", "/proc/self/ns/cgroup"),
+    ("CONFIG_PROC_CHILDREN", "/proc/thread-self/children"),
+    ("CONFIG_PROC_PAGE_MONITOR", "/proc/self/smaps_rollup"),
+    ("CONFIG_SECCOMP_FILTER", "/proc/sys/kernel/seccomp"),
+    ("CONFIG_SWAP", "/proc/swaps"),
+];
+
+/// Checks what every lab needs, and what takes no time to find out.
+fn check_basics(release: &str, exists: &dyn Fn(&str) -> bool) -> Result<(), Preflight> {
+    let numbers = release
+        .split(['.', '-'])
+        .map_while(|number| number.parse::<u32>().ok());
+    if numbers.lt(MIN_RELEASE) {
+        return Err(Preflight::OldKernel(release.into()));
+    }
+    let missing = BUILT_IN.iter().filter(|(_, file)| !exists(file));
+    match Vec::from_iter(missing.map(|(option, _)| *option)).join(", ") {
+        options if options.is_empty() => Ok(()),
+        options => Err(Preflight::KernelBuild(options)),
+    }
+}
+
 fn setting(path: &str) -> Option<u64> {
     fs::read_to_string(format!("/proc/sys/{path}"))
         .ok()?
@@ -39,7 +66,9 @@ fn from_settings() -> Option<Preflight> {
     if !root && setting("kernel/unprivileged_userns_clone") == Some(0) {
         return Some(Preflight::UsernsClone);
     }
-    if !root && setting("kernel/apparmor_restrict_unprivileged_userns") == Some(1) {
+    let profile = fs::read_to_string("/proc/self/attr/current").unwrap_or_default();
+    let is_exempt = root || profile.starts_with("kubedrill ");
+    if !is_exempt && setting("kernel/apparmor_restrict_unprivileged_userns") == Some(1) {
         return Some(Preflight::AppArmor);
     }
     None
@@ -61,7 +90,7 @@ pub(super) fn check(program: &Path) -> Result<(), Preflight> {
         return Err(Preflight::NoProc);
     }
     if let Ok(release) = fs::read_to_string("/proc/sys/kernel/osrelease") {
-        crate::features::check_basics(release.trim(), &|file| Path::new(file).exists())?;
+        check_basics(release.trim(), &|file| Path::new(file).exists())?;
     }
     let output = Command::new(program)
         .args(["sandbox-enter", "try"])
@@ -152,7 +181,25 @@ pub(crate) fn mount_trial_file_systems() -> Result<(), (&'static str, String)> {
 
 #[cfg(test)]
 mod tests {
-    use super::is_chroot;
+    use super::*;
+
+    #[test]
+    fn old_and_reduced_kernels_are_refused() {
+        for release in ["5.14.0", "5.15.167.4-microsoft-standard-WSL2", "6.1-rc1"] {
+            assert_eq!(check_basics(release, &|_| true), Ok(()));
+        }
+        for release in ["4.19.0", "5.4.0-42-generic"] {
+            assert_eq!(
+                check_basics(release, &|_| true),
+                Err(Preflight::OldKernel(release.into()))
+            );
+        }
+        let without_swap = check_basics("6.1.0", &|file| file != "/proc/swaps");
+        assert_eq!(
+            without_swap,
+            Err(Preflight::KernelBuild("CONFIG_SWAP".into()))
+        );
+    }
 
     #[test]
     fn a_chroot_has_no_mount_at_its_root() {

@@ -87,10 +87,10 @@ const SYSTEM_PROFILE: &str = r#"# Read by the login shells of all users.
 export PATH=/usr/local/bin:/usr/bin:/bin:/usr/local/games:/usr/games
 [ "${EUID:-$(id -u)}" != 0 ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 [ -z "${BASH:+$PS1}" ] || . /etc/bash.bashrc
-for file in /etc/profile.d/*.sh; do
-  [ ! -r "$file" ] || . "$file"
+for _profile in /etc/profile.d/*.sh; do
+  [ ! -r "$_profile" ] || . "$_profile"
 done
-unset file
+unset _profile
 "#;
 
 /// A node has apt and Debian's repositories, whatever the host's distribution is.
@@ -133,6 +133,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         }
     }
     write_atomically(&File::new(crate::paths::SSH_KEY, plan.ssh_key).mode(0o600))?;
+    usr::hide_installed_program()?;
     let node = plan.node;
     // Only once, so that a reboot doesn't bring back deleted programs. But where the upper layer
     // of `/usr` is a tmpfs, a reboot loses the links, and the marker with them.
@@ -223,7 +224,7 @@ fn link_in_sbin(programs: &[String]) {
     let is_called_by_path = |name: &&String| ["modprobe", "swapoff", "swapon"].contains(&&name[..]);
     for name in programs.iter().filter(is_called_by_path) {
         let path = Path::new("/usr/sbin").join(name);
-        usr::remove_file(&path);
+        let _ = usr::remove_file(&path);
         let _ = symlink(PROGRAM, &path);
     }
 }

@@ -14,7 +14,7 @@ use std::io::Write as _;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 
-use nix::mount::{MntFlags, umount2};
+use nix::mount::{MntFlags, MsFlags, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{chdir, fchdir, pivot_root};
 
@@ -92,28 +92,30 @@ struct HostSide {
 /// map and the network interface are ready.
 pub(crate) fn become_node(plan: &Plan<'_>, channel: &OwnedFd) -> Error {
     match set_up(plan, channel) {
-        Ok(()) => exec_init(channel),
+        Ok(log) => exec_init(channel, log),
         Err(error) => error,
     }
 }
 
-fn set_up(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
+/// Returns init's log.
+fn set_up(plan: &Plan<'_>, channel: &OwnedFd) -> Result<fs::File> {
     sys::reset_inherited_settings();
     let cgroup = plan
         .cgroup
         .as_deref()
         .map(cgroup::create_for_node)
         .transpose()?;
-    build(plan)?;
+    let log = build(plan)?;
     enter_own_namespaces(plan, channel)?;
     // Without a `/sys`, containers do without cgroups.
     if let (Some(cgroup), Ok(target)) = (cgroup, open_path(Path::new(cgroup::ROOT))) {
         sys::attach_mounts(&cgroup, &target).context("mount the node's cgroup")?;
     }
-    Ok(())
+    Ok(log)
 }
 
-fn build(plan: &Plan<'_>) -> Result<()> {
+/// Mounts and writes the node's files, and opens init's log.
+fn build(plan: &Plan<'_>) -> Result<fs::File> {
     let host = open_host_side(plan)?;
     let own = plan.stage.join("nodes").join(&plan.node.name);
     let first_boot = !own.join("booted").exists();
@@ -124,8 +126,8 @@ fn build(plan: &Plan<'_>) -> Result<()> {
     chdir(&root).context("enter the node's root")?;
     pivot_root(".", ".").context("change to the node's root")?;
 
-    // From here on, "/" is the node's, so symlinks that a student has planted can't escape it. The
-    // host is reachable only through the descriptors in `host`.
+    // From here on, "/" is the node's. But a link that a student has planted could still lead to the
+    // host through `/proc/self/fd`, so nothing may follow the node's links while `/proc` is visible.
     mounts::mount_all(&host, plan)?;
     if first_boot {
         etc::copy_from_host(&host.etc);
@@ -135,16 +137,26 @@ fn build(plan: &Plan<'_>) -> Result<()> {
     chdir("/").context("enter the node's root")?;
     let marker = host.dir.try_clone().context("duplicate a descriptor")?;
     drop(host);
+    if !first_boot {
+        mount_new("tmpfs", "/proc", MsFlags::MS_RDONLY, "")?;
+    }
     files::write_all(plan, first_boot)?;
     if let Some(ca) = plan.ca {
         trust::add(ca, first_boot);
     }
+    let log = fs::OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open("/var/log/init.log")
+        .or_else(|_| fs::OpenOptions::new().write(true).open("/dev/null"))
+        .context("open init's log")?;
     if first_boot {
         let path = format!("/proc/self/fd/{}/booted", marker.as_raw_fd());
         fs::write(path, "").context("record the node's first boot")?;
+    } else {
+        umount2("/proc", MntFlags::empty()).context("uncover /proc")?;
     }
-    drop(marker);
-    Ok(())
+    Ok(log)
 }
 
 fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
@@ -237,14 +249,8 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     Ok(())
 }
 
-fn exec_init(channel: &OwnedFd) -> Error {
+fn exec_init(channel: &OwnedFd, log: fs::File) -> Error {
     let run = || -> Result<std::convert::Infallible> {
-        let log = fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open("/var/log/init.log")
-            .or_else(|_| fs::OpenOptions::new().write(true).open("/dev/null"))
-            .context("open init's log")?;
         let null = fs::File::open("/dev/null").context("open /dev/null")?;
         nix::unistd::dup2_stdin(&null).context("set init's input")?;
         nix::unistd::dup2_stdout(&log).context("set init's output")?;

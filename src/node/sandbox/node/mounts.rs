@@ -48,6 +48,12 @@ pub(crate) fn ensure_dir(path: &Path, mode: u32) -> Result<()> {
         .with_context(|| format!("create the directory {}", path.display()))
 }
 
+/// Like [`ensure_dir`], for each directory on the way to `path`, so that no link of the node is followed.
+pub(super) fn ensure_ancestors_and_dir(path: &Path) -> Result<()> {
+    path.parent().map(ensure_ancestors_and_dir).transpose()?;
+    ensure_dir(path, 0o755)
+}
+
 /// Makes sure that an absolute path exists below `root`, as a directory or as a
 /// file, and opens it. Symbolic links stay within `root`.
 pub(crate) fn ensure_target(root: &Path, path: &Path, directory: bool) -> Result<OwnedFd> {
@@ -221,7 +227,7 @@ fn share_etc(host: &HostSide) -> Result<()> {
             continue;
         }
         let target = Path::new("/etc").join(name);
-        ensure_dir(&target, 0o755)?;
+        ensure_ancestors_and_dir(&target)?;
         let layers = path_of(&host.dir).join(etc_layers(name));
         for layer in ["upper", "work"] {
             ensure_dir(&layers.join(layer), 0o755)?;

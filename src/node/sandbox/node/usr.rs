@@ -1,6 +1,7 @@
 //! A node's `/usr`, which is an overlay on the host's.
 
 use std::fs;
+use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -11,10 +12,11 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 use super::HostSide;
 use super::files::write_atomically;
 use super::mounts::{
-    bind, ensure_dir, make_read_only, mirror, mount_new, mount_overlay, open_path, overlay, path_of,
+    bind, ensure_ancestors_and_dir, ensure_dir, make_read_only, mirror, mount_new, mount_overlay,
+    open_path, overlay, path_of,
 };
 use crate::error::{Context as _, Result};
-use crate::paths::USR_COPY;
+use crate::paths::{INSTALLED_PROGRAM, USR_COPY};
 use crate::spec::File;
 use crate::sys;
 
@@ -73,7 +75,7 @@ pub(super) fn mount(host: &HostSide) -> Result<()> {
     let parts = mount_top(host, &layers).or_else(|_| {
         mount_new("tmpfs", "/usr", FLAGS, "mode=755")?;
         prepare_layers(usr, &lower)?;
-        ensure_dir(Path::new(USR_COPY), 0o755)?;
+        ensure_ancestors_and_dir(Path::new(USR_COPY))?;
         mount_top(host, usr)
     })?;
     for path in parts.paths {
@@ -168,17 +170,31 @@ fn hide_lower(upper: &Path, lower: &Path) -> Result<()> {
 }
 
 /// Removes a file if it exists, even one that [`rebuild`] has mounted.
-pub(super) fn remove_file(path: &Path) {
-    if fs::remove_file(path).is_err_and(|error| error.raw_os_error() == Some(libc::EBUSY)) {
-        let _ = umount2(path, MntFlags::MNT_DETACH);
-        let _ = fs::remove_file(path);
+pub(super) fn remove_file(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {
+            umount2(path, MntFlags::MNT_DETACH)?;
+            fs::remove_file(path)
+        }
+        outcome => outcome,
+    }
+}
+
+/// Removes the host's kubedrill, which contains the solutions. Every boot does so, because the
+/// host's files come back if the node has deleted their directory.
+pub(super) fn hide_installed_program() -> Result<()> {
+    let path = Path::new(INSTALLED_PROGRAM);
+    match path.is_file() {
+        true => remove_file(path).context("hide the host's kubedrill"),
+        false => Ok(()),
     }
 }
 
 /// Prepares a `/usr` that is still the host's: removes `hidden`, and restores [`USR_COPY`].
 pub(super) fn reset(hidden: &[PathBuf]) {
     for path in hidden {
-        remove_file(path);
+        let _ = remove_file(path);
     }
     restore(Path::new(USR_COPY), Path::new("/usr"));
 }
@@ -195,7 +211,7 @@ fn restore(from: &Path, to: &Path) {
             restore(&from, &to);
             continue;
         }
-        remove_file(&to);
+        let _ = remove_file(&to);
         if let Ok(target) = fs::read_link(&from) {
             let _ = symlink(target, &to);
         } else if kind.is_file() {

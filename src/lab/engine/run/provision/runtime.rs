@@ -76,18 +76,10 @@ pub(crate) fn install(
 }
 
 /// Where the host may have programs that would pass for the packages', or that only some labs
-/// provide. The host's kubedrill contains the solutions.
+/// provide.
 pub(super) fn host_programs() -> impl Iterator<Item = PathBuf> {
     let directories = ["/usr/sbin", "/usr/bin"];
-    let others = [
-        "ctr",
-        "docker",
-        "etcd",
-        "helm",
-        "kubedrill",
-        "nerdctl",
-        "podman",
-    ];
+    let others = ["ctr", "docker", "etcd", "helm", "nerdctl", "podman"];
     let names = packages::PROGRAMS.into_iter().chain(others);
     names.flat_map(move |name| directories.map(|directory| Path::new(directory).join(name)))
 }
