@@ -1,10 +1,4 @@
-# kubedrill in a container. This file has not been built with Docker or Podman yet.
-#
-#   docker build -t kubedrill -f Containerfile .
-#   docker run -it --rm -p 127.0.0.1:7680:7680 --security-opt seccomp=unconfined \
-#     --security-opt apparmor=unconfined --security-opt systempaths=unconfined kubedrill
-#
-# That starts the desk and prints its URL. Arguments run another command, such as `start LAB`.
+# kubedrill in a container. book/src/install.md says how to run it.
 #
 # Labs need user namespaces with their own mounts and /proc.
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
@@ -12,28 +6,31 @@
 #
 # The Job of `kubedrill grade --print-job` relies on this image's user ID and KUBEDRILL_HOME.
 
-FROM docker.io/library/rust:1-slim-trixie AS build
+ARG BASE=debian:trixie-slim
+
+FROM rust:1-slim-trixie AS build
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends ca-certificates curl \
+ && apt-get install --yes --no-install-recommends ca-certificates curl help2man python3 \
  && useradd --create-home build \
  && install --directory --owner=build /home/build/kubedrill
 USER build
 WORKDIR /home/build/kubedrill
 COPY --chown=build . .
 RUN .ci/xterm /home/build/xterm \
- && KUBEDRILL_XTERM=/home/build/xterm cargo build --release --locked --bin kubedrill
+ && KUBEDRILL_XTERM=/home/build/xterm cargo build --release --locked --bin kubedrill \
+ && .ci/debian/package target/release/kubedrill kubedrill.deb
 
-# The release workflow replaces this stage with its own binary and licence texts, by
-# `--build-context program=DIR`.
-FROM scratch AS program
-COPY --from=build /home/build/kubedrill/target/release/kubedrill /usr/local/bin/
+# `--build-context package=DIR` takes DIR/kubedrill.deb instead of compiling, as .ci/release does.
+FROM scratch AS package
+COPY --from=build /home/build/kubedrill/kubedrill.deb /
 
-FROM docker.io/library/debian:trixie-slim
-# Tools for students: the nodes use the programs in this image.
-RUN apt-get update \
- && apt-get install --yes --no-install-recommends \
-      bash-completion ca-certificates curl iproute2 iputils-ping jq less libcap2-bin man-db \
-      nano openssl procps tini tmux uidmap vim \
+FROM $BASE
+# The package brings the tools that students use on the nodes.
+RUN --mount=type=bind,from=package,target=/package \
+    apt-get update \
+ && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
+      /package/kubedrill.deb libcap2-bin tini \
+ && apt-get clean \
  && rm -rf /var/lib/apt/lists/*
 # Subordinate IDs for the labs' users. As setuid programs, newuidmap and newgidmap would need more
 # capabilities than a container has. The range fits in a container that has only 65,536 IDs.
@@ -44,7 +41,6 @@ RUN chmod u-s /usr/bin/newuidmap /usr/bin/newgidmap \
  && echo drill:2000:60000 >/etc/subuid \
  && echo drill:2000:60000 >/etc/subgid \
  && install --directory --owner=drill --group=drill /var/lib/kubedrill
-COPY --from=program /usr/ /usr/
 # Some labs need Helm. `--build-arg HELM=no` leaves it out.
 ARG HELM=yes
 RUN if [ "$HELM" = yes ]; then \

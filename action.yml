@@ -119,9 +119,11 @@ runs:
       run: |
         # In a container, there is usually no sudo, and the settings are the host's.
         command -v sudo >/dev/null || exit 0
-        setting=kernel.apparmor_restrict_unprivileged_userns
-        if [ "$(sysctl -n "$setting" 2>/dev/null)" = 1 ]; then
-          sudo sysctl -w "$setting=0"
+        if [ "$(sysctl -n kernel.apparmor_restrict_unprivileged_userns 2>/dev/null)" = 1 ]; then
+          kubedrill doctor --apparmor-profile >"$RUNNER_TEMP/kubedrill.apparmor"
+          sed -i "s|^profile kubedrill [^ ]*|profile kubedrill $RUNNER_TEMP/kubedrill-bin/kubedrill|" \
+            "$RUNNER_TEMP/kubedrill.apparmor"
+          sudo apparmor_parser --replace "$RUNNER_TEMP/kubedrill.apparmor"
         fi
         if ! command -v newuidmap >/dev/null; then
           sudo apt-get -qq update

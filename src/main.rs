@@ -228,6 +228,8 @@ fn run_program(run: EntryPoint, args: Vec<OsString>) -> ExitCode {
 }
 
 fn main() -> ExitCode {
+    #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+    sandbox::use_built_in_name_services();
     exit_quietly_on_broken_pipe();
     let mut args: Vec<OsString> = std::env::args_os().collect();
     let called = args

@@ -29,7 +29,7 @@ jobs:
         command: >-
           ${{ fromJSON(github.event_name == 'schedule'
             && '[".ci/full tests user references", ".ci/full labs", ".ci/full mutate",
-            ".ci/full dist class", ".ci/full upstream built"]' || '[".ci/run"]') }}
+            ".ci/full dist platforms", ".ci/full class", ".ci/full upstream built"]' || '[".ci/run"]') }}
     env:
       # Warnings are errors, so a new release of clippy must not reach the gate by itself.
       RUSTUP_TOOLCHAIN: 1.95.0

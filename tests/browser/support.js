@@ -1,4 +1,4 @@
-// A desk with a home of its own, a page in Chromium, and ways to wait for what it shows.
+// A desk with a home of its own, a page in a browser, and ways to wait for what it shows.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -11,14 +11,14 @@ import { after } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import axe from "axe-core";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 
 const TIMEOUT_MS = 180_000;
 // Emulating a GPU would cost more than the tests.
 const FLAGS = ["--disable-gpu", "--disable-software-rasterizer"];
 const SMALL = { width: 1280, height: 720 };
 const LARGE = { width: 1440, height: 860 };
-const { KUBEDRILL: program, CHROMIUM, SCREENSHOTS } = process.env;
+const { KUBEDRILL: program, CHROMIUM, FIREFOX, SCREENSHOTS } = process.env;
 
 export const TEST_LABS = path.join(import.meta.dirname, "labs");
 
@@ -66,13 +66,15 @@ export async function startDesk(test, labs) {
  * security policy, opens an alert, or contacts another host.
  */
 export async function withPage(url, steps) {
-  browser ??= chromium.launch({ executablePath: CHROMIUM, args: FLAGS });
+  browser ??= FIREFOX
+    ? firefox.launch({ executablePath: FIREFOX, channel: "moz-firefox" })
+    : chromium.launch({ executablePath: CHROMIUM, args: FLAGS });
   const context = await (
     await browser
   ).newContext({
     viewport: SMALL,
     reducedMotion: "reduce",
-    permissions: ["clipboard-read", "clipboard-write"],
+    permissions: FIREFOX ? [] : ["clipboard-read", "clipboard-write"],
   });
   context.setDefaultTimeout(TIMEOUT_MS);
   const page = await context.newPage();

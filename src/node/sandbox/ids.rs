@@ -24,6 +24,23 @@ pub(crate) struct Range {
     pub(crate) count: u32,
 }
 
+impl Range {
+    /// Moves the end of a short range to the highest IDs, which `nobody` and CoreDNS have.
+    fn with_highest_ids(self) -> Vec<Range> {
+        const MOVED: u32 = 8;
+        if self.count <= MOVED || self.inside + self.count >= FULL_RANGE_SIZE {
+            return vec![self];
+        }
+        let count = self.count - MOVED;
+        let highest = Range {
+            inside: FULL_RANGE_SIZE - MOVED,
+            outside: self.outside.saturating_add(count),
+            count: MOVED,
+        };
+        vec![Range { count, ..self }, highest]
+    }
+}
+
 /// How the map is written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Writer {
@@ -51,7 +68,7 @@ impl IdMap {
             let uids = root_range("/proc/self/uid_map", "/etc/subuid");
             let gids = root_range("/proc/self/gid_map", "/etc/subgid");
             if let (Some(uids), Some(gids)) = (uids, gids) {
-                let (uids, gids) = (vec![uids], vec![gids]);
+                let (uids, gids) = (uids.with_highest_ids(), gids.with_highest_ids());
                 return IdMap {
                     uids,
                     gids,
@@ -89,6 +106,8 @@ impl IdMap {
                 .ok()
                 .flatten()
                 .map(|user| user.name)
+                // The static program can't ask a directory service. The helpers verify the range.
+                .or_else(|| std::env::var("USER").ok())
                 .unwrap_or_default(),
             uid.to_string(),
         ];
@@ -99,14 +118,12 @@ impl IdMap {
                 outside,
                 count: 1,
             };
-            Some(vec![
-                own,
-                Range {
-                    inside: 1,
-                    outside: start,
-                    count: count.min(FULL_RANGE_SIZE - 1),
-                },
-            ])
+            let others = Range {
+                inside: 1,
+                outside: start,
+                count: count.min(FULL_RANGE_SIZE - 1),
+            };
+            Some([vec![own], others.with_highest_ids()].concat())
         };
         let uids = map(uid.as_raw(), "/etc/subuid")?;
         let gids = map(gid, "/etc/subgid")?;
@@ -300,6 +317,18 @@ mod tests {
         assert_eq!((range.outside, range.count), (1, 65535));
         let alone = parse_map("0 1000 1\n");
         assert_eq!(choose_root_range(&alone, ""), None);
+    }
+
+    #[test]
+    fn a_short_range_includes_the_highest_ids() {
+        for (range, map) in [
+            ("1 2000 60000", "1 2000 59992\n65528 61992 8\n"),
+            ("0 1 65535", "0 1 65527\n65528 65528 8\n"),
+            ("1 100000 65535", "1 100000 65535\n"),
+            ("0 1 8", "0 1 8\n"),
+        ] {
+            assert_eq!(lines(&parse_map(range)[0].with_highest_ids()), map);
+        }
     }
 
     #[test]

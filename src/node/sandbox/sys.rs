@@ -86,11 +86,35 @@ pub(crate) fn limit_node_process() {
     limit_processes(MAX_PROCESSES);
 }
 
-/// Replaces the umask and the soft limit on open files that came from the user's shell.
+/// Replaces the umask and the soft limits that came from the user's shell.
 pub(crate) fn reset_inherited_settings() {
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o022));
-    if let Ok((_, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        let _ = setrlimit(Resource::RLIMIT_NOFILE, hard.min(16_384), hard);
+    for (resource, soft) in [
+        (Resource::RLIMIT_NOFILE, 16_384),
+        (Resource::RLIMIT_STACK, 8 << 20),
+        (Resource::RLIMIT_AS, u64::MAX),
+        (Resource::RLIMIT_CPU, u64::MAX),
+        (Resource::RLIMIT_DATA, u64::MAX),
+        (Resource::RLIMIT_FSIZE, u64::MAX),
+    ] {
+        let _ = getrlimit(resource).and_then(|(_, hard)| setrlimit(resource, soft.min(hard), hard));
+    }
+}
+
+/// Makes glibc ignore `/etc/nsswitch.conf`. A static program would otherwise load the modules that
+/// it names, which need another glibc and can crash. Call it before any thread is spawned.
+#[cfg(target_env = "gnu")]
+pub fn use_built_in_name_services() {
+    unsafe extern "C" {
+        fn __nss_configure_lookup(name: *const libc::c_char, line: *const libc::c_char) -> i32;
+    }
+    for (database, services) in [
+        (c"passwd", c"files"),
+        (c"group", c"files"),
+        (c"hosts", c"files dns"),
+    ] {
+        // SAFETY: both strings end with NUL, and are never freed.
+        unsafe { __nss_configure_lookup(database.as_ptr(), services.as_ptr()) };
     }
 }
 

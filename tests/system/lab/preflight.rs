@@ -87,17 +87,20 @@ END
 
 #[test]
 fn the_settings_and_programs_of_the_hosts_owner_stay_out_of_nodes() {
-    let settings = "umask 077; ulimit -Sn 256; export TZ=Asia/Tokyo
+    let settings =
+        "umask 077; ulimit -Sn 256; ulimit -Ss 16384; ulimit -St 999; export TZ=Asia/Tokyo
         mount -t tmpfs -o mode=755 tmpfs /usr/local/bin; ln -s /bin/false /usr/local/bin/stat
         printf 'ID=other\nexport LEAK=yes\n' >$home/text; chmod 644 $home/text
         for file in os-release profile; do mount --bind $home/text /etc/$file; done";
     let script = r#". /etc/os-release; . /etc/profile
-        echo "<$(umask) $(ssh -n localhost umask) $(stat -c %a /etc/passwd) $(($(ulimit -n) > 256)) $(date +%Z) $ID$LEAK>""#;
+        echo "<$(umask) $(ssh -n localhost umask) $(stat -c %a /etc/passwd) $(($(ulimit -n) > 256)) $(date +%Z) $ID$LEAK $(ulimit -s) $(ulimit -t)>""#;
     let home = Home::new();
     let lab = home.bare_lab("workers = 0").display().to_string();
     let ended = run_on_broken_host(settings, &["start", "--discard", &lab], script);
     assert!(
-        ended.stdout.contains("<0022 0022 644 1 UTC debian>"),
+        ended
+            .stdout
+            .contains("<0022 0022 644 1 UTC debian 8192 unlimited>"),
         "{ended:?}"
     );
 }

@@ -34,6 +34,12 @@ const TOOLS: &[Tool] = &[
     (Need::EveryLab, "sed", ["sed"; 3]),
     (Need::Learners, "vim", ["vim", "vim-enhanced", "vim"]),
     (Need::Learners, "less", ["less"; 3]),
+    // kubeadm refuses to run without this package.
+    (
+        Need::Learners,
+        "losetup",
+        ["mount", "util-linux", "util-linux"],
+    ),
     (Need::Learners, "openssl", ["openssl"; 3]),
     (
         Need::Expected,
@@ -169,6 +175,26 @@ mod tests {
         }
         for script in ["# jq reads it", "cat a.jq", "--jq=x"] {
             assert!(!found(script), "{script}");
+        }
+    }
+
+    #[test]
+    fn the_debian_package_brings_every_expected_tool() {
+        let essential = "bash diffutils findutils grep hostname mawk sed tar";
+        let control = include_str!("../../../../.ci/debian/control");
+        let depends = control
+            .lines()
+            .filter_map(|line| line.strip_prefix("Depends: "));
+        let brought = Vec::from_iter(
+            depends
+                .flat_map(|list| list.split(", "))
+                .chain(essential.split(' ')),
+        );
+        for (need, _, [package, ..]) in TOOLS {
+            assert!(
+                *need > Need::Expected || brought.contains(package),
+                "{package}"
+            );
         }
     }
 

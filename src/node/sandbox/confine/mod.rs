@@ -36,12 +36,12 @@ pub struct Confinement {
 /// The highest ID that is mapped both as a user and as a group: usually 65535, or 0 if root is the
 /// only user.
 pub fn highest_id() -> u32 {
-    let count = |file| {
+    let end = |file| {
         let ranges = parse_map(&fs::read_to_string(file).unwrap_or_default());
-        ranges.iter().map(|range| range.count).sum::<u32>()
+        ranges.last().map_or(0, |range| range.inside + range.count)
     };
-    count("/proc/self/uid_map")
-        .min(count("/proc/self/gid_map"))
+    end("/proc/self/uid_map")
+        .min(end("/proc/self/gid_map"))
         .saturating_sub(1)
 }
 
@@ -84,7 +84,7 @@ impl Confinement {
         nix::unistd::setgroups(&groups)
             .and_then(|()| nix::unistd::setresgid(gid, gid, gid))
             .and_then(|()| nix::unistd::setresuid(uid, uid, uid))
-            .with_context(|| format!("become user {uid}:{gid} (a lab has no IDs above 65535)"))
+            .with_context(|| format!("become user {uid}:{gid} (a lab has only the IDs in /proc/self/uid_map, and none above 65535)"))
     }
 }
 

@@ -47,7 +47,7 @@ impl World {
             release: home.path().join("release"),
             home,
         };
-        // The files of `.github/workflows/release.yml`. A script takes the place of the program,
+        // The files of `.ci/release`. A script takes the place of the program,
         // so that 100 MB aren't copied for each job.
         let wrapper = format!("#!/bin/sh\nexec '{}' \"$@\"\n", program().display());
         let script = r#"mkdir release bin
@@ -249,10 +249,7 @@ fn the_github_workflows_grade_a_class_and_prove_the_labs() {
         .run("prove.yml")
         .expect(&["prove"], &[], "7 passed, 0 failed");
     assert_eq!(world.calls("cargo build"), 2, "other sources are built");
-    assert_eq!(
-        world.calls("sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0"),
-        4
-    );
+    assert_eq!(world.calls("sudo apparmor_parser --replace"), 4);
 }
 
 #[test]
