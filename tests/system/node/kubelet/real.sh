@@ -77,6 +77,8 @@ reboot() { touch /run/reboot; }
 ssh() { nsenter -m -n -p -u -t "$(pgrep -of "^bash -c init $1")" bash -c "${*:2}"; }
 
 configure_node() {
+  # The host may have networks of its own, such as Podman's. This /etc is only a copy.
+  rm -rf /etc/cni/net.d
   mkdir -p /etc/{cni/net.d,containerd/certs.d/_default} /var/lib/kubelet
   echo "$1" >/etc/hostname
   echo 'runtime-endpoint: unix:///run/containerd/containerd.sock' >/etc/crictl.yaml
