@@ -131,7 +131,8 @@ export const prompt = (page) => screenShows(page, /[#$]$/);
 
 /** Types a line, wherever the focus is. Its start comes in one piece, as from an input method. */
 export async function enter(page, line) {
-  await page.keyboard.insertText(line.slice(0, -3));
+  // Firefox's protocol can only press keys.
+  await page.keyboard[FIREFOX ? "type" : "insertText"](line.slice(0, -3));
   await page.keyboard.type(`${line.slice(-3)}\n`);
 }
 
