@@ -53,6 +53,8 @@ impl Cleaner {
                 add(node_port_ips, number);
             }
         }
+        // Listing the flows is slow, and a new Service without endpoints has nowhere to send them.
+        routes.retain(|_, serving| !serving.is_empty());
         if routes == self.routes {
             return Ok(());
         }
