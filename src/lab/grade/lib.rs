@@ -38,7 +38,7 @@ mod worker;
 
 pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_assignment, load_pack, load_with};
-pub use probes::command::script_of;
+pub use probes::{command::script_of, connect::sends_traffic};
 pub use request::Baseline;
 pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected, was_not_checked};
 pub use shell::quote;

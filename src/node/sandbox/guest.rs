@@ -25,6 +25,15 @@ pub use crate::node::{Access, EXIT_REBOOT, cover_in_proc, keep_uncovered_proc};
 pub use crate::paths::{INSTALLED_PROGRAM, PROGRAM, SHUTDOWN_MARKER, SSH_KEY, USR_COPY};
 pub use crate::sys::{ignore_signals, read_proc, receive_fds, reset_signals, send_fds, start_time};
 
+/// A process's resident memory, which `/proc/PID/stat` only approximates. `None` if it has exited.
+pub fn resident_kib(pid: impl std::fmt::Display) -> Option<u64> {
+    let status = read_proc(pid, "status")?;
+    let text = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))?;
+    text.split_whitespace().next()?.parse().ok()
+}
+
 /// Tells the sandbox that the node has booted. Only its init may call this.
 pub fn report_ready() {
     static REPORTED: Once = Once::new();

@@ -386,6 +386,21 @@ pub(crate) fn mark_opaque(directory: &Path) -> io::Result<()> {
     check(answer.into()).map(drop)
 }
 
+/// Removes a directory's default ACL, if it has one. New files below it would ignore the umask.
+///
+/// # Errors
+/// The directory can't be opened or changed.
+pub fn remove_default_acl(directory: &Path) -> io::Result<()> {
+    let directory = std::fs::File::open(directory)?;
+    let name = c"system.posix_acl_default".as_ptr();
+    // SAFETY: the descriptor is open, and the name ends with NUL.
+    let answer = unsafe { libc::fremovexattr(directory.as_raw_fd(), name) };
+    match check(answer.into()) {
+        Err(error) if matches!(error.raw_os_error(), Some(libc::ENODATA | libc::ENOTSUP)) => Ok(()),
+        other => other.map(drop),
+    }
+}
+
 fn set_mount_attribute(path: &Path, attribute: u64) -> io::Result<()> {
     let path = CString::new(path.as_os_str().as_bytes())?;
     // A `struct mount_attr` that sets it.

@@ -13,6 +13,12 @@ fn json(home: &Home, args: &[&str]) -> Value {
 }
 
 #[test]
+fn a_newcomer_is_sent_to_the_readmes_first_lab() {
+    let next = &json(&Home::new(), &[])["next"];
+    assert_eq!(next["command"], "kubedrill start etcd-backup-restore");
+}
+
+#[test]
 fn labs_are_found_by_track_domain_difficulty_state_and_word() {
     let home = Home::new();
     for (filter, listed, left_out) in [

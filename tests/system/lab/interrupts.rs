@@ -80,6 +80,13 @@ fn interrupted_during_setup() {
 }
 
 #[test]
+fn killed_before_the_directory_was_marked() {
+    let home = Home::new();
+    fs::create_dir_all(home.sessions().join(LAB)).expect("an empty session");
+    expect_consistent_state(&home, false);
+}
+
+#[test]
 fn interrupted_while_the_learner_works() {
     for signal in ["INT", "HUP", "TERM", "KILL"] {
         let before = Host::now();

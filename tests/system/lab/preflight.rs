@@ -89,10 +89,14 @@ END
 fn the_settings_and_programs_of_the_hosts_owner_stay_out_of_nodes() {
     let settings =
         "umask 077; ulimit -Sn 256; ulimit -Ss 16384; ulimit -St 999; export TZ=Asia/Tokyo
+        ! command -v setfacl || setfacl --default --set u::rwx,g::rwx,o::- $home
         mount -t tmpfs -o mode=755 tmpfs /usr/local/bin; ln -s /bin/false /usr/local/bin/stat
         printf 'ID=other\nexport LEAK=yes\n' >$home/text; chmod 644 $home/text
-        for file in os-release profile; do mount --bind $home/text /etc/$file; done";
+        for file in os-release profile; do mount --bind $home/text /etc/$file; done
+        (cat /etc/passwd; echo etcd:x:123:123::/:) >$home/passwd; mount --bind $home/passwd /etc/passwd";
     let script = r#". /etc/os-release; . /etc/profile
+        touch new && stat -c %a new | grep 644 && cmp /etc/os-release /usr/lib/os-release &&
+        ! id 123 && [ /bin/systemctl -ef /usr/local/bin/systemctl ] &&
         echo "<$(umask) $(ssh -n localhost umask) $(stat -c %a /etc/passwd) $(($(ulimit -n) > 256)) $(date +%Z) $ID$LEAK $(ulimit -s) $(ulimit -t)>""#;
     let home = Home::new();
     let lab = home.bare_lab("workers = 0").display().to_string();
@@ -182,6 +186,9 @@ fn only_network_labs_need_nftables() {
         run_on_broken_host(&trouble, &["start", "--discard", &lab], script)
     };
     let refused = start("network = 'ptp'", "").expect(HOST);
+    assert!(refused.stderr.contains("CONFIG_NF_TABLES"), "{refused:?}");
+    // This lab sets no `network`, but its checks connect to a Service.
+    let refused = run_on_broken_host(&trouble, &["start", "first-cluster"], "").expect(HOST);
     assert!(refused.stderr.contains("CONFIG_NF_TABLES"), "{refused:?}");
     let script = "kubectl create deployment web --image=nginx && \
         kubectl rollout status deployment web --timeout=100s && touch /root/none";

@@ -105,7 +105,9 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
     if message.contains("has been compacted") {
         return EtcdError::Compacted;
     }
-    let other = match message.contains("large") {
+    let other = match message.ends_with("request is too large")
+        || message.contains("message larger than max")
+    {
         true => EtcdError::TooLarge,
         false => EtcdError::Other,
     };

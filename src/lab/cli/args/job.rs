@@ -43,6 +43,9 @@ pub(crate) struct Job {
     /// Use a privileged container, where nodes or volumes don't support user namespaces for Pods
     #[arg(long, requires = "print_job")]
     pub privileged: bool,
+    /// Use the profile of `doctor --apparmor-profile`, which nodes with Ubuntu need and must have loaded
+    #[arg(long, requires = "print_job", conflicts_with = "privileged")]
+    pub apparmor: bool,
 }
 
 fn image(text: &str) -> Result<String, &'static str> {

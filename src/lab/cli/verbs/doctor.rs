@@ -88,6 +88,7 @@ pub(crate) fn run(format: Format) -> Result<u8, Error> {
     };
     checks.extend([users(), limits(), space()?, host_tools(), terminal()]);
     checks.extend(Tool::ALL.map(downloaded_tool));
+    checks.push(yq());
     let can_run_labs = checks.iter().all(|check| check.status != Status::Missing);
     if format == Format::Json {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
@@ -166,7 +167,25 @@ fn users() -> Check {
          /etc/subuid and /etc/subgid",
         extra_users_clause()
     );
-    Check::new("users", Status::Limited, message)
+    let taken =
+        ["/etc/subuid", "/etc/subgid"].map(|path| fs::read_to_string(path).unwrap_or_default());
+    let range = free_id_range(&taken.join("\n"));
+    // Most accounts have a range, and only lack the program, which `tools` reports.
+    let has_program = !prerequisites::missing(Need::Expected)
+        .programs
+        .contains(&"newuidmap");
+    let command = format!("sudo usermod --add-subuids {range} --add-subgids {range} $USER");
+    Check::new("users", Status::Limited, message).fixed_by(has_program.then_some(command))
+}
+
+/// 65,536 IDs above all those in `taken`, which has the format of `/etc/subuid`.
+fn free_id_range(taken: &str) -> String {
+    let end = |line: &str| -> u64 {
+        let numbers = line.split(':').skip(1).flat_map(str::parse::<u32>);
+        numbers.map(u64::from).sum()
+    };
+    let first = taken.lines().map(end).fold(100_000, u64::max);
+    format!("{first}-{}", first + 65_535)
 }
 
 fn limits() -> Check {
@@ -248,6 +267,15 @@ fn downloaded_tool(tool: Tool) -> Check {
     }
 }
 
+fn yq() -> Check {
+    let advice = "the real exam has it, but no lab needs it; for nodes to get it, put the Go \
+        program of that name in your PATH";
+    match tools::find_yq() {
+        Some(path) => Check::new("yq", Status::Ok, path.display()),
+        None => Check::new("yq", Status::Limited, advice),
+    }
+}
+
 /// A clause about what requires users other than root, such as `, so 8 labs can't run`; empty if
 /// nothing does.
 fn extra_users_clause() -> String {
@@ -268,6 +296,15 @@ fn extra_users_clause() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_suggested_range_of_ids_overlaps_nobody_elses() {
+        assert_eq!(free_id_range(""), "100000-165535");
+        assert_eq!(
+            free_id_range("a:200000:10\n#\n1001:100000:65536"),
+            "200010-265545"
+        );
+    }
 
     #[test]
     fn a_program_outside_the_profiles_paths_is_moved_first() {

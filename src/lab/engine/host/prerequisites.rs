@@ -52,7 +52,21 @@ const TOOLS: &[Tool] = &[
         "column",
         ["bsdextrautils", "util-linux", "util-linux"],
     ),
+    // Our own curl, ip, iptables and wget pass their rarer options on to the host's.
+    (Need::Expected, "curl", ["curl"; 3]),
+    (Need::Expected, "ip", ["iproute2", "iproute", "iproute2"]),
+    (
+        Need::Expected,
+        "iptables",
+        ["iptables", "iptables-nft", "iptables-nft"],
+    ),
+    (Need::Expected, "wget", ["wget"; 3]),
     (Need::Expected, "diff", ["diffutils"; 3]),
+    (
+        Need::Expected,
+        "envsubst",
+        ["gettext-base", "gettext", "gettext"],
+    ),
     (Need::Expected, "find", ["findutils"; 3]),
     (
         Need::Expected,
@@ -60,8 +74,14 @@ const TOOLS: &[Tool] = &[
         ["hostname", "hostname", "inetutils"],
     ),
     (Need::Expected, "jq", ["jq"; 3]),
+    (
+        Need::Expected,
+        "lsb_release",
+        ["lsb-release", "lsb_release", "lsb-release"],
+    ),
     (Need::Expected, "man", ["man-db"; 3]),
     (Need::Expected, "nano", ["nano"; 3]),
+    (Need::Expected, "netstat", ["net-tools"; 3]),
     (
         Need::Expected,
         "newuidmap",
@@ -82,11 +102,22 @@ const TOOLS: &[Tool] = &[
     (Need::Scripts, "python3", ["python3", "python3", "python"]),
 ];
 
-/// Whether nodes would have it. They don't see the host's `/usr/local`.
+/// Whether nodes would have it. They don't see the host's `/usr/local`, or where else a link may lead.
+/// Debian's `vim` is such a link, which nodes bypass for `vim.basic`.
 fn is_installed(program: &str) -> bool {
+    let is_visible = |path: &Path| {
+        ["/usr", "/bin", "/sbin"]
+            .iter()
+            .any(|dir| path.starts_with(dir))
+            && !path.starts_with("/usr/local")
+    };
     ["/usr/bin", "/usr/sbin", "/bin", "/sbin"]
         .iter()
-        .any(|dir| Path::new(dir).join(program).exists())
+        .flat_map(|dir| {
+            [program, &format!("{program}.basic")].map(|name| Path::new(dir).join(name))
+        })
+        .flat_map(|path| path.canonicalize())
+        .any(|path| is_visible(&path))
 }
 
 /// Missing programs, and how to get them.

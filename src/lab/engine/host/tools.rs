@@ -108,6 +108,11 @@ pub fn find(tool: Tool) -> Option<PathBuf> {
     find_program(tool.name(), cache_path(tool))
 }
 
+/// The host's `yq`. The Python program of that name is a script, and so doesn't count.
+pub fn find_yq() -> Option<PathBuf> {
+    find_program(YQ, None)
+}
+
 fn find_program(name: &str, cached: Option<PathBuf>) -> Option<PathBuf> {
     let search = env::var_os("PATH").unwrap_or_default();
     let dirs = env::split_paths(&search).filter(|dir| dir.is_absolute());
@@ -150,10 +155,9 @@ pub fn require(lab: &Lab) -> Result<Vec<(String, PathBuf)>, ToolError> {
     lab.tools.iter().copied().map(file).collect()
 }
 
-/// Gives every node the lab's tools, from where they are now, and `yq` if the host has it. The Python
-/// program of that name is a script, and so doesn't count.
+/// Gives every node the lab's tools, from where they are now, and `yq` if the host has it.
 pub(crate) fn install(lab: &Lab, spec: &mut SandboxSpec) -> Result<(), ToolError> {
-    let yq = find_program(YQ, None).map(|path| (YQ.to_owned(), path));
+    let yq = find_yq().map(|path| (YQ.to_owned(), path));
     for node in &mut spec.nodes {
         // A saved lab may name one that is gone.
         node.binaries.retain(|(name, _)| name != YQ);

@@ -90,6 +90,7 @@ impl RunningLab {
             faults::inject(&sandbox, &lab.faults, now)?;
             record.ready = true;
             session.save(&record)?;
+            provision::spare_key::replenish();
             Ok(Self {
                 lab,
                 session,

@@ -71,6 +71,7 @@ pub fn create_image_store(home: &Path) -> io::Result<image::Store> {
     {
         create_dirs(&dir)?;
         restrict(&dir)?;
+        sandbox::remove_default_acl(&dir)?;
         sandbox::give_to_lab_root(&dir)?;
     }
     Ok(image::Store::new(dir))

@@ -65,6 +65,10 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
             continue;
         }
         let own = image.tree.join("usr").join(name);
+        // A distroless image has links here, and gets none of the node's programs.
+        if own.is_symlink() {
+            continue;
+        }
         let needs_mount_point = spec.cwd.starts_with(&path)
             || spec
                 .binds

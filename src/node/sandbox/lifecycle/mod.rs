@@ -92,10 +92,11 @@ impl Sandbox {
             .arg("sandbox-supervisor")
             .arg(&spec.session_dir)
             .env_clear()
-            // PATH is needed to find newuidmap and busctl.
+            // PATH is needed to find newuidmap and busctl, and USER to find subordinate IDs.
             .envs(
-                std::env::vars_os()
-                    .filter(|(name, _)| name == "PATH" || name == cgroup::SCOPE_VARIABLE),
+                ["PATH", "USER", cgroup::SCOPE_VARIABLE]
+                    .into_iter()
+                    .filter_map(|name| Some((name, std::env::var_os(name)?))),
             )
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))

@@ -348,7 +348,13 @@ impl Pid1<'_> {
         let name = &self.nodes[index].spec.name;
         let mut byte = [0];
         channel.read_exact(&mut byte).map_err(|error| {
-            Error::Child(format!("the node {name} died while booting ({error})"))
+            Error::Child(match error.kind() {
+                std::io::ErrorKind::WouldBlock => format!(
+                    "timed out after {} s waiting for the node {name} to boot",
+                    BOOT_TIMEOUT.as_secs()
+                ),
+                _ => format!("the node {name} died while booting ({error})"),
+            })
         })?;
         if byte[0] == wanted {
             return Ok(());

@@ -1,44 +1,37 @@
 //! Builds a node's `/etc` from generated files and an allowlist of the host's. Only world-readable
 //! files are copied.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
-use crate::spec::{Account, NodeSpec};
+use crate::spec::{Account, File, NodeSpec};
 
 /// The configuration that the host's programs need in order to work on a node.
-const ALLOWED: [&str; 28] = [
-    "adduser.conf",
+const ALLOWED: [&str; 20] = [
     "ca-certificates.conf",
     "crypto-policies",
-    "default/useradd",
     "ethertypes",
     "groff",
-    "inputrc",
     "ld.so.cache",
     "ld.so.conf",
     "ld.so.conf.d",
     "locale.alias",
-    "login.defs",
     "magic",
     "man_db.conf",
     "manpath.config",
-    "nanorc",
-    "pam.conf",
-    "pam.d",
     "pki/tls/cert.pem",
     "pki/tls/certs",
+    "pki/tls/openssl.cnf",
+    "pki/tls/openssl.d",
     "protocols",
     "rpc",
-    "security",
     "services",
-    "shells",
     "ssl/openssl.cnf",
     "terminfo",
-    "vim",
 ];
 
 /// Large directories that are mounted instead of copied: alternatives and CA certificates.
@@ -58,47 +51,6 @@ pub(super) fn copy_from_host(etc: &OwnedFd) {
             let _ = fs::create_dir_all(parent);
         }
         copy(&host.join(name), &target, 0);
-    }
-    for (name, keep) in [
-        ("passwd", keep_user as fn(&str) -> Option<String>),
-        ("group", keep_group),
-    ] {
-        let text = fs::read_to_string(host.join(name)).unwrap_or_default();
-        let mut lines: Vec<String> = text.lines().filter_map(keep).collect();
-        if !lines.iter().any(|line| line.starts_with("root:")) {
-            let root = if name == "passwd" {
-                "root:x:0:0:root:/root:/bin/bash"
-            } else {
-                "root:x:0:"
-            };
-            lines.insert(0, root.to_owned());
-        }
-        if name == "group" && !lines.iter().any(|line| line.starts_with("sudo:")) {
-            // Debian's is 27, which other systems use for something else.
-            let is_free = |gid: &u32| !lines.iter().any(|line| line.ends_with(&format!(":{gid}:")));
-            let gid = (27..1000).find(is_free);
-            lines.extend(gid.map(|gid| format!("sudo:x:{gid}:")));
-        }
-        let _ = fs::write(own.join(name), lines.join("\n") + "\n");
-        // Nobody has a password, but tools such as useradd need the shadow files.
-        let shadow = lines
-            .iter()
-            .filter_map(|line| line.split(':').next())
-            .map(|user| {
-                if name == "passwd" {
-                    format!("{user}:*:19700:0:99999:7:::\n")
-                } else {
-                    format!("{user}:*::\n")
-                }
-            });
-        let path = own.join(if name == "passwd" {
-            "shadow"
-        } else {
-            "gshadow"
-        });
-        if fs::write(&path, shadow.collect::<String>()).is_ok() {
-            let _ = fs::set_permissions(&path, fs::Permissions::from_mode(0o600));
-        }
     }
 }
 
@@ -121,57 +73,54 @@ fn copy(from: &Path, to: &Path, depth: u32) {
     }
 }
 
-/// Keeps system users and drops personal accounts.
-fn keep_user(line: &str) -> Option<String> {
-    let mut fields: Vec<&str> = line.split(':').collect();
-    if fields.len() != 7 {
-        return None;
-    }
-    let uid: u32 = fields[2].parse().ok()?;
-    if uid >= 1000 && uid != 65534 {
-        return None;
-    }
-    if uid == 0 {
-        (fields[4], fields[5], fields[6]) = ("root", "/root", "/bin/bash");
-    }
-    Some(fields.join(":"))
-}
+/// The system users that a node needs, with their IDs and home directories.
+const SYSTEM_USERS: [(&str, u32, &str); 8] = [
+    ("root", 0, "/root"),
+    ("daemon", 1, "/usr/sbin"),
+    ("bin", 2, "/bin"),
+    ("sys", 3, "/dev"),
+    ("man", 6, "/var/cache/man"),
+    ("www-data", 33, "/var/www"),
+    ("backup", 34, "/var/backups"),
+    ("nobody", 65534, "/nonexistent"),
+];
 
-/// Keeps system groups, without their members.
-fn keep_group(line: &str) -> Option<String> {
-    let mut fields: Vec<&str> = line.split(':').collect();
-    if fields.len() != 4 {
-        return None;
-    }
-    let gid: u32 = fields[2].parse().ok()?;
-    if gid >= 1000 && gid != 65534 {
-        return None;
-    }
-    fields[3] = "";
-    Some(fields.join(":"))
-}
+/// The system groups that aren't any user's own.
+const SYSTEM_GROUPS: [(&str, u32); 6] = [
+    ("adm", 4),
+    ("tty", 5),
+    ("mail", 8),
+    ("sudo", 27),
+    ("staff", 50),
+    ("users", 100),
+];
 
-/// Appends a user and its group to the node's files, unless the name is there already.
-pub(super) fn add_user(account: &Account) -> std::io::Result<()> {
-    let Account { name, uid, home } = account;
-    let home = home.display();
-    for (path, line) in [
-        (
-            "/etc/passwd",
-            format!("{name}:x:{uid}:{uid}::{home}:/usr/sbin/nologin\n"),
-        ),
-        ("/etc/group", format!("{name}:x:{uid}:\n")),
-        ("/etc/shadow", format!("{name}:!:19700::::::\n")),
-        ("/etc/gshadow", format!("{name}:!::\n")),
-    ] {
-        let mut text = fs::read_to_string(path)?;
-        if !text.lines().any(|old| old.split(':').next() == Some(name)) {
-            text.push_str(&line);
-            // Rewritten in place, so that the mode stays.
-            fs::write(path, text)?;
-        }
+/// The files with the system's accounts and `users`, each of whom has a group of the same ID.
+/// Nobody has a password, but tools such as useradd need the shadow files.
+pub(super) fn accounts(users: &[Account]) -> [File; 4] {
+    let [mut passwd, mut shadow, mut group, mut gshadow] = <[String; 4]>::default();
+    let system = SYSTEM_USERS.map(|(name, uid, home)| (name, uid, Path::new(home)));
+    let added = users.iter().map(|one| (&*one.name, one.uid, &*one.home));
+    let mut groups = BTreeSet::from(SYSTEM_GROUPS.map(|(name, gid)| (gid, name)));
+    for (name, uid, home) in system.into_iter().chain(added) {
+        let shell = match name {
+            "root" => "/bin/bash",
+            _ => "/usr/sbin/nologin",
+        };
+        passwd += &format!("{name}:x:{uid}:{uid}:{name}:{}:{shell}\n", home.display());
+        shadow += &format!("{name}:*:19700:0:99999:7:::\n");
+        groups.insert((uid, if name == "nobody" { "nogroup" } else { name }));
     }
-    Ok(())
+    for (gid, name) in groups {
+        group += &format!("{name}:x:{gid}:\n");
+        gshadow += &format!("{name}:*::\n");
+    }
+    [
+        File::new("/etc/passwd", passwd),
+        File::new("/etc/group", group),
+        File::new("/etc/shadow", shadow).mode(0o600),
+        File::new("/etc/gshadow", gshadow).mode(0o600),
+    ]
 }
 
 /// `/etc/hosts`: all nodes, plus the specification's extra entries.
@@ -193,21 +142,6 @@ pub(super) fn hosts(node: &NodeSpec, nodes: &[NodeSpec]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_hosts_personal_accounts_are_dropped() {
-        assert_eq!(keep_user("ada:x:1000:1000:Ada:/home/ada:/bin/zsh"), None);
-        assert_eq!(keep_user("broken"), None);
-        assert_eq!(
-            keep_user("root:x:0:0:r:/var/root:/bin/zsh").as_deref(),
-            Some("root:x:0:0:root:/root:/bin/bash")
-        );
-        assert_eq!(
-            keep_group("adm:x:4:syslog,ada").as_deref(),
-            Some("adm:x:4:")
-        );
-        assert_eq!(keep_group("ada:x:1000:"), None);
-    }
 
     #[test]
     fn secret_files_are_not_copied() {

@@ -64,6 +64,8 @@ pub(crate) const NSSWITCH: &str = "passwd: files\ngroup: files\nhosts: files dns
 const BASHRC: &str = r#"# Read by interactive shells.
 [ -z "$PS1" ] && return
 PS1='\u@\h:\w\$ '
+# Some terminals keep their description in their user's home, where nodes can't see it.
+tput longname &>/dev/null || [ $? != 3 ] || TERM=xterm-256color
 HISTCONTROL=ignoredups
 HISTSIZE=10000
 shopt -s histappend checkwinsize
@@ -102,22 +104,56 @@ VERSION_CODENAME=bookworm
 ID=debian
 "#;
 
+const LOGIN_DEFS: &str = "\
+ENV_SUPATH PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+ENV_PATH PATH=/usr/local/bin:/usr/bin:/bin:/usr/local/games:/usr/games
+MAIL_DIR /var/mail
+UMASK 022
+USERGROUPS_ENAB yes
+ENCRYPT_METHOD SHA512
+";
+
+/// Home, End, Delete, and Ctrl with the arrow keys.
+const INPUTRC: &str = r#""\e[1~": beginning-of-line
+"\e[4~": end-of-line
+"\e[3~": delete-char
+"\e[1;5C": forward-word
+"\e[1;5D": backward-word
+"#;
+
+/// For the host's `runuser`, `passwd` and similar programs.
+const PAM: &str = "\
+auth sufficient pam_rootok.so
+auth required pam_unix.so
+password required pam_unix.so sha512
+account required pam_permit.so
+session required pam_permit.so
+";
+
 /// The files that are the same on every new node.
-const FIRST_FILES: [(&str, &str); 13] = [
+const FIRST_FILES: [(&str, &str); 21] = [
+    ("/etc/adduser.conf", ""),
     (
         "/etc/bash.bashrc",
         "[ -z \"$PS1\" ] || PS1='\\u@\\h:\\w\\$ '\n",
     ),
     ("/etc/debian_version", "12\n"),
+    ("/etc/default/useradd", "SHELL=/bin/sh\n"),
     ("/etc/fstab", ""),
+    ("/etc/inputrc", INPUTRC),
+    ("/etc/login.defs", LOGIN_DEFS),
     ("/etc/modules", ""),
+    ("/etc/nanorc", "include /usr/share/nano/*.nanorc\n"),
     ("/etc/nsswitch.conf", NSSWITCH),
     ("/etc/os-release", OS_RELEASE),
+    ("/etc/pam.d/other", PAM),
     ("/etc/profile", SYSTEM_PROFILE),
+    ("/etc/shells", "/bin/sh\n/bin/bash\n"),
     ("/etc/skel/.bashrc", BASHRC),
     ("/etc/skel/.profile", "[ -z \"$BASH\" ] || . ~/.bashrc\n"),
     ("/etc/sysctl.conf", ""),
     ("/etc/timezone", "Etc/UTC\n"),
+    ("/etc/vim/vimrc", "runtime! debian.vim\n"),
     ("/root/.bashrc", BASHRC),
     ("/root/.profile", PROFILE),
 ];
@@ -142,7 +178,10 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         usr::reset(&node.hidden);
         link_programs(&node.programs)?;
         link_programs(&missing_procps_programs())?;
-        link_in_sbin(&node.programs);
+        link_at_usual_paths(&node.programs);
+        let release = File::new("/usr/lib/os-release", OS_RELEASE);
+        let _ = usr::remove_file(&release.path);
+        write_atomically(&release)?;
         write_atomically(&File::new(marker, ""))?;
     }
     if first_boot {
@@ -159,9 +198,9 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         let _ = symlink("/usr/share/zoneinfo/Etc/UTC", "/etc/localtime");
         write_atomically(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
         write_atomically(&File::new("/etc/sudoers", SUDOERS).mode(0o440))?;
-        for account in &node.users {
-            etc::add_user(account).with_context(|| format!("add the user {}", account.name))?;
-        }
+        etc::accounts(&node.users)
+            .iter()
+            .try_for_each(write_atomically)?;
         for directory in &node.directories {
             refuse_foreign_owner(plan, &directory.path, directory.uid)?;
             ensure_dir(&directory.path, directory.mode)?;
@@ -220,12 +259,16 @@ fn link_programs(names: &[String]) -> Result<()> {
 }
 
 /// Replaces the host's programs that units and scripts call by their full paths.
-fn link_in_sbin(programs: &[String]) {
-    let is_called_by_path = |name: &&String| ["modprobe", "swapoff", "swapon"].contains(&&name[..]);
-    for name in programs.iter().filter(is_called_by_path) {
-        let path = Path::new("/usr/sbin").join(name);
-        let _ = usr::remove_file(&path);
-        let _ = symlink(PROGRAM, &path);
+fn link_at_usual_paths(programs: &[String]) {
+    let sbin = "modprobe reboot service shutdown swapoff swapon sysctl";
+    let bin = "apt apt-get dpkg journalctl scp ssh sudo systemctl";
+    for (directory, names) in [("/usr/sbin", sbin), ("/usr/bin", bin)] {
+        let is_listed = |name: &&String| names.split(' ').any(|one| one == *name);
+        for name in programs.iter().filter(is_listed) {
+            let path = Path::new(directory).join(name);
+            let _ = usr::remove_file(&path);
+            let _ = symlink(PROGRAM, &path);
+        }
     }
 }
 

@@ -24,19 +24,12 @@ const FLAGS: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
 
 /// Directories with the host's files, which are created in the upper layer beforehand. Otherwise they
 /// would belong to the host's root and not be writable.
-const WRITABLE: [&str; 7] = [
-    "bin",
-    "sbin",
-    "lib",
-    "lib/systemd",
-    "libexec",
-    "share",
-    "share/keyrings",
-];
+const WRITABLE: [&str; 6] = ["bin", "sbin", "lib", "lib/systemd", "libexec", "share"];
 
-/// Directories that start empty, because the host has its owner's programs or its boot's configuration there.
-const EMPTY: [&str; 16] = [
+/// Directories that start empty, because the host has its owner's programs, its keys or its kernel's files there.
+const EMPTY: [&str; 18] = [
     "lib/modprobe.d",
+    "lib/modules",
     "lib/modules-load.d",
     "lib/sysctl.d",
     "lib/systemd/system",
@@ -52,6 +45,7 @@ const EMPTY: [&str; 16] = [
     "local/lib/systemd/system",
     "local/sbin",
     "local/share",
+    "share/keyrings",
 ];
 
 /// The caller's mount points below `/usr`, relative to it.
@@ -115,7 +109,9 @@ fn rebuild(host: &HostSide, layers: &Path, dir: &Path, parts: &mut Vec<PathBuf>)
         let (source, path) = (entry.path(), dir.join(entry.file_name()));
         let [lower, upper] = ["lower", "upper"].map(|layer| layers.join(layer).join(&path));
         if !WRITABLE.map(Path::new).contains(&&*path) || source.is_symlink() {
-            if fs::symlink_metadata(&upper).is_err() && mirror(&source, &lower)? {
+            // The drivers of Windows are of no use to a node.
+            let is_hidden = path == Path::new("lib/wsl") || fs::symlink_metadata(&upper).is_ok();
+            if !is_hidden && mirror(&source, &lower)? {
                 make_read_only(&lower)?;
                 parts.push(path);
             }

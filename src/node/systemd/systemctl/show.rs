@@ -325,10 +325,9 @@ impl Usage {
                     .and_then(|f| f.parse::<u64>().ok())
                     .unwrap_or(0)
             };
-            // utime and stime are fields 14 and 15 of proc(5), in clock ticks of
-            // 1/100 s; rss is field 24, in pages of 4 KiB.
+            // utime and stime are fields 14 and 15 of proc(5), in clock ticks of 1/100 s.
             usage.cpu_micros += (number(11) + number(12)) * 10_000;
-            usage.memory += number(21) * 4096;
+            usage.memory += sandbox::guest::resident_kib(pid).unwrap_or(0) * 1024;
         }
         usage
     }

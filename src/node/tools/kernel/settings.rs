@@ -60,8 +60,9 @@ fn accepted(path: &str) -> Option<RangeInclusive<i64>> {
 /// The file that holds the setting at `path`, which is relative to `/proc/sys`.
 pub(super) fn file(path: &str) -> PathBuf {
     match accepted(path) {
-        Some(_) => own_file(path),
-        None => kernel_file(path),
+        // A container doesn't have the node's files.
+        Some(_) if state("sys").exists() => own_file(path),
+        _ => kernel_file(path),
     }
 }
 

@@ -55,11 +55,7 @@ impl Process {
         let mut process = parse_stat(&sandbox::guest::read_proc(pid, "stat")?)?;
         // The directory belongs to the effective user, or to root if the process isn't dumpable.
         process.uid = fs::metadata(dir).ok()?.uid();
-        // The RSS in `stat` is only approximate.
-        let status = sandbox::guest::read_proc(pid, "status").unwrap_or_default();
-        let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-        let resident = resident.and_then(|text| text.split_whitespace().next()?.parse().ok());
-        process.resident_kib = resident.unwrap_or(0);
+        process.resident_kib = sandbox::guest::resident_kib(pid).unwrap_or(0);
         let line = fs::read(dir.join("cmdline")).unwrap_or_default();
         let line = String::from_utf8_lossy(&line);
         let line = line.trim_end_matches('\0');

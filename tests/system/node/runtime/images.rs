@@ -188,6 +188,19 @@ fn commands_end_with_their_message() {
                 "Error 7",
                 "curl: (7)",
             ),
+            (
+                "busybox:1.34",
+                &["sysctl", "vm.max_map_count"],
+                "Completed 0",
+                "vm.max_map_count = ",
+            ),
+            // A distroless image has none of the host's programs.
+            (
+                "rancher/kubectl",
+                &["get", "pods", "--kubeconfig=/usr/sbin/nologin"],
+                "Error 1",
+                "no such file",
+            ),
             ("bash:5", &["-c", "echo {1..3}"], "Completed 0", "1 2 3"),
             (
                 "registry.k8s.io/e2e-test-images/agnhost:2.39",

@@ -49,6 +49,9 @@ pub struct Track {
     pub id: Option<Name>,
     /// Empty if there is no id.
     pub title: String,
+    /// The lab for a learner who hasn't done anything yet.
+    #[serde(skip)]
+    pub intro: Option<Name>,
     /// Whether the drills are part of it. They are in no group.
     pub has_drills: bool,
     /// Each has a heading, `about`, and the names of its `labs`.
@@ -201,12 +204,14 @@ impl Catalog {
         let tracks = order.tracks.into_iter().map(|track| Track {
             id: Some(track.id),
             title: track.title,
+            intro: track.intro,
             has_drills: track.drills,
             groups: track.groups,
         });
         let others = Track {
             id: None,
             title: String::new(),
+            intro: None,
             has_drills: false,
             groups: order.groups,
         };

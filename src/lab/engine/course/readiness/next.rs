@@ -189,7 +189,11 @@ fn along_track<'a>(
         let at = solved.and_then(|attempt| attempt.graded_at());
         at.is_some_and(|at| age_days(at, now) < REPEAT_AFTER_DAYS)
     };
-    let mut labs = track.labs().filter_map(|name| catalog.lab(name));
+    let is_newcomer = catalog.entries.iter().all(|one| one.attempts.is_empty());
+    let intro = track.intro.iter().filter(|_| is_newcomer);
+    let mut labs = intro
+        .chain(track.labs())
+        .filter_map(|name| catalog.lab(name));
     labs.find(|lab| is_open(lab) && !is_known(lab) && !is_remembered(lab))
 }
 

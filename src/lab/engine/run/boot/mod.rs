@@ -25,7 +25,8 @@ use crate::{
 /// Names what is missing.
 pub(crate) fn can_run(lab: &Lab) -> Result<(), Error> {
     sandbox::preflight()?;
-    if lab.cluster.awaits_addons {
+    let mut checks = lab.tasks.iter().flat_map(|task| &task.checks);
+    if lab.cluster.awaits_addons || checks.any(grade::sends_traffic) {
         sandbox::check_kernel_features()?;
     }
     if lab.cluster.users && !sandbox::maps_users() {

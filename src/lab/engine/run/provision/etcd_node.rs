@@ -13,20 +13,8 @@ use super::{Result, authorities::Authorities, node_file};
 const DATA_DIR: &str = "/var/lib/etcd";
 const UNIT: &str = "etcd.service";
 
-/// The highest free system UID, as `useradd --system` picks it. Nodes inherit the host's system
-/// users.
-pub(crate) fn free_uid(passwd: &str, group: &str) -> u32 {
-    let taken: Vec<u32> = passwd
-        .lines()
-        .chain(group.lines())
-        .filter_map(|line| line.split(':').nth(2)?.parse().ok())
-        .collect();
-    // If all are taken, sharing one is no harm.
-    (101..=999)
-        .rev()
-        .find(|uid| !taken.contains(uid))
-        .unwrap_or(999)
-}
+/// The ID of the user `etcd`: the first one that `useradd --system` picks.
+pub(crate) const UID: u32 = 999;
 
 /// Installs what a member needs to start. `uid` is that of the user `etcd`; 0 means that only root
 /// can be mapped, so root owns everything.
@@ -109,17 +97,4 @@ fn unit(name: &str, address: Ipv4Addr, members: &[String], has_users: bool) -> S
          [Install]\n\
          WantedBy=multi-user.target\n"
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::free_uid;
-
-    #[test]
-    fn the_etcd_user_gets_an_unused_uid() {
-        let passwd = "root:x:0:0::/root:/bin/sh\nnet:x:998:998::/:/bin/false\nbroken\n";
-        let group = "root:x:0:\nadm:x:999:\nnet:x:998:\n";
-        assert_eq!(free_uid(passwd, group), 997);
-        assert_eq!(free_uid("", ""), 999);
-    }
 }

@@ -8,7 +8,7 @@ mod joined;
 mod layout;
 mod network;
 mod runtime;
-mod spare_key;
+pub(super) mod spare_key;
 
 use std::path::Path;
 
@@ -137,10 +137,7 @@ fn etcd_nodes(
     plain: &dyn Fn(&Machine) -> NodeSpec,
 ) -> Result<Vec<NodeSpec>> {
     let (cluster, has_users) = (layout.lab.cluster, sandbox::maps_users());
-    let uid = match has_users {
-        true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),
-        false => 0,
-    };
+    let uid = if has_users { etcd_node::UID } else { 0 };
     let mut nodes = Vec::new();
     for (index, machine) in (0..).zip(&layout.etcd) {
         let (mut node, is_member) = (plain(machine), index < cluster.etcd);
@@ -178,11 +175,6 @@ fn list(items: Vec<serde_json::Value>) -> String {
 
 fn node_file(file: phases::File) -> File {
     File::new(file.path, file.text).mode(file.mode)
-}
-
-/// A host file that nodes inherit system users from. Empty if it is missing.
-fn host_file(path: &str) -> String {
-    std::fs::read_to_string(path).unwrap_or_default()
 }
 
 /// A machine with only the commands that every node has.

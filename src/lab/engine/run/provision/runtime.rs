@@ -79,7 +79,9 @@ pub(crate) fn install(
 /// provide.
 pub(super) fn host_programs() -> impl Iterator<Item = PathBuf> {
     let directories = ["/usr/sbin", "/usr/bin"];
-    let others = ["ctr", "docker", "etcd", "helm", "nerdctl", "podman"];
+    let others = "crio ctr dnf docker dockerd etcd helm kind kustomize minikube nerdctl pacman \
+        podman runc snap ufw yum"
+        .split(' ');
     let names = packages::PROGRAMS.into_iter().chain(others);
     names.flat_map(move |name| directories.map(|directory| Path::new(directory).join(name)))
 }

@@ -11,12 +11,16 @@ use crate::host::cache::private_cache;
 
 const FILE: &str = "spare-ca.key";
 
-/// The spare key, or else a new one. The next lab's key is created in the background at once,
-/// because a start leaves a core idle until its nodes boot. If that fails, the lab creates its own.
+/// The spare key, or else a new one.
 pub(super) fn take() -> Result<KeyPair> {
     let spare = private_cache().and_then(|cache| take_from(&cache));
-    let _ = thread::Builder::new().spawn(|| private_cache().map(|cache| put_into(&cache)));
     spare.map_or_else(|| Algorithm::Rsa2048.generate(), Ok)
+}
+
+/// Creates the next lab's key in the background. Call this after a start, which it would slow down.
+/// If it fails, the next lab creates its own.
+pub(crate) fn replenish() {
+    let _ = thread::Builder::new().spawn(|| private_cache().map(|cache| put_into(&cache)));
 }
 
 fn take_from(cache: &Path) -> Option<KeyPair> {

@@ -15,20 +15,16 @@ use crate::state::private;
 const MARKER: &str = ".kubedrill-session";
 
 impl Session {
-    fn is_below_home(&self) -> bool {
-        is_real_dir(&self.dir) && is_inside(&self.home, &self.dir)
-    }
-
-    /// Whether the session's directory exists and kubedrill created it.
+    /// Whether the session's directory exists and kubedrill created it. An empty directory counts
+    /// too: a process may have been killed before it wrote the marker, or after it removed it.
     pub fn is_ours(&self) -> bool {
-        let marker = fs::symlink_metadata(self.dir.join(MARKER));
-        self.is_below_home() && marker.is_ok_and(|found| found.is_file())
+        let is_marked = || fs::symlink_metadata(self.dir.join(MARKER)).is_ok_and(|it| it.is_file());
+        let is_empty = || fs::read_dir(&self.dir).is_ok_and(|mut all| all.next().is_none());
+        is_real_dir(&self.dir) && is_inside(&self.home, &self.dir) && (is_marked() || is_empty())
     }
 
-    /// An empty directory counts too: a process may have been killed before it wrote the marker.
     fn require_ours(&self) -> Result<(), Error> {
-        let is_empty = || fs::read_dir(&self.dir).is_ok_and(|mut all| all.next().is_none());
-        match self.is_ours() || is_empty() && self.is_below_home() {
+        match self.is_ours() {
             true => Ok(()),
             false => Err(Error::Foreign(self.dir.clone())),
         }
@@ -68,7 +64,9 @@ impl Session {
         } else {
             self.require_ours()?;
         }
-        private::create_in_home(&self.home, &self.dir).map_err(create_error(&self.dir))?;
+        private::create_in_home(&self.home, &self.dir)
+            .and_then(|()| sandbox::remove_default_acl(&self.dir))
+            .map_err(create_error(&self.dir))?;
         let marker = self.dir.join(MARKER);
         match fs::File::create_new(&marker) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {

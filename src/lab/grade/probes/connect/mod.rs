@@ -29,6 +29,11 @@ const MAX_QUOTED_CHARS: usize = 120;
 /// How often each node tries a silent target. A Service may pick a Pod on another node.
 const CONTROL_ATTEMPTS: u32 = 8;
 
+/// Whether the check connects through the lab's network.
+pub fn sends_traffic(check: &lab_format::model::Check) -> bool {
+    check.probe.get(ConnectProbe::KEY).is_some()
+}
+
 impl Probe for ConnectProbe {
     const KEY: &str = "connect";
 

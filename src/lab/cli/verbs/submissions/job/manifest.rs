@@ -172,6 +172,10 @@ impl Plan<'_> {
         if self.options.privileged {
             return json!({"privileged": true, "readOnlyRootFilesystem": true});
         }
+        let apparmor = match self.options.apparmor {
+            true => json!({"type": "Localhost", "localhostProfile": "kubedrill"}),
+            false => json!({"type": "Unconfined"}),
+        };
         json!({
             "readOnlyRootFilesystem": true,
             // Only newuidmap and newgidmap get these, as file capabilities.
@@ -179,7 +183,7 @@ impl Plan<'_> {
             "allowPrivilegeEscalation": true,
             "procMount": "Unmasked",
             "seccompProfile": {"type": "Unconfined"},
-            "appArmorProfile": {"type": "Unconfined"},
+            "appArmorProfile": apparmor,
         })
     }
 }

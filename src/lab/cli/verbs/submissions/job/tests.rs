@@ -81,6 +81,15 @@ fn a_pod_is_privileged_only_on_request() {
 }
 
 #[test]
+fn a_pod_uses_our_apparmor_profile_only_on_request() {
+    for (flags, kind) in [("a.sh", "Unconfined"), ("a.sh --apparmor", "Localhost")] {
+        let pod = &job(flags).expect("a Job")["spec"]["template"]["spec"];
+        let context = &pod["containers"][0]["securityContext"];
+        assert_eq!(context["appArmorProfile"]["type"], kind);
+    }
+}
+
+#[test]
 fn what_a_job_cannot_do_is_refused_by_name() {
     for (flags, expected) in [
         ("a.sh --shard=1/2", "--shard can't"),
