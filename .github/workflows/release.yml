@@ -16,7 +16,6 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/host-tools debian-archive-keyring qemu-user-static && rustup target add aarch64-unknown-linux-gnu
       - run: sudo --preserve-env env "PATH=$PATH" .ci/release
       - run: sudo .ci/platform debian
       - uses: actions/upload-artifact@v4
