@@ -156,9 +156,11 @@ pub struct Cluster {
     /// Whether there is a load balancer `cluster-endpoint:6443` in front of all control planes. It
     /// is the cluster's `controlPlaneEndpoint`.
     pub control_plane_endpoint: bool,
+    /// Whether the control planes keep kubeadm's taint. Without it, they run ordinary Pods.
+    pub control_plane_taint: bool,
     /// Whether the grader accepts a cluster with [new CAs](lab-format.md#new-clusters), as after
-    /// `kubeadm init`. The default is `true` if the lab starts without a cluster, or has neither
-    /// setup steps nor faults.
+    /// `kubeadm init`. The default is `true` if the lab starts without a cluster, or with one
+    /// that no setup step, fault, `namespace` or `control_plane_taint` has changed.
     pub new_ca: bool,
     /// The number of external etcd members. They run as services, and the API servers use them.
     #[schemars(range(max = MAX_ETCD_MACHINES))]
@@ -200,6 +202,7 @@ impl Default for Cluster {
             unjoined_workers: 0,
             unjoined_kind: Installed::default(),
             control_plane_endpoint: false,
+            control_plane_taint: true,
             new_ca: false,
             etcd: 0,
             spare: 0,

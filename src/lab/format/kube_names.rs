@@ -57,6 +57,19 @@ pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
     }
 }
 
+/// Reports `name`, the value of the key `namespace`, unless a namespace can have that name.
+pub(crate) fn require_namespace(table: &Table<'_>, name: &str) {
+    let is_allowed = |one| matches!(one, 'a'..='z' | '0'..='9' | '-');
+    if !(1..=63).contains(&name.len())
+        || !name.chars().all(is_allowed)
+        || name.trim_matches('-') != name
+    {
+        let message = format!("`{name}` is not a valid name for a namespace");
+        let label = "expected at most 63 lowercase letters, digits and hyphens between them";
+        table.error("namespace", "lab::object", &message, label);
+    }
+}
+
 /// Reports a likely typo of a built-in condition. Other names pass, as any kind can add its own.
 pub(crate) fn require_condition(table: &Table<'_>, condition: &str) {
     let name = condition.split('=').next().unwrap_or_default();

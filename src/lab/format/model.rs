@@ -36,6 +36,8 @@ pub struct Lab {
     pub intro: String,
     /// Shown when every task is solved. May be empty.
     pub review: String,
+    /// The namespace to create before the setup.
+    pub namespace: Option<String>,
     /// How long the lab should take a prepared learner.
     pub minutes: u32,
     /// The CKA competencies it covers, as `domain/topic`.
@@ -111,19 +113,26 @@ impl Tool {
     }
 }
 
-/// A step that prepares the cluster before the lab opens. It has exactly one of `run`, `apply` and
-/// `copy`.
+/// A step that prepares the cluster before the lab opens. It has `apply` or `copy`, or `run`, or one of
+/// the first two and `run`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Setup {
     /// The node to run it on. Defaults to the first node.
     #[serde(default)]
     pub node: String,
-    /// A bash script.
+    /// A bash script. It runs after `apply` or `copy`.
     #[serde(default)]
     pub run: String,
     /// A file of manifests, relative to the lab's directory, for `kubectl apply --server-side`. Its
-    /// text is a template, but its path is not.
+    /// text is a template, but its path is not. Missing namespaces are created.
     pub apply: Option<String>,
+    /// The namespace of the manifests in `apply` that name none.
+    #[serde(default = "defaults::namespace")]
+    pub namespace: String,
+    /// Whether `apply` waits until its Deployments, StatefulSets and DaemonSets are rolled out, its
+    /// Pods ready and its Jobs complete.
+    #[serde(default)]
+    pub wait: bool,
     /// A file to put on the node, relative to the lab's directory. Its text is a template, but its
     /// path is not.
     pub copy: Option<String>,
@@ -140,7 +149,7 @@ pub struct Setup {
     /// A template that produces `true` or `false`: whether to take the step in this run.
     #[serde(default = "crate::fault::always")]
     pub(crate) when: String,
-    /// The script's time limit.
+    /// The time limit of `apply`, and that of `run`.
     #[serde(default = "defaults::number::<300>")]
     #[schemars(range(min = 1, max = 3600))]
     pub seconds: u32,

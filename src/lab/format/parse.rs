@@ -70,6 +70,9 @@ struct Head {
     /// Shown when every task is solved.
     #[serde(default)]
     review: String,
+    /// A namespace that is created before the setup. It replaces the default of every other key
+    /// `namespace` in the file.
+    namespace: Option<String>,
     /// How long the lab should take a prepared learner.
     #[serde(default = "defaults::number::<{ defaults::LAB_MINUTES }>")]
     #[schemars(range(min = 1, max = 600))]
@@ -208,6 +211,7 @@ impl Format {
             title: file.lab.title,
             intro: file.lab.intro,
             review: file.lab.review,
+            namespace: file.lab.namespace,
             minutes: file.lab.minutes,
             reuse_setup: file.lab.reuse_setup,
             competencies: file.lab.competencies,
@@ -255,9 +259,13 @@ impl Format {
             let label = format!("expected `{directory}`");
             root.child("lab").error("id", "lab::id", message, &label);
         }
-        let is_plain = lab.setup.is_empty() && lab.faults.is_empty();
+        let is_plain = lab.setup.is_empty()
+            && lab.faults.is_empty()
+            && lab.namespace.is_none()
+            && lab.cluster.control_plane_taint;
         lab.cluster.resolve(&root.child("cluster"), is_plain);
         let cluster = lab.cluster;
+        setup::validate_preparation(lab, root);
         let first = cluster.node_names().into_iter().next().unwrap_or_default();
         let resolve_node =
             |node: &mut String, table: &Table<'_>, default: &str| match table.has("node") {

@@ -21,6 +21,7 @@ use toml::{
 use crate::{
     diagnostic::{Diagnostic, Diagnostics, LoadError, did_you_mean, list},
     name::{self, Name},
+    precheck::{precheck, precheck_text},
     schema::{Shape, Type},
     syntax,
     table::Source,
@@ -29,10 +30,8 @@ use crate::{
 
 /// The longest list. It bounds the work of validation, and sums such as a lab's points.
 const MAX_ITEMS: usize = 256;
-/// The deepest nesting of tables and lists. It bounds recursion.
-const MAX_DEPTH: usize = 16;
 
-type Item<'a> = Spanned<DeValue<'a>>;
+pub(crate) type Item<'a> = Spanned<DeValue<'a>>;
 
 /// A file that is valid TOML.
 pub(crate) struct Document<'a> {
@@ -84,6 +83,7 @@ impl<'a> Document<'a> {
             diagnostics: self.diagnostics,
             spans: BTreeMap::new(),
             invalid: BTreeSet::new(),
+            namespace: None,
         };
         let value = reader.table(&self.root, 0..0, Shape(schema), "");
         match T::deserialize(&value) {
@@ -112,6 +112,8 @@ struct Reader {
     diagnostics: Diagnostics,
     spans: BTreeMap<String, Range<usize>>,
     invalid: BTreeSet<String>,
+    /// The `namespace` of `[lab]`, which is read first. It is the default in all other tables.
+    namespace: Option<Value>,
 }
 
 impl Reader {
@@ -306,8 +308,12 @@ impl Reader {
                     self.missing(key, span.clone(), field, path);
                     None
                 }
+                None if key == "namespace" && self.namespace.is_some() => self.namespace.clone(),
                 None => continue,
             };
+            if field_path == "/lab/namespace" {
+                self.namespace.clone_from(&value);
+            }
             if value.is_none() {
                 self.invalid.insert(field_path);
             }
@@ -404,55 +410,6 @@ impl Reader {
         };
         self.error(code, item.span(), &message, &label);
     }
-}
-
-/// The first character of `text` that could control a terminal.
-pub(crate) fn control_character(text: &str) -> Option<char> {
-    text.chars()
-        .find(|one| one.is_control() && !matches!(one, '\n' | '\r' | '\t'))
-}
-
-/// Looks at every key and value of `table`, which is nested `depth` deep. Returns `None` after
-/// reporting a control character or excessive nesting.
-fn precheck(table: &DeTable<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
-    table.iter().try_for_each(|(key, item)| {
-        precheck_text(key.get_ref(), key.span(), diagnostics)?;
-        precheck_item(item, depth + 1, diagnostics)
-    })
-}
-
-fn precheck_item(item: &Item<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
-    if depth > MAX_DEPTH {
-        let label = format!("expected at most {MAX_DEPTH} levels");
-        diagnostics.add(
-            "lab::syntax",
-            item.span(),
-            "this is nested too deeply",
-            label,
-        );
-        return None;
-    }
-    match item.get_ref() {
-        DeValue::String(text) => precheck_text(text, item.span(), diagnostics),
-        DeValue::Array(items) => {
-            (items.iter()).try_for_each(|item| precheck_item(item, depth + 1, diagnostics))
-        }
-        DeValue::Table(table) => precheck(table, depth, diagnostics),
-        _ => Some(()),
-    }
-}
-
-fn precheck_text(text: &str, span: Range<usize>, diagnostics: &mut Diagnostics) -> Option<()> {
-    let Some(found) = control_character(text) else {
-        return Some(());
-    };
-    let message = format!(
-        "the control character U+{:04X} is not allowed",
-        found as u32
-    );
-    let label = "expected printable text, tabs and line breaks";
-    diagnostics.add("lab::control-character", span, message, label);
-    None
 }
 
 /// Converts TOML to JSON. Floats and dates, which no key accepts, become null.

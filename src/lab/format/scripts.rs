@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use crate::{
     diagnostic::Diagnostics,
     model::{self, Lab, Script},
-    read::control_character,
+    precheck::control_character,
     standard,
     table::Table,
 };

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::{
     diagnostic::Diagnostics,
     fault::validate_when,
+    kube_names::require_namespace,
     model::{Cluster, Lab, Setup},
     scripts, standard,
     table::Table,
@@ -20,8 +21,8 @@ impl Setup {
     pub(crate) fn validate(&self, table: &Table<'_>, cluster: Cluster) {
         validate_when(table, &self.when);
         let actions = ["run", "apply", "copy"];
-        if actions.iter().filter(|key| table.has(key)).count() != 1 {
-            let label = "expected exactly one of `run`, `apply`, `copy`";
+        if !actions.iter().any(|key| table.has(key)) || table.has("apply") && table.has("copy") {
+            let label = "expected one of `run`, `apply`, `copy`; only `run` can follow another";
             table.error("", "lab::setup", "a setup step must do one thing", label);
         }
         if table.has("apply") {
@@ -33,17 +34,47 @@ impl Setup {
                 let label = "expected `to`: a path on the node";
                 table.error("copy", "lab::setup", "`copy` has no destination", label);
             }
-            (false, true) => table.error("to", "lab::setup", "`to` is unused", "expected `copy`"),
-            (false, false) => {}
+            (false, _) => {}
         }
-        if table.has("verbatim") && !table.has("copy") {
-            let message = "`verbatim` is unused";
-            table.error("verbatim", "lab::setup", message, "expected `copy`");
+        for (action, keys) in [
+            ("copy", ["to", "verbatim"]),
+            ("apply", ["namespace", "wait"]),
+        ] {
+            for key in keys
+                .into_iter()
+                .filter(|key| table.has(key) && !table.has(action))
+            {
+                let (message, label) =
+                    (format!("`{key}` is unused"), format!("expected `{action}`"));
+                table.error(key, "lab::setup", &message, &label);
+            }
+        }
+        if table.has("namespace") {
+            require_namespace(table, &self.namespace);
         }
         if let Some(until) = &self.until {
             cluster.require_kubernetes(table, "until");
             until.validate(table);
         }
+    }
+}
+
+/// Validates the keys that change the cluster before the first step.
+pub(crate) fn validate_preparation(lab: &Lab, root: &Table<'_>) {
+    for (name, key) in [("lab", "namespace"), ("cluster", "control_plane_taint")] {
+        let table = root.child(name);
+        if table.has(key) && !lab.cluster.is_initialized() {
+            let message = format!("`{key}` needs a Kubernetes cluster");
+            table.error(
+                key,
+                "lab::cluster",
+                &message,
+                "expected a control plane that has joined",
+            );
+        }
+    }
+    if let Some(namespace) = &lab.namespace {
+        require_namespace(&root.child("lab"), namespace);
     }
 }
 

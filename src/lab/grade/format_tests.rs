@@ -41,6 +41,21 @@ fn a_valid_file_loads_with_its_templates_rendered() {
 }
 
 #[test]
+fn the_labs_namespace_is_the_default_of_other_tables() {
+    let text = GOOD.replace("[vars]", "namespace = '{{ app }}'\n[vars]")
+        + "[[task.check]]\nobject = 'pod/a'\nnamespace = 'other'\n\
+           [[setup]]\nrun = 'a'\nuntil = { object = 'pod/a', condition = 'Ready' }";
+    let lab = FORMAT
+        .parse(Path::new("lab-under-test"), &text, 1, &BTreeMap::new())
+        .unwrap();
+    let namespace = |at: usize| &lab.tasks[0].checks[at].probe["object"]["namespace"];
+    assert_eq!([namespace(0), namespace(1)], ["shop", "other"]);
+    assert_eq!(lab.setup[0].until.as_ref().unwrap().namespace, "shop");
+    let found = mistakes(&text.replace("'{{ app }}'", "'--all'"));
+    assert!(found[0].message.contains("not a valid name"), "{found:?}");
+}
+
+#[test]
 fn the_repositorys_labs_are_valid() {
     let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
     let mut seen = 0;

@@ -14,16 +14,40 @@ mod pipes;
 /// Writes standard input to the file `$1`.
 const COPY: &str = r#"mkdir -p "${1%/*}/" && cat >"$1""#;
 
+const REMOVE_TAINT: &str =
+    "role=node-role.kubernetes.io/control-plane; kubectl taint nodes -l $role $role-";
+
+/// Creates the namespace `$1` unless it exists, and waits until it accepts Pods.
+const CREATE_NAMESPACE: &str = r#"kubectl create namespace "$1" || kubectl get namespace "$1" || exit
+until kubectl -n "$1" get serviceaccount default; do sleep 0.05; done"#;
+
 pub(crate) fn run_setup_steps(
     sandbox: &Sandbox,
     lab: &Lab,
     reach: &dyn Fn(StartStep),
 ) -> Result<(), Error> {
+    prepare(sandbox, lab)?;
     for (at, setup) in lab.setup.iter().enumerate() {
         let (number, total) = (at + 1, lab.setup.len());
         let step = StartStep::Setup { number, total };
         reach(step);
         run_setup(sandbox, setup, &step.to_string(), environment(lab))?;
+    }
+    Ok(())
+}
+
+/// Carries out `control_plane_taint` and the lab's `namespace`.
+fn prepare(sandbox: &Sandbox, lab: &Lab) -> Result<(), Error> {
+    let run = |step, exec| run_builtin_step(sandbox, "controlplane", step, &exec);
+    if !lab.cluster.control_plane_taint {
+        run(
+            "removing the control planes' taint",
+            Exec::bash(REMOVE_TAINT),
+        )?;
+    }
+    if let Some(name) = &lab.namespace {
+        let exec = Exec::new(["bash", "-c", CREATE_NAMESPACE, "bash", name]);
+        run("creating the lab's namespace", exec)?;
     }
     Ok(())
 }
@@ -45,23 +69,27 @@ fn run_setup(
     step: &str,
     env: Vec<(String, String)>,
 ) -> Result<(), Error> {
-    let exec = match (&setup.apply, &setup.copy) {
-        (Some(_), _) => Exec::bash(include_str!("apply.sh")),
-        (_, Some(_)) => Exec::new(["bash", "-c", COPY, "bash", &setup.to]),
-        _ => Exec {
+    let run =
+        |exec, input: &[u8]| run_step(sandbox, &setup.node, step, &exec, input, setup.seconds);
+    if setup.apply.is_some() {
+        let (script, wait) = (include_str!("apply.sh"), setup.wait.to_string());
+        let exec = Exec::new(["bash", "-c", script, "bash", &setup.namespace, &wait]);
+        run(exec, &setup.contents)?;
+    }
+    if setup.copy.is_some() {
+        run(
+            Exec::new(["bash", "-c", COPY, "bash", &setup.to]),
+            &setup.contents,
+        )?;
+    }
+    if !setup.run.is_empty() {
+        let exec = Exec {
             // The script has the lab's secret values, and every account can read a command line.
             env: [env, vec![("KUBEDRILL_SETUP".into(), setup.run.clone())]].concat(),
             ..Exec::bash(r#"eval "unset KUBEDRILL_SETUP; $KUBEDRILL_SETUP""#)
-        },
-    };
-    run_step(
-        sandbox,
-        &setup.node,
-        step,
-        &exec,
-        &setup.contents,
-        setup.seconds,
-    )?;
+        };
+        run(exec, &[])?;
+    }
     if let Some(until) = &setup.until {
         let wait = Exec::new([
             "kubectl",
