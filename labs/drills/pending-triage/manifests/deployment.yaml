@@ -1,0 +1,10 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: {{ app }}}
+spec:
+  selector: {matchLabels: {app: {{ app }}}}
+  template:
+    metadata: {labels: {app: {{ app }}}}
+    spec:
+      nodeSelector: { {{ key }}: {{ value }}}
+      containers: [{name: web, image: "nginx:1.28"}]
