@@ -188,6 +188,11 @@ pub struct Task {
     #[serde(rename = "check")]
     #[schemars(length(min = 1))]
     pub checks: Vec<Check>,
+    /// What the text forbids, as [checks](#taskcheck) without `percent`. Breaking a rule costs all of
+    /// the task's points.
+    // Loading moves them to the end of `checks`.
+    #[serde(default, skip_serializing)]
+    pub(crate) rules: Vec<Check>,
 }
 
 /// The letter of a task's choice, by its index.
@@ -231,6 +236,10 @@ pub struct Check {
     #[serde(default)]
     #[schemars(range(min = 1, max = 100))]
     pub percent: u32,
+    /// Whether it is one of the task's `rules`.
+    #[serde(default)]
+    #[schemars(skip)]
+    pub is_rule: bool,
     /// The validated keys under the probe's name, as in `{"file": {"file": "/a", "mode": "0600"}}`.
     /// The crate `grade` defines the probes.
     #[schemars(skip)]

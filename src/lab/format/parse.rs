@@ -145,6 +145,7 @@ impl Format {
         let check = &mut tables["task"]["items"]["properties"]["check"]["items"];
         let variants = probes.iter().map(|probe| (probe.key, (probe.schema)()));
         schema::add_variants(check, "probe", variants.collect());
+        tables["task"]["items"]["properties"]["rules"]["items"] = check.clone();
 
         let kinds = schema::for_type::<FaultKind>();
         let variants = Shape(&kinds).variants().map(|(key, variant)| {
@@ -301,7 +302,8 @@ impl Format {
                 let message = format!("nobody can work on `{}`, which is gone", task.node);
                 table.error("node", "lab::fault", &message, "expected another `node`");
             }
-            for (check, table) in task.checks.iter_mut().zip(table.children("check")) {
+            let tables = table.children("check").chain(table.children("rules"));
+            for (check, table) in task.checks.iter_mut().zip(tables) {
                 resolve_node(&mut check.node, &table, &task.node);
                 self.resolve_probe(check, &table, cluster);
             }

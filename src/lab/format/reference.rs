@@ -87,7 +87,8 @@ fn keys(page: &mut String, name: &str, table: Shape<'_>, keys: &[&str]) {
             &format!("\nIt also takes the keys of [a condition](#taskcheckfields): `{names}`.\n");
     }
     let mut nested = String::new();
-    for key in keys {
+    // Rules have the keys of checks.
+    for key in keys.iter().filter(|key| **key != "rules") {
         let field = table.field(key);
         let inner = if field.kind() == Type::List {
             field.item()

@@ -1,16 +1,35 @@
-//! Validates a task's choices and partial credit, and its checks' symptoms.
+//! Validates a task's choices, rules and partial credit, and its checks' symptoms.
 
 use std::fmt::Write;
 
 use crate::{
-    model::{Task, choice_letter},
+    model::{Check, Task, choice_letter},
     table::Table,
 };
 
 /// Validates the task, and passes its choices on to its text and its checks.
 pub(crate) fn resolve(task: &mut Task, table: &Table<'_>) {
     validate_percent(task, table);
-    for (check, table) in task.checks.iter().zip(table.children("check")) {
+    for (rule, table) in task.rules.drain(..).zip(table.children("rules")) {
+        for key in ["percent", crate::VERIFIER]
+            .into_iter()
+            .filter(|key| table.has(key))
+        {
+            let message = format!("a rule can't have `{key}`");
+            table.error(
+                key,
+                "lab::rule",
+                &message,
+                "expected it in a [[task.check]]",
+            );
+        }
+        task.checks.push(Check {
+            is_rule: true,
+            ..rule
+        });
+    }
+    let tables = table.children("check").chain(table.children("rules"));
+    for (check, table) in task.checks.iter().zip(tables) {
         if !table.has("symptom") {
             continue;
         }

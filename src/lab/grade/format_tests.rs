@@ -710,8 +710,8 @@ fn each_rule_about_checks_setup_and_faults_has_its_error() {
             "`symptom` can't be combined",
         ),
         (
-            check("manifest = '/a'; except = ['b']"),
-            "`except` requires `unchanged`",
+            check("unchanged = '/a'; except = 'a[0]'"),
+            "`a[0]` is not a pattern of fields",
         ),
         (
             check("object = 'cm/a'; label = 'b'"),

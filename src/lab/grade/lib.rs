@@ -30,6 +30,7 @@ mod retry_budget;
 mod run;
 pub mod runner;
 mod shell;
+mod state;
 mod substitutes;
 pub mod suspend;
 pub mod topology;
@@ -40,7 +41,10 @@ pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_assignment, load_pack, load_with};
 pub use probes::{command::script_of, connect::sends_traffic};
 pub use request::Baseline;
-pub use runner::{GradeError, grade, limit_exceeded, record_baseline, rejected, was_not_checked};
+pub use runner::{
+    GradeError, grade, limit_exceeded, record_baseline, rejected, snapshot, sources_of,
+    was_not_checked,
+};
 pub use shell::quote;
 pub use substitutes::Substitutes;
 pub use verdict::{Outcome, Provenance, Report, TaskReport};

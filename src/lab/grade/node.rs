@@ -155,7 +155,7 @@ impl Node<'_> {
     }
 }
 
-fn is_missing(error: &io::Error) -> bool {
+pub(crate) fn is_missing(error: &io::Error) -> bool {
     // ELOOP and EXDEV: a link that leads nowhere inside of the node.
     matches!(
         error.kind(),

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
+use changes::{Snapshot, Source};
 use lab_format::{Cluster, Table};
 use sandbox::Exec;
 use schemars::JsonSchema;
@@ -46,6 +47,12 @@ pub(crate) trait Probe: DeserializeOwned + JsonSchema {
         None
     }
 
+    /// The state that it compares if it is a check of `node`. That is recorded in the [`Baseline`], and
+    /// read again for [`ProbeContext::now`].
+    fn sources(&self, _node: &str) -> Vec<Source> {
+        Vec::new()
+    }
+
     /// Inspects the lab without changing it.
     async fn check(&self, context: &ProbeContext<'_>) -> Result;
 }
@@ -59,6 +66,8 @@ pub(crate) struct ProbeContext<'a> {
     /// False in an etcd-only lab.
     pub has_kubernetes: bool,
     pub baseline: &'a Baseline,
+    /// The current state of the probe's [`Probe::sources`].
+    pub now: &'a Snapshot,
     pub etcd: &'a Etcd,
     pub api: &'a Api,
     /// The waiting budget that all checks share.

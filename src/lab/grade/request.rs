@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 
+use changes::{Snapshot, Source};
 use lab_format::model::Check;
 use serde::{Deserialize, Serialize};
 
@@ -33,9 +34,12 @@ pub struct Baseline {
     /// The UID of the namespace kube-system, which identifies the cluster. Empty if the lab
     /// started without one.
     pub kube_system_uid: String,
-    /// The static Pods' manifests before the lab's faults, by place: `node:path`.
+    /// The state that the lab's rules compare.
     #[serde(default)]
-    pub manifests: BTreeMap<String, serde_json::Value>,
+    pub before_faults: Snapshot,
+    /// The same when the lab opened. Empty if it has no faults.
+    #[serde(default)]
+    pub after_faults: Snapshot,
     /// What leaving and resuming the lab has caused since.
     #[serde(default, rename = "breaks")]
     pub suspensions: Suspensions,
@@ -63,6 +67,10 @@ pub(crate) struct GradeRequest {
     /// If set, the process does this instead of grading.
     pub step: Option<Step>,
     pub checks: Vec<Check>,
+    /// The state to read for the baseline, a snapshot or the checks.
+    pub sources: Vec<Source>,
+    /// The part of it that was read before the process started.
+    pub read_on_nodes: Snapshot,
     pub substitutes: Substitutes,
     /// The result of each check's command, if it has one, in the order of `checks`.
     pub ran: Vec<Option<CommandOutput>>,
@@ -71,7 +79,8 @@ pub(crate) struct GradeRequest {
 /// A line of the grader process's output.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum GraderMessage {
-    Baseline(Baseline),
+    Baseline(Box<Baseline>),
+    Snapshot(Snapshot),
     Left(Checkpoint),
     Resumed(Suspensions),
     /// One for each check, in order.

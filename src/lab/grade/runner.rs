@@ -1,7 +1,7 @@
 //! Starts the grader process and builds a report from its results.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     io::{self, BufRead, BufReader, Write},
     path::Path,
@@ -9,14 +9,18 @@ use std::{
     time::SystemTime,
 };
 
-use lab_format::{Lab, model::Check};
+use changes::{Snapshot, Source};
+use lab_format::{
+    Lab,
+    model::{Check, Task},
+};
 use sandbox::Sandbox;
 
 use crate::{
     node::Node,
     probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
-    run, shell,
+    run, shell, state,
     substitutes::Substitutes,
     suspend::{Checkpoint, Step, Suspensions},
     topology::{Topology, adopt_authorities},
@@ -65,10 +69,40 @@ struct Work {
     baseline: Option<Baseline>,
     step: Option<Step>,
     checks: Vec<Check>,
+    sources: BTreeSet<Source>,
     substitutes: Substitutes,
 }
 
-/// Records the initial state, before the lab opens.
+/// The state that the rules of `lab` compare.
+pub fn sources_of(lab: &Lab) -> BTreeSet<Source> {
+    let checks = lab.tasks.iter().flat_map(|task| &task.checks);
+    checks.flat_map(probes::sources_for).collect()
+}
+
+/// Reads the current state of `sources`. It doesn't wait for a server that is down.
+///
+/// # Errors
+/// The grader process failed.
+pub fn snapshot(
+    sandbox: &Sandbox,
+    grader_dir: &Path,
+    topology: &Topology,
+    sources: &BTreeSet<Source>,
+) -> Result<Snapshot, GradeError> {
+    let work = Work {
+        baseline: Some(Baseline::default()),
+        step: Some(Step::Snapshot),
+        sources: sources.clone(),
+        ..Work::default()
+    };
+    match send(sandbox, grader_dir, topology, work, &|_| ())? {
+        GraderMessage::Snapshot(snapshot) => Ok(snapshot),
+        GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
+        _ => Err(GradeError::Failed("the grader recorded no state".into())),
+    }
+}
+
+/// Records the initial state with a snapshot of `sources`, before the lab's faults.
 ///
 /// # Errors
 /// etcd or the API server is unreachable.
@@ -76,9 +110,14 @@ pub fn record_baseline(
     sandbox: &Sandbox,
     grader_dir: &Path,
     topology: &Topology,
+    sources: &BTreeSet<Source>,
 ) -> Result<Baseline, GradeError> {
-    match send(sandbox, grader_dir, topology, Work::default(), &|_| ())? {
-        GraderMessage::Baseline(baseline) => Ok(baseline),
+    let work = Work {
+        sources: sources.clone(),
+        ..Work::default()
+    };
+    match send(sandbox, grader_dir, topology, work, &|_| ())? {
+        GraderMessage::Baseline(baseline) => Ok(*baseline),
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed(
             "the grader recorded no initial state".into(),
@@ -159,6 +198,7 @@ pub fn grade(
     let work = Work {
         baseline: Some(baseline.clone()),
         step: None,
+        sources: sources_of(lab),
         checks,
         substitutes: options.substitutes.clone(),
     };
@@ -175,7 +215,7 @@ pub fn grade(
             let checks = task
                 .checks
                 .iter()
-                .map(|check| check_report(check, outcomes.next().unwrap_or_else(missing)))
+                .map(|check| check_report(task, check, outcomes.next().unwrap_or_else(missing)))
                 .collect();
             let hints = options.hint_cost_percent.get(&task.id).copied();
             TaskReport::new(&task.id, task.points, hints.unwrap_or(0), checks)
@@ -184,7 +224,7 @@ pub fn grade(
     Ok(report(lab, tasks))
 }
 
-fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
+fn check_report(task: &Task, check: &Check, mut outcome: Outcome) -> CheckReport {
     if let Outcome::Failed { expected, .. } = &mut outcome
         && !check.expected.is_empty()
     {
@@ -193,7 +233,18 @@ fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
     if !check.symptom.is_empty() {
         outcome = outcome.reduced_to(&check.symptom);
     }
+    let has_shares = task.checks.iter().any(|check| check.percent > 0);
+    let cost = match outcome {
+        Outcome::Failed { .. } if check.is_rule => {
+            "This is a rule: breaking it costs all of the task's points."
+        }
+        Outcome::Failed { .. } if has_shares && check.percent == 0 => {
+            "Without this, the task's other parts earn no points."
+        }
+        _ => "",
+    };
     CheckReport {
+        cost: cost.into(),
         percent: Some(check.percent).filter(|percent| *percent > 0),
         ..CheckReport::new(&check.name, outcome)
     }
@@ -285,6 +336,7 @@ fn send(
         let address = address.filter(|_| node.starts_with("controlplane"))?;
         Some(shell::kubeconfig(&certificates, *address))
     };
+    let sources = Vec::from_iter(work.sources);
     let request = GradeRequest {
         sandbox_dir: sandbox.session_dir().to_owned(),
         certificates: certificates.clone(),
@@ -296,6 +348,8 @@ fn send(
         baseline: work.baseline,
         substitutes: work.substitutes,
         step: work.step,
+        read_on_nodes: state::read_on_nodes(sandbox, &sources),
+        sources,
         ran: checks
             .iter()
             .map(|check| {

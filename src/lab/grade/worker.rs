@@ -8,6 +8,7 @@ use std::{
     process::ExitCode,
 };
 
+use changes::Snapshot;
 use sandbox::Sandbox;
 
 use crate::{
@@ -19,7 +20,9 @@ use crate::{
     probes,
     request::{Baseline, GradeRequest, GraderMessage},
     retry_budget::RetryBudget,
+    state,
     suspend::Step,
+    verdict::Outcome,
 };
 
 /// The entry point: reads a `GradeRequest` from standard input and writes `GraderMessage`s to standard
@@ -78,56 +81,61 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
         Ok((etcd, api)) => (etcd, choose_server(request, api).await),
         Err(reason) => return GraderMessage::Error(reason),
     };
-    let Some(baseline) = &request.baseline else {
-        return match current_baseline(request, sandbox, &etcd, &api).await {
-            Ok(baseline) => GraderMessage::Baseline(baseline),
-            Err(reason) => GraderMessage::Error(reason),
-        };
+    let baseline = match &request.baseline {
+        Some(baseline) => for_this_cluster(baseline, request, &api).await,
+        None => match current_baseline(request, &etcd, &api).await {
+            Ok(baseline) => baseline,
+            Err(reason) => return GraderMessage::Error(reason),
+        },
     };
-    let baseline = &for_this_cluster(baseline, request, &api).await;
-    let control_plane = api.address();
     api.substitutes.clone_from(&request.substitutes);
-    let mut outcomes = Vec::new();
-    let retry_budget = RetryBudget::default();
-    if let Some(step) = &request.step {
-        let context = ProbeContext {
-            node: Node { sandbox, name: "" },
-            addresses: &request.addresses,
-            address: control_plane,
-            has_kubernetes: !request.control_planes.is_empty(),
-            baseline,
-            etcd: &etcd,
-            api: &api,
-            retry_budget: &retry_budget,
-            certificates: &request.certificates,
-            ran: None,
-        };
-        return take_step(step, request, Observer(&context)).await;
+    let context = ProbeContext {
+        node: Node { sandbox, name: "" },
+        addresses: &request.addresses,
+        address: api.address(),
+        has_kubernetes: !request.control_planes.is_empty(),
+        baseline: &baseline,
+        now: &Snapshot::default(),
+        etcd: &etcd,
+        api: &api,
+        retry_budget: &RetryBudget::default(),
+        certificates: &request.certificates,
+        ran: None,
+    };
+    match (&request.step, &request.baseline) {
+        (Some(step), _) => take_step(step, request, Observer(&context)).await,
+        (None, Some(_)) => GraderMessage::Outcomes(run_checks(request, &context).await),
+        (None, None) => GraderMessage::Baseline(Box::new(Baseline {
+            before_faults: snapshot(request, &context).await,
+            ..baseline
+        })),
     }
+}
+
+async fn snapshot(request: &GradeRequest, context: &ProbeContext<'_>) -> Snapshot {
+    let mut snapshot = request.read_on_nodes.clone();
+    state::complete(&mut snapshot, &request.sources, context).await;
+    snapshot
+}
+
+async fn run_checks(request: &GradeRequest, lab: &ProbeContext<'_>) -> Vec<Outcome> {
+    let (mut outcomes, mut now) = (Vec::new(), request.read_on_nodes.clone());
     for (at, check) in request.checks.iter().enumerate() {
         report_progress(at);
-        let context = ProbeContext {
+        let mut context = ProbeContext {
             node: Node {
-                sandbox,
+                sandbox: lab.node.sandbox,
                 name: &check.node,
             },
-            addresses: &request.addresses,
-            address: request
-                .addresses
-                .get(&check.node)
-                .copied()
-                .unwrap_or(control_plane),
-            has_kubernetes: !request.control_planes.is_empty(),
-            baseline,
-            etcd: &etcd,
-            api: &api,
-            retry_budget: &retry_budget,
-            certificates: &request.certificates,
+            address: *request.addresses.get(&check.node).unwrap_or(&lab.address),
             ran: request.ran.get(at).and_then(Option::as_ref),
+            ..*lab
         };
+        state::complete(&mut now, &probes::sources_for(check), &context).await;
+        context.now = &now;
         outcomes.push(probes::run(check, &context).await);
     }
-    GraderMessage::Outcomes(outcomes)
+    outcomes
 }
 
 /// The client of the first API server that is ready, or else of the first.
@@ -166,6 +174,7 @@ async fn kube_system_uid(api: &Api) -> Result<String, String> {
 
 async fn take_step(step: &Step, request: &GradeRequest, observer: Observer<'_>) -> GraderMessage {
     match step {
+        Step::Snapshot => GraderMessage::Snapshot(snapshot(request, observer.0).await),
         Step::Leave => GraderMessage::Left(observer.checkpoint(&request.checks).await),
         Step::Resume { left, booted_at } => {
             GraderMessage::Resumed(observer.settle(left.as_deref(), *booted_at).await)
@@ -197,7 +206,6 @@ async fn most_advanced_member(
 
 async fn current_baseline(
     request: &GradeRequest,
-    sandbox: &Sandbox,
     etcd: &Etcd,
     api: &Api,
 ) -> Result<Baseline, String> {
@@ -223,10 +231,6 @@ async fn current_baseline(
     }
     if request.is_initialized {
         baseline.kube_system_uid = kube_system_uid(api).await?;
-    }
-    for name in request.addresses.keys() {
-        let node = Node { sandbox, name };
-        baseline.manifests.extend(probes::manifest::all(&node));
     }
     Ok(baseline)
 }

@@ -24,6 +24,7 @@ mod preflight;
 mod privacy;
 mod progress;
 mod restarts;
+mod rules;
 mod saved_state;
 mod scripts;
 mod standalone;

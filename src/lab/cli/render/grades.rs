@@ -362,20 +362,22 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
             if location.is_empty() {
                 // A symptom.
                 lines.push(page.wrap_hanging(&deep, &deep, found));
-                return lines.join("\n");
             }
             for (what, message) in [
                 ("found:    ", found.as_str()),
                 ("expected: ", expected),
                 ("where:    ", location),
             ] {
-                if !message.is_empty() {
+                if !message.is_empty() && !location.is_empty() {
                     lines.push(page.wrap_hanging(
                         &format!("{deep}{what}"),
                         &deep.repeat(2),
                         message,
                     ));
                 }
+            }
+            if !check.cost.is_empty() {
+                lines.push(page.wrap_hanging(&deep, &deep, &check.cost));
             }
             lines.join("\n")
         }

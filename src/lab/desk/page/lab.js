@@ -215,6 +215,7 @@ function checks(all, open) {
           detail(check.location ? "Found: " : "", check.found),
           detail("Expected: ", check.expected),
           detail("Where: ", check.location),
+          detail("", check.cost),
         ],
         check.verdict === "error" && detail("Could not be checked: ", check.reason),
       ),

@@ -5,6 +5,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
+use changes::{Area, Snapshot, Source};
 use grade::{Baseline, Report, Substitutes, runner::GradeOptions, topology::Topology};
 use lab_format::Lab;
 use sandbox::{Exec, Sandbox};
@@ -83,11 +84,16 @@ impl RunningLab {
                 run_setup_steps(&sandbox, &lab, &reach)?;
             }
             reach(StartStep::Baseline);
-            let baseline = grade::record_baseline(&sandbox, &session.grader_dir(), &topology)?;
-            session.save_file(&session.baseline_path(), &baseline)?;
+            let (grader_dir, sources) = (session.grader_dir(), grade::sources_of(&lab));
+            let mut baseline = grade::record_baseline(&sandbox, &grader_dir, &topology, &sources)?;
             reach(StartStep::Faults);
             let now = OffsetDateTime::now_utc().unix_timestamp();
             faults::inject(&sandbox, &lab.faults, now)?;
+            if !lab.faults.is_empty() && !sources.is_empty() {
+                baseline.after_faults =
+                    grade::snapshot(&sandbox, &grader_dir, &topology, &sources)?;
+            }
+            session.save_file(&session.baseline_path(), &baseline)?;
             record.ready = true;
             session.save(&record)?;
             provision::spare_key::replenish();
@@ -184,6 +190,22 @@ impl RunningLab {
     pub fn delete(&self) -> Result<(), Error> {
         self.sandbox.stop()?;
         Ok(self.session.remove()?)
+    }
+
+    /// Reads all of the lab's state.
+    ///
+    /// # Errors
+    /// The grader can't run.
+    pub fn snapshot(&self) -> Result<Snapshot, Error> {
+        let nodes = self.topology.addresses.keys();
+        let sources = nodes.flat_map(|node| Area::ALL.map(|area| Source::new(area, node)));
+        let dir = self.session.grader_dir();
+        Ok(grade::snapshot(
+            &self.sandbox,
+            &dir,
+            &self.topology,
+            &sources.collect(),
+        )?)
     }
 
     /// Grades the current state.

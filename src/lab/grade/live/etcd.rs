@@ -186,6 +186,22 @@ impl Etcd {
             .kvs)
     }
 
+    /// All keys that the member has, even if it has no leader.
+    ///
+    /// # Errors
+    /// The member does not answer.
+    pub(crate) async fn local_keyspace(&self, address: Ipv4Addr) -> Result<Vec<KeyValue>, String> {
+        let request = RangeRequest {
+            key: vec![0].into(),
+            range_end: vec![0].into(),
+            serializable: true,
+            ..RangeRequest::default()
+        };
+        Ok(Self::range(self.channel(address).await?, request)
+            .await?
+            .kvs)
+    }
+
     /// Whether a client without a certificate can read. Only a TLS alert or an authentication
     /// error means that it can't.
     ///

@@ -27,12 +27,14 @@ pub(crate) mod permissions;
 pub(crate) mod pods;
 pub(crate) mod process;
 pub(crate) mod restore_order;
+pub(crate) mod rules;
 pub(crate) mod snapshot;
 pub(crate) mod unit;
 pub(crate) mod verifier;
 
 use std::pin::Pin;
 
+use changes::Source;
 use lab_format::{ProbeSyntax, model::Check, schema};
 use sandbox::Exec;
 use serde_json::Value;
@@ -44,6 +46,9 @@ use crate::{
 
 /// Every probe, in the order of the reference page.
 const PROBES: &[DynProbe] = &[
+    DynProbe::new::<rules::unchanged::UnchangedProbe>(),
+    DynProbe::new::<rules::applied::AppliedProbe>(),
+    DynProbe::new::<rules::gains_permissions::GainsPermissionsProbe>(),
     DynProbe::new::<snapshot::SnapshotProbe>(),
     DynProbe::new::<data_dir::DataDirProbe>(),
     DynProbe::new::<history::HistoryProbe>(),
@@ -78,6 +83,7 @@ type CheckFuture<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;
 struct DynProbe {
     syntax: ProbeSyntax,
     command: fn(&Value) -> Option<(Exec, u32)>,
+    sources: fn(&Value, &str) -> Option<Vec<Source>>,
     check: for<'a> fn(&'a Value, &'a ProbeContext<'a>) -> CheckFuture<'a>,
 }
 
@@ -94,6 +100,7 @@ impl DynProbe {
                 },
             },
             command: |keys| P::deserialize(keys).ok()?.command(),
+            sources: |keys, node| Some(P::deserialize(keys).ok()?.sources(node)),
             check: |keys, context| {
                 Box::pin(async move {
                     match P::deserialize(keys) {
@@ -121,6 +128,12 @@ pub(crate) fn syntax() -> Vec<ProbeSyntax> {
 pub(crate) fn command_for(check: &Check) -> Option<(Exec, u32)> {
     let (kind, keys) = find(check)?;
     (kind.command)(keys)
+}
+
+/// The state that `check` compares.
+pub(crate) fn sources_for(check: &Check) -> Vec<Source> {
+    let sources = find(check).and_then(|(kind, keys)| (kind.sources)(keys, &check.node));
+    sources.unwrap_or_default()
 }
 
 /// Runs the probe of `check`.

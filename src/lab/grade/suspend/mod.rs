@@ -19,9 +19,10 @@ use serde_json::Value;
 pub use checkpoint::Checkpoint;
 pub(crate) use checkpoint::Member;
 
-/// What the grader process is asked to do about a break.
+/// What the grader process is asked to do instead of grading.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Step {
+    Snapshot,
     Leave,
     Resume {
         /// `None` if kubedrill was killed before it could take one.

@@ -103,6 +103,9 @@ pub struct CheckReport {
     /// The share of the task's points that it earns, provided that all checks without one pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub percent: Option<u32>,
+    /// If it failed and that costs more than its own part, a sentence that says so. Otherwise left out.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cost: String,
     /// The verdict, and what the check saw.
     #[serde(flatten)]
     pub outcome: Outcome,
@@ -114,6 +117,7 @@ impl CheckReport {
         Self {
             name: name.into(),
             percent: None,
+            cost: String::new(),
             outcome,
         }
     }

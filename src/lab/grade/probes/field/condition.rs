@@ -1,5 +1,6 @@
 //! A condition on one field.
 
+use changes::value::{FieldKind, requirements, selector_as_text};
 use kube_api::jsonpath::{JsonPath, JsonPathError, expand_relaxed, to_text};
 use kube_api::quantity::Quantity;
 use lab_format::Table;
@@ -7,10 +8,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{
-    meaning::{FieldKind, requirements, selector_as_text},
-    path,
-};
+use super::path;
 use crate::{probe::Result, verdict::Outcome};
 
 /// The keys that say what a field must be.
@@ -75,7 +73,8 @@ struct Selection {
 
 impl Selection {
     fn new(field: &str, results: &[Value]) -> Self {
-        let meaning = FieldKind::of(field);
+        let keys = path::keys(field);
+        let meaning = FieldKind::of(&Vec::from_iter(keys.iter().map(String::as_str)));
         let as_selector =
             |value| selector_as_text(value).filter(|_| meaning == FieldKind::Selector);
         let elements: Vec<String> = results

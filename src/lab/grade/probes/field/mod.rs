@@ -1,7 +1,6 @@
 //! Conditions on the fields of an object, for the probes `object` and `pods`.
 
 mod condition;
-mod meaning;
 mod path;
 
 use kube_api::jsonpath::{JsonPath, JsonPathError, expand_relaxed};
@@ -13,9 +12,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{probe::Result, verdict::Outcome};
+use changes::value::FieldKind;
 use condition::Condition;
-use meaning::FieldKind;
-pub(crate) use meaning::clean_path;
 pub(crate) use path::describe;
 
 // A doc comment would become part of the probes' descriptions.

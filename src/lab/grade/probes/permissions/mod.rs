@@ -1,6 +1,6 @@
 //! The `permissions` probe.
 
-mod rbac;
+pub(super) mod rbac;
 
 use kube_api::resources::{
     CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES, SUBJECT_ACCESS_REVIEWS,

@@ -72,26 +72,43 @@ pub(crate) fn compare(
 
 impl Subject<'_> {
     fn is_bound_by(&self, binding: &Value) -> bool {
-        list(binding, "subjects").iter().any(|subject| {
-            let name = text(subject, "name");
-            match text(subject, "kind") {
-                "User" => name == self.user,
-                "Group" => self.groups.iter().any(|group| group == name),
-                "ServiceAccount" => {
-                    let home = match text(subject, "namespace") {
-                        "" => namespace(binding),
-                        given => given,
-                    };
-                    self.user == format!("system:serviceaccount:{home}:{name}")
-                }
-                _ => false,
-            }
+        list(binding, "subjects")
+            .iter()
+            .any(|subject| match user_name(subject, binding) {
+                Some(user) => user == self.user,
+                None => self.groups.iter().any(|group| subject["name"] == **group),
+            })
+    }
+
+    /// All that `bindings` grant it.
+    pub(crate) fn grants(&self, roles: &[Value], bindings: &[Value]) -> Vec<Grant> {
+        let own = bindings.iter().filter(|one| self.is_bound_by(one));
+        own.flat_map(|binding| {
+            rules(binding, roles).iter().map(move |rule| Grant {
+                namespace: namespace(binding).into(),
+                rule: rule.clone(),
+            })
         })
+        .collect()
+    }
+}
+
+/// The user that a subject of `binding` stands for; `None` for a group.
+pub(crate) fn user_name(subject: &Value, binding: &Value) -> Option<String> {
+    let name = text(subject, "name");
+    match (text(subject, "kind"), text(subject, "namespace")) {
+        ("User", _) => Some(name.into()),
+        ("ServiceAccount", "") => Some(format!(
+            "system:serviceaccount:{}:{name}",
+            namespace(binding)
+        )),
+        ("ServiceAccount", home) => Some(format!("system:serviceaccount:{home}:{name}")),
+        _ => None,
     }
 }
 
 /// The rules of a binding's role; none if the role doesn't exist.
-fn rules<'a>(binding: &Value, roles: &'a [Value]) -> &'a [Value] {
+pub(crate) fn rules<'a>(binding: &Value, roles: &'a [Value]) -> &'a [Value] {
     let home = match text(binding, "roleRef.kind") {
         "ClusterRole" => "",
         _ => namespace(binding),

@@ -5,25 +5,26 @@ use kube_api::quantity::Quantity;
 use kube_api::selector::{LabelSelector, selector_text};
 use serde_json::Value;
 
-use super::path;
-
 /// What kind of value a field holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FieldKind {
+pub enum FieldKind {
+    /// Anything else.
     Text,
     /// A path in a file system. In a URL, a trailing slash matters.
     Path,
+    /// A number with a unit, such as `64Mi`.
     Quantity,
+    /// A CronJob's schedule.
     Schedule,
+    /// The name of a container image.
     Image,
+    /// A label selector.
     Selector,
 }
 
 impl FieldKind {
-    /// The meaning of the field at a JSONPath.
-    pub(crate) fn of(field: &str) -> Self {
-        let keys = path::keys(field);
-        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+    /// The meaning of the field that `keys` lead to.
+    pub fn of(keys: &[&str]) -> Self {
         let has = |any: &[&str]| keys.iter().any(|key| any.contains(key));
         match keys[..] {
             // Users choose the keys of these maps.
@@ -46,7 +47,7 @@ impl FieldKind {
     }
 
     /// Whether `found` means the same as `wanted`. What can't be parsed is compared as text.
-    pub(crate) fn same(self, found: &str, wanted: &str) -> bool {
+    pub fn same(self, found: &str, wanted: &str) -> bool {
         if found == wanted || found.is_empty() || wanted.is_empty() {
             return found == wanted;
         }
@@ -68,7 +69,7 @@ impl FieldKind {
 }
 
 /// A path without `.` and needless slashes. `..` stays, because links decide where it leads.
-pub(crate) fn clean_path(path: &str) -> String {
+pub fn clean_path(path: &str) -> String {
     let names = path.split('/').filter(|name| !matches!(*name, "" | "."));
     let root = if path.starts_with('/') { "/" } else { "" };
     format!("{root}{}", Vec::from_iter(names).join("/"))
@@ -159,7 +160,7 @@ const EMPTY_SELECTOR: &str = "{}";
 
 /// A label selector or a plain map of labels, as `kubectl get -l` takes it. `None` for anything
 /// else.
-pub(crate) fn selector_as_text(value: &Value) -> Option<String> {
+pub fn selector_as_text(value: &Value) -> Option<String> {
     let map = value.as_object()?;
     let is_part = |key: &String| key == "matchLabels" || key == "matchExpressions";
     let text = if map.values().all(Value::is_string) {
@@ -176,7 +177,7 @@ pub(crate) fn selector_as_text(value: &Value) -> Option<String> {
 }
 
 /// The requirements in the text of a selector.
-pub(crate) fn requirements(selector: &str) -> Vec<&str> {
+pub fn requirements(selector: &str) -> Vec<&str> {
     let mut in_set = false;
     let separates = |letter| {
         in_set = letter == '(' || (in_set && letter != ')');
@@ -197,11 +198,11 @@ mod tests {
 
     /// Each row: a field, what the lab wants, values that mean the same, and values that don't.
     const ROWS: &str = "
-        .a[0].mountPath    | /data/db    | /data/db/; //data/./db       | data/db; /data; /data/db/..
+        .a.mountPath       | /data/db    | /data/db/; //data/./db       | data/db; /data; /data/db/..
         .hostPath.path     | /           | //; /.                       | .
         .httpGet.path      | /ready      | /ready                       | /ready/
         .limits.memory     | 1Gi         | 1024Mi; 1073741824           | 1G; much
-        .hard['limits.cpu'] | 0.5        | 500m                         | 501m
+        .hard.cpu          | 0.5         | 500m                         | 501m
         .resources.limits  | cpu=1       | cpu=1000m                    | memory=1; 1
         .data.limits       | 1           | 1                            | 1000m
         .spec.replicas     | 1000        | 1000                         | 1k
@@ -210,7 +211,7 @@ mod tests {
         .spec.schedule     | */20 * * * 5-7 | 0,20,40 0-23 * * SUN,fri,6 | */20 * 1-31 * 0,5,6
         .spec.schedule     | 0 0 * * 7   | @weekly                      | 0 0 * * 6
         .spec.schedule     | 0 0 1 * 1   | 0 0 1 * mon                  | 0 0 1 * *; 0 0 * * 1
-        .a[*].image        | nginx       | docker.io/nginx; index.docker.io/library/nginx:latest | nginx:1; a.io/nginx
+        .a.image           | nginx       | docker.io/nginx; index.docker.io/library/nginx:latest | nginx:1; a.io/nginx
         .image             | nginx:1.27  | docker.io/library/nginx:1.27 | nginx; nginx:1.27.1; nginx:1.27@sha256:0
         .image             | nginx:*     | nginx; nginx:1; nginx@sha256:0 | nginx2:1; a/nginx; nginx:80/a
         .spec.podSelector  | app=web     | app in (web); app==web       | app in (web,db); app=web,a=b; {}; app
@@ -222,7 +223,10 @@ mod tests {
     fn values_are_compared_by_meaning() {
         for row in ROWS.trim().lines() {
             let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-            let (meaning, wanted) = (FieldKind::of(cells[0]), cells[1]);
+            let (meaning, wanted) = (
+                FieldKind::of(&Vec::from_iter(cells[0].split('.'))),
+                cells[1],
+            );
             for (values, same) in [(cells[2], true), (cells[3], false), ("", false)] {
                 for found in values.split("; ") {
                     assert_eq!(meaning.same(found, wanted), same, "{found} in {row}");

@@ -1,0 +1,163 @@
+//! A lab's state at one moment. Values are kept as they were stored, and decoded only if they differ.
+
+use std::collections::BTreeMap;
+
+use kube_api::{resources::Resource, storage};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::{Area, Item, Pattern, automatic, normalize};
+
+/// The sources that were asked for, each at most once.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Snapshot(pub Vec<Section>);
+
+/// A part of a lab's state that is read at once.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Source {
+    /// What it consists of.
+    pub area: Area,
+    /// Empty for etcd's keys and members.
+    pub node: String,
+    /// For files: the file or directory to read, without a trailing slash. Empty for all.
+    pub root: String,
+}
+
+/// The items of a source, by name.
+pub type Entries = BTreeMap<String, Stored>;
+
+/// What was found in a source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Section {
+    /// What was read.
+    pub source: Source,
+    /// The error says why it could not be read.
+    pub entries: Result<Entries, String>,
+}
+
+/// The state of one item.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stored {
+    /// The value of a key, in base64.
+    Bytes(String),
+    /// A regular file, or a link to one.
+    File(File),
+    /// Anything else, as JSON.
+    Fields(Value),
+}
+
+/// A file on a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct File {
+    /// The permission bits.
+    pub mode: u32,
+    /// The owner's ID on the node; `None` if the node has no such user.
+    pub owner: Option<u32>,
+    /// Its text if `is_text`, and otherwise a checksum.
+    pub contents: String,
+    /// False if it is binary or large.
+    pub is_text: bool,
+}
+
+impl Source {
+    /// All of an area. `node` is ignored for etcd's keys and members.
+    pub fn new(area: Area, node: &str) -> Self {
+        let node = if matches!(area, Area::Key | Area::Member) {
+            ""
+        } else {
+            node
+        };
+        Self {
+            area,
+            node: node.into(),
+            root: String::new(),
+        }
+    }
+
+    /// etcd's keys, which include the Kubernetes objects.
+    pub fn keyspace() -> Self {
+        Self::new(Area::Key, "")
+    }
+
+    /// The item with this name.
+    pub fn item(&self, name: &str) -> Item {
+        Item {
+            area: self.area,
+            node: self.node.clone(),
+            name: name.into(),
+        }
+    }
+}
+
+impl Stored {
+    /// The value of a key.
+    pub fn bytes(value: &[u8]) -> Self {
+        Self::Bytes(go::base64::encode(value))
+    }
+
+    /// The item's fields. The error says why an object can't be read.
+    pub(crate) fn decode(&self, item: &Item) -> Result<Value, String> {
+        Ok(match self {
+            Self::Fields(fields) => fields.clone(),
+            Self::File(file) => json!({
+                "": normalize::text(&item.name, &file.contents),
+                crate::field::FILE_MODE: format!("{:04o}", file.mode),
+                crate::field::FILE_OWNER: file.owner,
+            }),
+            Self::Bytes(encoded) => {
+                let bytes = go::base64::decode(encoded).unwrap_or_default();
+                match item.object() {
+                    Some(_) => storage::decode(&bytes)
+                        .ok_or("its value in etcd is encrypted or damaged")?,
+                    None => bytes.escape_ascii().to_string().into(),
+                }
+            }
+        })
+    }
+}
+
+impl Snapshot {
+    /// The items of a source.
+    ///
+    /// # Errors
+    /// Why they could not be read.
+    pub fn entries(&self, source: &Source) -> Result<&Entries, &str> {
+        let section = self.0.iter().find(|section| section.source == *source);
+        let entries = &section.ok_or("it was not recorded")?.entries;
+        entries.as_ref().map_err(String::as_str)
+    }
+
+    /// Whether `pattern` matches an item whose changes would be noticed.
+    pub fn tracks(&self, pattern: &Pattern) -> bool {
+        let mut entries = self.entries(&pattern.source).into_iter().flatten();
+        entries.any(|(name, stored)| {
+            let item = pattern.source.item(name);
+            pattern.matches(&item)
+                && !stored
+                    .decode(&item)
+                    .is_ok_and(|value| automatic::is_managed(&item, &value))
+        })
+    }
+
+    /// The object at an etcd key, with its status; `None` if there is none.
+    ///
+    /// # Errors
+    /// Why it could not be read.
+    pub fn object(&self, key: &str) -> Result<Option<Value>, String> {
+        let source = Source::keyspace();
+        let stored = self.entries(&source)?.get(key);
+        stored.map(|one| one.decode(&source.item(key))).transpose()
+    }
+
+    /// All objects of a kind, with their statuses.
+    ///
+    /// # Errors
+    /// Why one of them could not be read.
+    pub fn objects(&self, resource: &Resource) -> Result<Vec<Value>, String> {
+        let (source, prefix) = (Source::keyspace(), resource.key_prefix(""));
+        let all = self.entries(&source)?.range(prefix.clone()..);
+        all.take_while(|(key, _)| key.starts_with(&prefix))
+            .map(|(key, stored)| stored.decode(&source.item(key)))
+            .collect()
+    }
+}
