@@ -66,6 +66,7 @@ fn entry_point(name: &OsStr) -> Option<EntryPoint> {
         "flanneld" => cni::run_flanneld,
         "service" => |args| finish(systemd::run_service(&words(&args[1..]))),
         "systemctl" => |args| finish(systemd::run_systemctl(&words(&args[1..]))),
+        "unit-report" => |args| finish(systemd::run_unit_report(&words(&args[1..]))),
         "journalctl" => |args| finish(systemd::run_journalctl(&words(&args[1..]))),
         "df" => |args| finish(node_tools::run_df(&words(&args[1..]))),
         "hostnamectl" => |args| finish(node_tools::run_hostnamectl(&words(&args[1..]))),

@@ -84,6 +84,7 @@ const PROGRAMS: &[(&str, &[Place])] = &[
     ("systemctl", &[EveryNode, Checks]),
     ("task", &[EveryNode, ExamBase]),
     ("timedatectl", &[EveryNode, Checks]),
+    ("unit-report", &[Checks]),
     ("visudo", &[EveryNode]),
     ("wget", &[EveryNode, Checks]),
 ];

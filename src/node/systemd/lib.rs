@@ -8,6 +8,7 @@ mod journalctl;
 mod manager;
 mod power;
 mod protocol;
+mod report;
 mod requests;
 mod service;
 mod spawn;
@@ -41,6 +42,7 @@ use unit::Unit;
 
 pub use journalctl::run as run_journalctl;
 pub use power::run as run_power;
+pub use report::run as run_unit_report;
 pub use systemctl::{run as run_systemctl, run_service};
 
 /// The socket for sd_notify(3).

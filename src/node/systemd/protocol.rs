@@ -35,6 +35,10 @@ pub(super) enum Request {
     Show {
         units: Vec<String>,
     },
+    /// What the next boot will do with these units.
+    Report {
+        units: Vec<String>,
+    },
     /// Power off or reboot.
     Shutdown {
         reboot: bool,
@@ -58,6 +62,7 @@ pub(super) enum Response {
     Jobs(Vec<(String, JobResult)>),
     /// `None`: there is no such unit.
     Units(Vec<(String, Option<UnitInfo>)>),
+    Reports(Vec<super::report::UnitReport>),
     /// Only root may do this.
     Denied,
     Ok,

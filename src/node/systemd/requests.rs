@@ -81,6 +81,9 @@ impl Init {
                 Response::Ok
             }
             Request::Show { units } => Response::Units(self.show(units)),
+            Request::Report { units } => {
+                Response::Reports(units.iter().map(|name| self.manager.report(name)).collect())
+            }
             Request::Shutdown { reboot } => {
                 self.begin_shutdown(reboot);
                 Response::Ok

@@ -209,6 +209,8 @@ pub(super) struct Service {
     /// A timer's last and next trigger, in microseconds since 1970; 0 means never.
     pub(super) last_trigger: i64,
     pub(super) next_trigger: i64,
+    /// How it was last started.
+    pub(super) invocation: super::report::Invocation,
 }
 
 impl Service {
@@ -243,6 +245,7 @@ impl Service {
             elapsed: None,
             last_trigger: 0,
             next_trigger: 0,
+            invocation: super::report::Invocation::default(),
         }
     }
 

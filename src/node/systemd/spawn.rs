@@ -10,6 +10,7 @@ use sandbox::guest::{self, Context as _, Plan, User};
 use sandbox::{Error, Result};
 
 use super::group::find_group;
+use super::report::Invocation;
 use super::service::Service;
 use super::syntax;
 use super::unit::{Command, Type};
@@ -66,8 +67,15 @@ impl Service {
 
     /// Forks a process of the service. Returns its PID and the end of the pipe
     /// on which its output arrives.
-    pub(super) fn spawn(&self, command: &Command, sockets: &[OwnedFd]) -> Result<(i32, OwnedFd)> {
+    pub(super) fn spawn(
+        &mut self,
+        command: &Command,
+        sockets: &[OwnedFd],
+    ) -> Result<(i32, OwnedFd)> {
         self.check_environment_files()?;
+        if self.unit.start.first() == Some(command) {
+            self.invocation = Invocation::of(&self.unit, |_| true);
+        }
         let (ours, theirs) = nix::unistd::pipe2(OFlag::O_CLOEXEC).context("create a pipe")?;
         let Some(pid) = guest::fork().context("fork")? else {
             drop(ours);

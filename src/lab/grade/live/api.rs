@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use kube_client::{Client, Config, Error};
-use net::{Dialer, ErrorKind, tls::ClientConfig};
+use net::{ErrorKind, tls::ClientConfig};
 use serde_json::Value;
 
 use super::{
@@ -147,30 +147,49 @@ impl Api {
         body: Bytes,
     ) -> Result<(StatusCode, Bytes), String> {
         let dialer = tls::dialer(&self.config, self.address, 6443);
-        match tokio::time::timeout(TIMEOUT, exchange(&dialer, method, path, body)).await {
-            Ok(answer) => answer,
-            Err(_) => Err(format!(
-                "the API server gave no answer within {} s",
-                TIMEOUT.as_secs()
-            )),
-        }
+        send(
+            "the API server",
+            &Config::new(dialer, "kubedrill"),
+            method,
+            path,
+            body,
+        )
+        .await
+    }
+}
+
+/// Sends a request with a time limit. Messages call the other side `server`.
+pub(super) async fn send(
+    server: &str,
+    config: &Config,
+    method: Method,
+    path: &str,
+    body: Bytes,
+) -> Result<(StatusCode, Bytes), String> {
+    match tokio::time::timeout(TIMEOUT, exchange(server, config, method, path, body)).await {
+        Ok(answer) => answer,
+        Err(_) => Err(format!(
+            "{server} gave no answer within {} s",
+            TIMEOUT.as_secs()
+        )),
     }
 }
 
 /// Sends a request on a new connection, because the server may have been replaced.
 async fn exchange(
-    dialer: &Dialer,
+    server: &str,
+    config: &Config,
     method: Method,
     path: &str,
     body: Bytes,
 ) -> Result<(StatusCode, Bytes), String> {
-    let client = Client::new(Config::new(dialer.clone(), "kubedrill"));
+    let client = Client::new(config.clone());
     let headers = [("content-type", "application/json")];
     let response = client.send(method, path, &headers, body).await;
     let response = response.map_err(|error| match error {
         Error::NoResponse { cause, .. } => format!(
-            "the API server can't be reached: {}",
-            tls::explain(dialer, &cause)
+            "{server} can't be reached: {}",
+            tls::explain(&config.dialer, &cause)
         ),
         other => other.to_string(),
     })?;
@@ -178,7 +197,7 @@ async fn exchange(
     match net::http::read(response.into_body(), MAX_BODY_BYTES).await {
         Ok(body) => Ok((status, body)),
         Err(error) if error.kind == ErrorKind::TooLarge => Err(format!(
-            "the API server sent more than {} MiB",
+            "{server} sent more than {} MiB",
             MAX_BODY_BYTES >> 20
         )),
         Err(error) => Err(error.to_string()),
@@ -217,6 +236,7 @@ fn message(body: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use net::Dialer;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
@@ -250,9 +270,15 @@ mod tests {
             }
             sent
         });
-        let said = exchange(&dialer, Method::GET, "/", Bytes::new())
-            .await
-            .map(|(status, _)| status);
+        let said = exchange(
+            "the API server",
+            &Config::new(dialer, ""),
+            Method::GET,
+            "/",
+            Bytes::new(),
+        )
+        .await
+        .map(|(status, _)| status);
         assert_eq!(said, Err("the API server sent more than 16 MiB".to_owned()));
         let sent = server.await.expect("no panic");
         assert!(sent < MAX_BODY_BYTES + (1 << 20), "{sent} bytes were taken");

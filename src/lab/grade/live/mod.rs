@@ -4,7 +4,8 @@ mod api;
 mod etcd;
 mod exec;
 mod hash;
-mod tls;
+pub(crate) mod local;
+pub(crate) mod tls;
 
 use std::time::Duration;
 

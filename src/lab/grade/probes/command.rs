@@ -120,6 +120,15 @@ impl Probe for CommandProbe {
     }
 }
 
+/// The standard output of another probe's command, which must exit with 0.
+pub(super) async fn output<'a>(context: &ProbeContext<'a>) -> Result<&'a str> {
+    CommandProbe::succeeds().check(context).await?;
+    match context.ran {
+        Some(CommandOutput::Exited { stdout, .. }) => Ok(stdout),
+        _ => Ok(""),
+    }
+}
+
 /// Drops the `bash: line 3: ` with which the shell begins its own messages.
 fn without_script_line(message: &str) -> &str {
     let parts = message.split_once("bash: line ");

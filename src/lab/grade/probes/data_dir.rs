@@ -241,7 +241,7 @@ fn check_owner(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     Ok(())
 }
 
-fn user_name(passwd: &str, uid: u32) -> String {
+pub(super) fn user_name(passwd: &str, uid: u32) -> String {
     let number = uid.to_string();
     passwd
         .lines()

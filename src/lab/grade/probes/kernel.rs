@@ -5,10 +5,9 @@ use sandbox::Exec;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::command::CommandProbe;
+use super::command;
 use crate::{
     probe::{Probe, ProbeContext, Result},
-    run::CommandOutput,
     verdict::Outcome,
 };
 
@@ -68,11 +67,7 @@ impl Probe for KernelProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
-        CommandProbe::succeeds().check(context).await?;
-        let report = match context.ran {
-            Some(CommandOutput::Exited { stdout, .. }) => stdout.as_str(),
-            _ => "",
-        };
+        let report = command::output(context).await?;
         let location = format!("the kernel of {}", context.node.name);
         if let Some((found, expected)) = self.difference(report, "now") {
             return Err(Outcome::failed(location, found, expected));

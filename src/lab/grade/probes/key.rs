@@ -1,6 +1,6 @@
 //! The `key` probe.
 
-use lab_format::defaults;
+use lab_format::{Cluster, Table, defaults};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -33,6 +33,9 @@ pub(crate) struct KeyProbe {
     #[serde(default)]
     #[schemars(range(min = 1, max = 1000))]
     written: u32,
+    /// A value that it must have had earlier. Requires `keep_history`.
+    #[serde(default)]
+    earlier_value: String,
 }
 
 impl Probe for KeyProbe {
@@ -43,6 +46,12 @@ impl Probe for KeyProbe {
             (false, _) => format!("{} is not in etcd", self.key),
             (true, true) => format!("the keys under {} are correct", self.key),
             (true, false) => format!("{} is in etcd", self.key),
+        }
+    }
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        if !self.earlier_value.is_empty() {
+            cluster.require_history(table, "earlier_value");
         }
     }
 
@@ -90,6 +99,24 @@ impl Probe for KeyProbe {
             return Err(Outcome::failed(location, found, expected));
         }
         check_value_prefix(&self.starts_with, &self.key, &pair.value)?;
+        let mut revision = pair.mod_revision;
+        while !self.earlier_value.is_empty() {
+            let earlier = context
+                .etcd
+                .get_at(context.address, &self.key, revision.max(2) - 1)
+                .await;
+            match earlier.map_err(cannot_check)? {
+                Some(pair) if pair.value == self.earlier_value.as_bytes() => break,
+                Some(pair) if pair.mod_revision < revision => revision = pair.mod_revision,
+                _ => {
+                    return Err(Outcome::failed(
+                        location,
+                        "it never had that value",
+                        &self.earlier_value,
+                    ));
+                }
+            }
+        }
         Ok(Outcome::passed("the key exists"))
     }
 }

@@ -60,6 +60,10 @@ pub(crate) struct MembersProbe {
     /// All voting members must have the same keyspace hash.
     #[serde(default)]
     same_data: bool,
+    /// Every election timeout must be at least twice the longest delay of a line. If the default is
+    /// too short for that, all members must have the same timeouts.
+    #[serde(default)]
+    timeouts_suit_lines: bool,
 }
 
 impl Probe for MembersProbe {
@@ -103,6 +107,9 @@ impl Probe for MembersProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        if self.timeouts_suit_lines {
+            super::timeouts::check(context, "etcd")?;
+        }
         let look = async || check_once(context, self).await;
         context.retry_budget.retry(SETTLE_TIMEOUT, look).await
     }

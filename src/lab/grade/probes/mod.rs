@@ -19,16 +19,21 @@ pub(crate) mod history;
 pub(crate) mod initial_cluster;
 pub(crate) mod kernel;
 pub(crate) mod key;
+pub(crate) mod kubeconfig;
 pub(crate) mod manifest;
 pub(crate) mod members;
 pub(crate) mod moment;
+pub(crate) mod mutual_tls;
 pub(crate) mod object;
+pub(crate) mod packages;
 pub(crate) mod permissions;
 pub(crate) mod pods;
 pub(crate) mod process;
+pub(crate) mod reboot;
 pub(crate) mod restore_order;
 pub(crate) mod rules;
 pub(crate) mod snapshot;
+pub(crate) mod timeouts;
 pub(crate) mod unit;
 pub(crate) mod verifier;
 
@@ -67,6 +72,10 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<process::ProcessProbe>(),
     DynProbe::new::<unit::UnitProbe>(),
     DynProbe::new::<kernel::KernelProbe>(),
+    DynProbe::new::<reboot::RebootProbe>(),
+    DynProbe::new::<packages::PackagesProbe>(),
+    DynProbe::new::<kubeconfig::KubeconfigProbe>(),
+    DynProbe::new::<mutual_tls::MutualTlsProbe>(),
     DynProbe::new::<command::CommandProbe>(),
     DynProbe::new::<access::AccessProbe>(),
     DynProbe::new::<permissions::PermissionsProbe>(),

@@ -1,15 +1,21 @@
 //! The `moment` probe.
 
+use std::time::UNIX_EPOCH;
+
 use kube_api::object::{
-    annotation, controller_of, is_deleting, name, namespace, resource_version, text,
+    annotation, controller_of, is_deleting, list, name, namespace, resource_version, text,
 };
-use kube_api::{request::Target, resources::PODS};
+use kube_api::{
+    request::Target,
+    resources::{EVENTS, PODS},
+    time,
+};
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{field::Fields, object};
+use super::{field::Fields, object, process};
 use crate::{
     probe::{Probe, ProbeContext, Result},
     substitutes::Substitutes,
@@ -32,7 +38,7 @@ pub(crate) struct MomentProbe {
     #[serde(flatten)]
     fields: Fields,
     /// The object is a Node that must have been cordoned, with no Pods left but those of DaemonSets
-    /// and static ones. Any time since its previous status report counts.
+    /// and static ones. It may be uncordoned once its kubelet has been restarted.
     #[serde(default)]
     drained: bool,
     /// Other objects that must have existed at that moment.
@@ -207,9 +213,13 @@ fn occasions(versions: &[Value]) -> Vec<(i64, &Value)> {
     all
 }
 
-async fn check_drained(context: &ProbeContext<'_>, node: &[Value], location: &str) -> Result<()> {
+async fn check_drained(
+    context: &ProbeContext<'_>,
+    versions: &[Value],
+    location: &str,
+) -> Result<()> {
     let mut found = "it was not cordoned".to_owned();
-    for (revision, node) in occasions(node) {
+    for (revision, node) in occasions(versions) {
         if node["spec"]["unschedulable"] != true {
             continue;
         }
@@ -217,12 +227,73 @@ async fn check_drained(context: &ProbeContext<'_>, node: &[Value], location: &st
         let pods = list_at(context, PODS.path("", ""), &selector, revision).await;
         let pods = pods.map_err(|why| Outcome::error(location, why))?;
         let Some(pod) = pods.iter().find(|pod| needs_eviction(pod)) else {
-            return Ok(());
+            if !was_in_service(context, &versions[0], revision, location).await? {
+                return Ok(());
+            }
+            "it had been uncordoned before its kubelet was restarted".clone_into(&mut found);
+            break;
         };
         found = format!("the Pod {}/{} was still on it", namespace(pod), name(pod));
     }
     let location = format!("{location}, when it was changed");
     Err(Outcome::failed(location, found, "a drained node"))
+}
+
+/// Whether the history after the revision `drained` shows that the Node was back in service before
+/// the start of the kubelet that wrote `reported`.
+async fn was_in_service(
+    context: &ProbeContext<'_>,
+    reported: &Value,
+    drained: i64,
+    location: &str,
+) -> Result<bool> {
+    let (node, moment) = (name(reported), revision(reported));
+    if drained == moment {
+        return Ok(false);
+    }
+    let written = async |path, selector: &str| {
+        let items = list_at(context, path, selector, moment).await;
+        let items = items.map_err(|why| Outcome::error(location, why))?;
+        Result::Ok(
+            items
+                .into_iter()
+                .filter(move |item| revision(item) > drained),
+        )
+    };
+    // A new kubelet reports before it renews its Lease, and long before a new Pod runs.
+    let lease = get_at(context, "kube-node-lease", &format!("lease/{node}"), moment).await?;
+    let mut pods = written(PODS.path("", ""), &format!("spec.nodeName={node}")).await?;
+    if lease.is_some_and(|lease| revision(&lease) > drained)
+        || pods.any(|pod| needs_eviction(&pod) && text(&pod, "status.phase") == "Running")
+    {
+        return Ok(true);
+    }
+    let started = kubelet_start_us(context, reported)?;
+    Ok(written(EVENTS.path("", ""), "reason=Scheduled")
+        .await?
+        .any(|event| {
+            let scheduled = time::parse_micro(text(&event, "eventTime"));
+            text(&event, "message").ends_with(&format!(" to {node}"))
+                && scheduled
+                    .zip(started)
+                    .is_some_and(|(pod, kubelet)| pod < kubelet)
+        }))
+}
+
+/// When the kubelet that wrote `reported` started; `None` if it has been replaced since.
+fn kubelet_start_us(context: &ProbeContext<'_>, reported: &Value) -> Result<Option<i64>> {
+    let node = name(reported);
+    let all = context.node.sandbox.node_processes(node);
+    let all = all.map_err(|error| Outcome::sandbox_error(node, &error))?;
+    Ok(process::newest(&all, "kubelet").and_then(|kubelet| {
+        let started = context.baseline.suspensions.started_at(node, kubelet);
+        let started = i64::try_from(started.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()?;
+        let conditions = list(reported, "status.conditions").iter();
+        let heartbeat = conditions
+            .filter_map(|one| time::seconds_at(one, "lastHeartbeatTime"))
+            .max()?;
+        (started / 1_000_000 <= heartbeat).then_some(started)
+    }))
 }
 
 fn needs_eviction(pod: &Value) -> bool {

@@ -1,12 +1,23 @@
 //! The `process` probe.
 
+use std::{
+    fs,
+    io::{self, Read},
+    time::Duration,
+};
+
 use lab_format::defaults;
+use nix::{
+    errno::Errno,
+    fcntl::{OFlag, OpenHow, ResolveFlag, openat2},
+};
 use sandbox::NodeProcess;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::flags;
+use super::{data_dir::user_name, flags};
 use crate::{
+    node::Node,
     probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
@@ -21,12 +32,15 @@ pub(crate) struct ProcessProbe {
     #[serde(default = "defaults::yes")]
     running: bool,
     /// Arguments that it must have. `--name=value` also matches `--name value`, and the last
-    /// occurrence counts.
+    /// occurrence counts. For etcd, its environment and its configuration file count too.
     #[serde(default)]
     flags: Vec<String>,
     /// The name of another process that must have started earlier.
     #[serde(default)]
     started_after: String,
+    /// The user as whom every process of that name must run.
+    #[serde(default)]
+    user: String,
 }
 
 impl Probe for ProcessProbe {
@@ -55,14 +69,19 @@ impl Probe for ProcessProbe {
             }
             (Some(process), true) => process,
         };
-        let words = arguments(process);
-        if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&words, flag)) {
-            let name = flag.split('=').next().unwrap_or(flag);
-            let found = flags::value_of(&words, name).map_or_else(
-                || format!("{} is running without {name}", self.name),
-                |value| format!("{} is running with {name}={value}", self.name),
-            );
-            return Err(Outcome::failed(location, found, flag.clone()));
+        self.check_flags(&context.node, process, &location)?;
+        for one in all
+            .iter()
+            .filter(|one| !self.user.is_empty() && one.name() == self.name)
+        {
+            let user = user(&context.node, one)?;
+            if user != self.user {
+                return Err(Outcome::failed(
+                    location,
+                    format!("{} runs as {user}", self.name),
+                    format!("the user {}", self.user),
+                ));
+            }
         }
         if !self.started_after.is_empty() {
             let Some(other) = newest(&all, &self.started_after) else {
@@ -86,6 +105,85 @@ impl Probe for ProcessProbe {
         }
         Ok(Outcome::passed(format!("{} is running", self.name)))
     }
+}
+
+impl ProcessProbe {
+    fn check_flags(&self, node: &Node<'_>, process: &NodeProcess, location: &str) -> Result<()> {
+        let words = arguments(process);
+        for flag in &self.flags {
+            let (name, wanted) = flag.split_once('=').unwrap_or((flag, "true"));
+            let value = match self.name == "etcd" && name.starts_with("--") {
+                true => settings(node, process)?.remove(name),
+                false if flags::has(&words, flag) => continue,
+                false => flags::value_of(&words, name).map(String::from),
+            };
+            let found = match value {
+                Some(value) if value == wanted => continue,
+                Some(value) => format!("{} is running with {name}={value}", self.name),
+                None => format!("{} is running without {name}", self.name),
+            };
+            return Err(Outcome::failed(location, found, flag));
+        }
+        Ok(())
+    }
+}
+
+/// A file in the process's directory in `/proc`.
+fn proc_file(process: &NodeProcess, name: &str) -> Result<String> {
+    let bytes = fs::read(format!("/proc/{}/{name}", process.pid));
+    let bytes = bytes.map_err(|error| Outcome::io_error(process.name(), &error))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn user(node: &Node<'_>, process: &NodeProcess) -> Result<String> {
+    let effective = |line: &str| {
+        line.strip_prefix("Uid:")?
+            .split_whitespace()
+            .nth(1)?
+            .parse()
+            .ok()
+    };
+    let uid = proc_file(process, "status")?.lines().find_map(effective);
+    let uid = uid.and_then(|uid| node.sandbox.user_in_node(uid).ok()?);
+    let uid = uid.ok_or_else(|| Outcome::error(process.name(), "its user is unknown"))?;
+    Ok(user_name(
+        &node.required_text("/etc/passwd", "the list of users")?,
+        uid,
+    ))
+}
+
+/// The settings with which a process runs.
+pub(crate) fn settings(node: &Node<'_>, process: &NodeProcess) -> Result<flags::Settings> {
+    let environment = proc_file(process, "environ")?;
+    let pairs = environment
+        .split('\0')
+        .filter_map(|one| one.split_once('='));
+    let environment = pairs
+        .map(|(name, value)| (name.into(), value.into()))
+        .collect();
+    flags::settings(&process.argv, &environment, &|path| {
+        read(node, process, path)
+    })
+}
+
+/// Up to a mebibyte of a file as a process sees it, also in a container.
+pub(crate) fn read(node: &Node<'_>, process: &NodeProcess, path: &str) -> Result<String> {
+    let how = OpenHow::new()
+        .flags(OFlag::O_NONBLOCK | OFlag::O_NOCTTY | OFlag::O_CLOEXEC)
+        .resolve(ResolveFlag::RESOLVE_IN_ROOT | ResolveFlag::RESOLVE_NO_MAGICLINKS);
+    let read = || {
+        let root = fs::File::open(format!("/proc/{}/root", process.pid))?;
+        let path = fs::read_link(format!("/proc/{}/cwd", process.pid))?.join(path);
+        // A concurrent rename or mount anywhere on the host causes EAGAIN.
+        for _ in 0..2000 {
+            match openat2(&root, &path, how) {
+                Err(Errno::EAGAIN) => std::thread::sleep(Duration::from_millis(1)),
+                file => return io::read_to_string(fs::File::from(file?).take(1 << 20)),
+            }
+        }
+        Err(Errno::EAGAIN.into())
+    };
+    read().map_err(|error| node.unreadable(path, &error))
 }
 
 /// Every process of the check's node.

@@ -5,9 +5,10 @@ use sandbox::Exec;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::{command, flags, reboot};
 use crate::{
     probe::{Probe, ProbeContext, Result},
-    run::CommandOutput,
+    shell::quote,
     verdict::Outcome,
 };
 
@@ -19,8 +20,14 @@ pub(crate) struct UnitProbe {
     name: String,
     /// Whether it must be active or inactive.
     active: Option<bool>,
-    /// Whether it must be enabled or disabled.
+    /// Whether it must start at boot: because it is enabled, or because a unit that does wants it.
     enabled: Option<bool>,
+    /// Lines that `systemctl show` must print, such as `Type=notify`.
+    #[serde(default)]
+    properties: Vec<String>,
+    /// For a timer: the time between its runs, however it is written.
+    #[schemars(range(min = 1, max = 10080))]
+    every_minutes: Option<u32>,
 }
 
 impl Probe for UnitProbe {
@@ -35,6 +42,7 @@ impl Probe for UnitProbe {
     }
 
     fn validate(&self, table: &Table<'_>, _: Cluster) {
+        flags::require_values(table, "properties", &self.properties);
         if !table.has("active") && !table.has("enabled") {
             let message = "`unit` requires a state to check";
             table.error(
@@ -47,32 +55,15 @@ impl Probe for UnitProbe {
     }
 
     fn command(&self) -> Option<(Exec, u32)> {
-        let script = format!(
-            "exec 2>&1; systemctl show '{}' \
-             --property=LoadState,ActiveState,UnitFileState",
-            self.name.replace('\'', r"'\''")
-        );
-        Some((Exec::new(["/bin/sh", "-c", &script]), 10))
+        let name = quote(&self.name);
+        let script = format!("unit-report {name} && systemctl show {name}");
+        Some((Exec::bash(&script), 10))
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let location = format!("the unit {} on {}", self.name, context.node.name);
-        let text = match context.ran {
-            Some(CommandOutput::Exited {
-                status: 0, stdout, ..
-            }) => stdout,
-            Some(CommandOutput::Exited { stdout, .. }) => {
-                return Err(Outcome::error(location, stdout.trim()));
-            }
-            Some(CommandOutput::TimedOut(_)) => {
-                return Err(Outcome::error(location, "systemd did not answer"));
-            }
-            Some(CommandOutput::NotRun(reason)) => return Err(Outcome::error(location, reason)),
-            Some(CommandOutput::NotStarted(reason)) => {
-                return Err(Outcome::grader_error(location, reason));
-            }
-            None => return Err(Outcome::grader_error(location, "systemctl was not run")),
-        };
+        let text = command::output(context).await?;
+        let report = reboot::reports(text, 1, &location)?.remove(0);
         let state = |name: &str| {
             let line = text.lines().find_map(|line| line.strip_prefix(name));
             line.and_then(|rest| rest.strip_prefix('='))
@@ -93,19 +84,50 @@ impl Probe for UnitProbe {
             return Err(Outcome::failed(location, active, expected));
         }
         let file = state("UnitFileState");
-        if let Some(wanted) = self.enabled
-            && (file == "enabled") != wanted
+        match (self.enabled, report.obstacle) {
+            (Some(true), Some(obstacle)) => {
+                let expected = "enabled, so that it starts with the node";
+                return Err(Outcome::failed(location, obstacle, expected));
+            }
+            (Some(false), None) => {
+                return Err(Outcome::failed(
+                    location,
+                    "it starts at boot",
+                    "not enabled",
+                ));
+            }
+            _ => {}
+        }
+        for wanted in &self.properties {
+            let (name, value) = wanted.split_once('=').unwrap_or((wanted, ""));
+            if state(name) != value {
+                let found = format!("the unit has {name}={}", state(name));
+                return Err(Outcome::failed(location, found, wanted));
+            }
+        }
+        if let Some(minutes) = self.every_minutes
+            && let Some(found) = wrong_period(&report.periods, minutes)
         {
-            let found = match file {
-                "" => "not enabled",
-                file => file,
-            };
-            let expected = match wanted {
-                true => "enabled, so that it starts with the node",
-                false => "not enabled",
-            };
-            return Err(Outcome::failed(location, found, expected));
+            return Err(Outcome::failed(
+                location,
+                found,
+                format!("a run every {minutes} minutes"),
+            ));
         }
         Ok(Outcome::passed(format!("{active}, {file}")))
+    }
+}
+
+/// `periods` are those of the loaded timer and of its files.
+fn wrong_period(periods: &[std::result::Result<u64, String>], minutes: u32) -> Option<String> {
+    let wanted = Ok(u64::from(minutes) * 60);
+    match periods.last() {
+        None => Some("it can't be started".into()),
+        Some(Err(reason)) => Some(reason.clone()),
+        Some(files @ Ok(seconds)) if *files != wanted => {
+            Some(format!("it runs every {} minutes", *seconds as f64 / 60.0))
+        }
+        _ => (periods[0] != wanted)
+            .then(|| "an earlier schedule: did you run systemctl daemon-reload?".into()),
     }
 }

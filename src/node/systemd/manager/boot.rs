@@ -42,23 +42,7 @@ impl Manager {
     /// Starts the units wanted by `multi-user.target` and similar targets, respecting `After=`.
     /// After a break, starts those that were active instead.
     pub(crate) fn start_enabled(&mut self) {
-        let mut names = Vec::new();
-        for target in [
-            "sysinit",
-            "basic",
-            "multi-user",
-            "graphical",
-            "default",
-            "network-online",
-            "sockets",
-            "timers",
-        ] {
-            for kind in ["wants", "requires"] {
-                let path = format!("/etc/systemd/system/{target}.target.{kind}");
-                let entries = fs::read_dir(path).into_iter().flatten().flatten();
-                names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
-            }
-        }
+        let mut names = enabled_units();
         if let Ok(active) = fs::read_to_string(ACTIVE_BEFORE_BREAK) {
             names = active.lines().map(str::to_owned).collect();
         }
@@ -91,6 +75,28 @@ impl Manager {
             ordered.push(name.to_owned());
         }
     }
+}
+
+/// The units that the targets of a boot want.
+pub(crate) fn enabled_units() -> Vec<String> {
+    let mut names = Vec::new();
+    for target in [
+        "sysinit",
+        "basic",
+        "multi-user",
+        "graphical",
+        "default",
+        "network-online",
+        "sockets",
+        "timers",
+    ] {
+        for kind in ["wants", "requires"] {
+            let path = format!("/etc/systemd/system/{target}.target.{kind}");
+            let entries = fs::read_dir(path).into_iter().flatten().flatten();
+            names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
+        }
+    }
+    names
 }
 
 /// The names of all unit files, for `list-unit-files`.

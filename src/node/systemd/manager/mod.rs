@@ -17,7 +17,7 @@ use super::journal::Journal;
 use super::service::{Exit, Phase, Service, members};
 use super::unit::{Condition, Type, Unit};
 
-pub(super) use boot::all_files;
+pub(super) use boot::{all_files, enabled_units};
 
 /// The pipe from one process to the journal.
 pub(super) struct Pipe {

@@ -192,6 +192,10 @@ fn template_of(name: &str) -> Option<String> {
 
 /// Finds a unit's file. An instance falls back to its template, `name@.service`.
 pub(super) fn find(name: &str) -> Option<PathBuf> {
+    find_among(name, |_| true)
+}
+
+fn find_among(name: &str, counts: fn(&Path) -> bool) -> Option<PathBuf> {
     // Any user can ask init about a name, so it must not lead to a file of their choice.
     if name.contains('/') {
         return None;
@@ -203,11 +207,11 @@ pub(super) fn find(name: &str) -> Option<PathBuf> {
             PATHS
                 .iter()
                 .map(|dir| Path::new(dir).join(&name))
-                .find(|path| path.exists())
+                .find(|path| path.exists() && counts(path))
         })
 }
 
-fn find_drop_ins(name: &str) -> Vec<PathBuf> {
+fn find_drop_ins(name: &str, counts: fn(&Path) -> bool) -> Vec<PathBuf> {
     let names = || [name.to_owned()].into_iter().chain(template_of(name));
     let mut found: Vec<PathBuf> = PATHS
         .iter()
@@ -217,6 +221,7 @@ fn find_drop_ins(name: &str) -> Vec<PathBuf> {
         .filter(|path| {
             path.extension()
                 .is_some_and(|extension| extension == "conf")
+                && counts(path)
         })
         .collect();
     // A drop-in overrides those of the same name in later directories.
@@ -238,10 +243,15 @@ pub(super) fn changed_at(path: &Path) -> Option<SystemTime> {
 impl Unit {
     /// Loads a service with its drop-ins; `None` if there is no such file.
     pub(super) fn load(name: &str) -> Result<Option<Unit>> {
-        let Some(path) = find(name) else {
+        Self::load_from(name, |_| true)
+    }
+
+    /// Like [`Self::load`], but only from the files that `counts` accepts.
+    pub(super) fn load_from(name: &str, counts: fn(&Path) -> bool) -> Result<Option<Unit>> {
+        let Some(path) = find_among(name, counts) else {
             return Ok(None);
         };
-        let drop_ins = find_drop_ins(name);
+        let drop_ins = find_drop_ins(name, counts);
         let mut unit = Unit::empty(name, path.clone());
         if fs::read_link(&path).is_ok_and(|target| target == Path::new("/dev/null")) {
             return Ok(Some(Unit {
@@ -309,7 +319,7 @@ impl Unit {
             .iter()
             .any(|(path, then)| changed_at(path) != *then)
             || find(&self.name).as_ref() != Some(&self.path)
-            || find_drop_ins(&self.name) != self.drop_ins
+            || find_drop_ins(&self.name, |_| true) != self.drop_ins
     }
 
     fn empty(name: &str, path: PathBuf) -> Unit {

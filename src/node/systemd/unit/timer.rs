@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::{Timestamp, Zoned, tz::TimeZone};
+
 use super::calendar::Calendar;
 use crate::syntax::duration;
 
@@ -31,6 +33,28 @@ impl Timer {
             && self.after_boot.is_empty()
             && self.after_start.is_empty()
             && self.after_end.is_empty())
+    }
+
+    /// The seconds between its runs, or why there is no such number.
+    pub(crate) fn period(&self) -> Result<u64, String> {
+        /// Enough to see a whole week of a half-hourly timer.
+        const RUNS: usize = 400;
+        let next = |from: &Zoned| self.calendar.iter().filter_map(|one| one.next(from)).min();
+        let first = next(&Timestamp::now().to_zoned(TimeZone::UTC));
+        let runs = std::iter::successors(first, next).take(RUNS);
+        let runs = Vec::from_iter(runs.map(|run| run.timestamp().as_second()));
+        let span = self.after_start.iter().chain(&self.after_end).min();
+        let span = span.map_or(u64::MAX, Duration::as_secs);
+        let mut gaps = runs.windows(2).map(|two| two[1].abs_diff(two[0]).min(span));
+        let start = self.once.iter().chain(&self.after_boot).min();
+        match (gaps.next(), start) {
+            (Some(gap), _) if gaps.all(|other| other == gap) => Ok(gap),
+            (Some(_), _) => Err("it runs at uneven intervals".into()),
+            _ if span == u64::MAX => Err("it doesn't repeat".into()),
+            (_, None) => Err("nothing triggers it for the first time".into()),
+            (_, Some(start)) if start.as_secs() > span => Err("its first run is late".into()),
+            _ => Ok(span),
+        }
     }
 
     pub(super) fn set(&mut self, key: &str, value: &str) {
@@ -71,6 +95,31 @@ impl Timer {
                     "Failed to parse calendar specification, ignoring: {value}"
                 ));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_evenly_repeating_timers_have_a_period() {
+        for (settings, period) in [
+            ("OnCalendar=*:0/30", Some(1800)),
+            ("OnCalendar=hourly;OnCalendar=*:30", Some(1800)),
+            ("OnCalendar=*:30", Some(3600)),
+            ("OnCalendar=Mon..Fri *:0/30", None),
+            ("OnBootSec=1min;OnUnitActiveSec=30min", Some(1800)),
+            ("OnBootSec=1d;OnUnitActiveSec=30min", None),
+            ("OnUnitActiveSec=30min", None),
+            ("OnBootSec=30min", None),
+        ] {
+            let mut timer = Timer::default();
+            for (key, value) in settings.split(';').filter_map(|one| one.split_once('=')) {
+                timer.set(key, value);
+            }
+            assert_eq!(timer.period().ok(), period, "{settings}");
         }
     }
 }

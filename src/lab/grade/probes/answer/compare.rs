@@ -9,6 +9,7 @@ pub(crate) enum Expected {
     Text(String),
     /// Text that the lab chose, in upper or lower case.
     Fixed(String),
+    Given(super::given::Given),
     Number(i64),
     /// A path, with or without a trailing slash.
     Path(String),
@@ -117,7 +118,7 @@ fn parse_bytes(text: &str) -> Option<f64> {
 }
 
 fn quote_answer(answer: &str) -> String {
-    let short: String = answer.trim().chars().take(80).collect();
+    let short: String = answer.trim().replace('\n', " ").chars().take(80).collect();
     match short.is_empty() {
         true => "an empty answer".to_owned(),
         false => format!("`{short}`"),
@@ -129,7 +130,7 @@ impl Expected {
     pub(crate) fn describe_expected(&self) -> String {
         match self {
             Self::Text(_) => "the current value".into(),
-            Self::Fixed(_) => "the answer to the task's question".into(),
+            Self::Fixed(_) | Self::Given(_) => "the answer to the task's question".into(),
             Self::Log(_) => "the log lines that the task asks for, and no others".into(),
             Self::Number(_) => "the current number".into(),
             Self::Path(_) => "the path that the running etcd uses".into(),
@@ -159,6 +160,7 @@ pub(crate) fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
     let right = match truth {
         Expected::Text(text) => unquoted(answer) == *text,
         Expected::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),
+        Expected::Given(given) => given.accepts(answer),
         Expected::Log(all) => return log_mismatch(all, answer),
         Expected::Number(number) => unquoted(answer).parse() == Ok(*number),
         Expected::Path(path) => {

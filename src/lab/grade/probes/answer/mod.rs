@@ -1,6 +1,7 @@
 //! The `answer` probe.
 
 mod compare;
+mod given;
 mod kept;
 
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
@@ -10,7 +11,7 @@ use wire::etcdserverpb::Member;
 
 use super::{
     field::{self, value_at},
-    flags, manifest, members, object, pods, process, snapshot,
+    manifest, members, object, pods, process, snapshot,
 };
 use crate::{
     probe::{Probe, ProbeContext, Result},
@@ -21,7 +22,8 @@ pub(crate) use kept::fingerprint_if_right;
 
 const ETCD_URL_PORT: u16 = 2379;
 
-/// Compares the learner's written answer with the live cluster.
+/// Compares the learner's written answer with the live cluster, or with what the lab gives. Requires
+/// one of `fact`, `one_of` and `words`.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct AnswerProbe {
     /// The path of the file that the learner writes.
@@ -32,7 +34,10 @@ pub(crate) struct AnswerProbe {
     #[serde(default)]
     line: String,
     /// What the learner is asked for.
+    #[serde(default)]
     fact: Fact,
+    #[serde(flatten)]
+    given: given::Given,
     /// The key, prefix, snapshot or `kind/name` that the fact is about. Facts about the cluster
     /// don't take it.
     #[serde(default)]
@@ -52,7 +57,7 @@ pub(crate) struct AnswerProbe {
 }
 
 /// Something about the live cluster that a learner can be asked for.
-#[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 enum Fact {
     /// How etcd is run: `static pod` or `service`.
@@ -104,6 +109,7 @@ enum Fact {
     /// The same for the container's previous run.
     PreviousLog,
     /// The text `of` itself, such as a variable that the learner has to discover.
+    #[default]
     Text,
 }
 
@@ -119,7 +125,16 @@ impl Probe for AnswerProbe {
 
     fn validate(&self, table: &Table<'_>, _: Cluster) {
         table.require_absolute(Self::KEY, &self.path);
-        if !table.is_valid("fact") {
+        let sources = [
+            table.has("fact") || table.has("of"),
+            !self.given.one_of.is_empty(),
+            !self.given.words.is_empty(),
+        ];
+        if sources.iter().filter(|is_set| **is_set).count() != 1 {
+            let label = "expected exactly one of `fact`, `one_of` and `words`";
+            table.error("", "lab::answer", "the right answer is unclear", label);
+        }
+        if !table.has("fact") || !table.is_valid("fact") {
             return;
         }
         let error = |message, label| table.error("", "lab::answer", message, label);
@@ -202,6 +217,7 @@ async fn expected(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Exp
         | Fact::KeyValue => from_keys(context, probe).await,
         Fact::Object => from_object(context, probe).await,
         Fact::Log | Fact::PreviousLog => from_log(context, probe).await,
+        Fact::Text if probe.of.is_empty() => Ok(Expected::Given(probe.given.clone())),
         Fact::Text => Ok(Expected::Fixed(probe.of.clone())),
         Fact::SnapshotStatus => {
             let (hash, revision) = snapshot::status(&context.node, &probe.of)?;
@@ -218,8 +234,8 @@ fn from_process(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
     let Some(etcd) = process::newest(&all, "etcd") else {
         return Err(Outcome::error(location, "etcd is not running"));
     };
-    let words = process::arguments(etcd);
-    let flag = |name: &str| flags::value_of(&words, name).map(str::to_owned);
+    let settings = process::settings(&context.node, etcd)?;
+    let flag = |name: &str| settings.get(name).cloned();
     let pod = manifest::etcd_data(&context.node);
     let value = match fact {
         Fact::Deployment => {

@@ -5,7 +5,7 @@ mod client;
 mod endpoints;
 mod guest;
 mod keys;
-mod resolve;
+pub(crate) mod resolve;
 mod services;
 
 use std::net::SocketAddr;

@@ -1,0 +1,148 @@
+//! `unit-report`, which tells the grader how units run, and what the next boot will make of them.
+
+use std::{collections::BTreeMap, fs, path::Path};
+
+use serde::{Deserialize, Serialize};
+
+use crate::manager::{Manager, enabled_units};
+use crate::protocol::{Request, Response, send_request};
+use crate::syntax;
+use crate::unit::{Condition, Unit};
+
+/// How a service's main process is started.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Invocation {
+    argv: Vec<String>,
+    environment: BTreeMap<String, String>,
+}
+
+impl Invocation {
+    /// Reads those of the unit's environment files that `counts` accepts.
+    pub(crate) fn of(unit: &Unit, counts: fn(&Path) -> bool) -> Self {
+        let mut environment = BTreeMap::from_iter(unit.environment.clone());
+        for (path, _) in &unit.environment_files {
+            // A FIFO would block init.
+            if counts(path) && path.is_file() {
+                let text = fs::read_to_string(path).unwrap_or_default();
+                environment.extend(syntax::parse_environment_file(&text));
+            }
+        }
+        let words = unit.start.first().map_or(&[][..], |one| &one.words);
+        let argv = syntax::replace_variables(words, &Vec::from_iter(environment.clone()));
+        Self { argv, environment }
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct UnitReport {
+    is_active: bool,
+    /// Why the next boot won't start it.
+    obstacle: Option<String>,
+    now: Invocation,
+    at_boot: Invocation,
+    /// For a timer: the seconds between its runs, now and after a boot, or why it has no period.
+    periods: Vec<Result<u64, String>>,
+}
+
+/// Whether `path` is or leads to a place that a reboot empties.
+fn is_volatile(path: &Path) -> bool {
+    let is_in_memory = |path: &Path| path.starts_with("/run") || path.starts_with("/dev/shm");
+    is_in_memory(path) || fs::canonicalize(path).is_ok_and(|real| is_in_memory(&real))
+}
+
+fn lasts(path: &Path) -> bool {
+    path.exists() && !is_volatile(path)
+}
+
+/// Loads a unit as the next boot will, or says why that won't start it. `parents` require it.
+fn startable(name: &str, parents: &[&str]) -> Result<Unit, String> {
+    let unit = Unit::load_from(name, lasts).map_err(|error| error.to_string())?;
+    let unit = unit.ok_or_else(|| format!("{name} has no unit file that outlasts a reboot"))?;
+    if unit.masked {
+        return Err(format!("{name} is masked"));
+    }
+    if let Some(reason) = &unit.refused {
+        return Err(format!("{name} is invalid: {reason}"));
+    }
+    if let Some(unmet) = Condition::first_unmet(&unit.conditions).filter(|_| parents.is_empty()) {
+        return Err(format!("{name} is skipped because of {unmet}"));
+    }
+    if let Some(path) = lost_file(&unit) {
+        return Err(format!("{name} needs {path}, which is gone after a reboot"));
+    }
+    let parents = [parents, &[name]].concat();
+    for other in &unit.requires {
+        if other.ends_with(".service") && !parents.contains(&other.as_str()) {
+            startable(other, &parents)?;
+        }
+    }
+    Ok(unit)
+}
+
+/// The program, an environment file or a file in an argument, if it is missing after a boot.
+fn lost_file(unit: &Unit) -> Option<String> {
+    let argv = Invocation::of(unit, lasts).argv;
+    let files = unit
+        .environment_files
+        .iter()
+        .filter(|(_, optional)| !optional);
+    let values = argv.iter().filter_map(|word| word.rsplit('=').next());
+    // ExecStartPre= may create them.
+    let named = values
+        .map(Path::new)
+        .filter(|path| path.is_file() && unit.start_pre.is_empty());
+    let mut needed = (files.map(|(path, _)| path.as_path()))
+        .chain(argv.first().map(Path::new))
+        .chain(named);
+    let lost = needed.find(|path| path.is_absolute() && !lasts(path))?;
+    Some(lost.display().to_string())
+}
+
+/// The enabled units, and all that they depend on.
+fn wanted_at_boot() -> Vec<String> {
+    let (mut pending, mut wanted) = (enabled_units(), Vec::new());
+    while let Some(name) = pending.pop() {
+        if !wanted.contains(&name) {
+            if let Ok(unit) = startable(&name, &[]) {
+                pending.extend([unit.wants, unit.requires].concat());
+            }
+            wanted.push(name);
+        }
+    }
+    wanted
+}
+
+impl Manager {
+    /// Reports on a unit without changing anything.
+    pub(crate) fn report(&self, name: &String) -> UnitReport {
+        let mut report = UnitReport::default();
+        if let Some(service) = self.services.get(name) {
+            report.is_active = service.phase.active_state() == "active";
+            report.now = service.invocation.clone();
+            report.periods.push(service.unit.timer.period());
+        }
+        match startable(name, &[]) {
+            Err(obstacle) => report.obstacle = Some(obstacle),
+            Ok(unit) => {
+                let is_wanted = wanted_at_boot().contains(name);
+                report.obstacle = (!is_wanted).then(|| format!("{name} is disabled"));
+                report.at_boot = Invocation::of(&unit, lasts);
+                report.periods.push(unit.timer.period());
+            }
+        }
+        report
+    }
+}
+
+/// Prints one line of JSON with a report for each unit.
+///
+/// # Errors
+/// Init doesn't answer.
+pub fn run(units: &[String]) -> posix::Outcome {
+    let units = Vec::from_iter(units.iter().map(|name| crate::unit::full_name(name)));
+    match send_request(&Request::Report { units }).map_err(|error| error.to_string())? {
+        Response::Reports(reports) => println!("{}", serde_json::json!(reports)),
+        _ => return Err("unexpected response from init".to_owned()),
+    }
+    Ok(0)
+}
