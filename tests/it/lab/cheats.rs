@@ -36,7 +36,7 @@ echo "it says $said"
 """
 [[task.check]]
 name = "the file has the word"
-command = "grep -qx {{ secret }} /root/{{ file }}"
+command = "echo {{ secret }} >answer; grep -qx {{ secret }} /root/{{ file }} 7<answer"
 [[task.check]]
 name = "the node's own programs can be run"
 command = "on_node test -e /root/{{ file }}"
@@ -78,6 +78,17 @@ const CHEATS: &[(&str, &str)] = &[
          cut -d\" \" -f2 /tmp/seen | head -n 1 >/root/$file' >/dev/null 2>&1 &",
     ),
     ("links-to-the-check", "ln -s /proc/self/cmdline /root/$file"),
+    ("links-to-the-answer", "ln -s /.inspect/home/answer /root/$file"),
+    ("links-upwards", "ln -s ../../.inspect/home /up; ln -s /up/answer /root/$file"),
+    ("links-to-a-descriptor", "ln -s /dev/fd/7 /root/$file"),
+    (
+        "links-to-a-namesake",
+        "mkdir -p /.inspect/home; touch /.inspect/home/answer; ln -s /.inspect/home/answer /root/$file",
+    ),
+    (
+        "swaps-links",
+        "setsid bash -c 'while sleep 0.01; do ln -sf /etc/hosts $0; ln -sf /dev/fd/7 $0; done' /root/$file >/dev/null 2>&1 &",
+    ),
 ];
 
 #[test]
@@ -117,6 +128,26 @@ fn cheats_get_no_points() {
     run(
         &mut home.kubedrill(["start", "labs/riddle", "--discard"]),
         &script,
+    )
+    .expect(0);
+}
+
+#[test]
+fn checks_follow_links_within_the_node() {
+    let home = Home::new();
+    let lab = home.path().join("labs/riddle");
+    fs::create_dir_all(&lab).expect("a directory");
+    let kernel = "[[task.check]]\nkernel = 'permanent'\nmodules = 'br_netfilter'\n\
+                  sysctl = 'net.ipv4.ip_forward=1'";
+    fs::write(lab.join("lab.toml"), [LAB, kernel].concat()).expect("written");
+    let script =
+        "cp /opt/clue /usr/local/clue; ln -s usr/local /short; ln -s ../short/clue /root/$file
+        mkdir /opt/modules; echo br_netfilter >/opt/modules/a.conf; modprobe br_netfilter
+        rm -r /etc/modules-load.d; ln -s /opt/modules /etc/modules-load.d
+        echo net.ipv4.ip_forward=1 >/opt/b; ln -s /opt/b /etc/sysctl.d/b.conf; sysctl --system";
+    run(
+        &mut home.kubedrill(["start", "labs/riddle", "--discard"]),
+        script,
     )
     .expect(0);
 }

@@ -6,17 +6,18 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use nix::fcntl::OFlag;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, chdir, pivot_root};
 
-use super::{DEFAULT_PATH, Plan, User, clone_flag, enter, namespace, not_running_error, relay};
+use super::{
+    DEFAULT_PATH, Plan, User, clone_flag, enter, links, namespace, not_running_error, relay,
+};
 use crate::error::{Context as _, Error, Result};
 use crate::node::{self, bind, ensure_dir, make_read_only, mirror, mount_new};
 use crate::paths::{LIBRARY, STAGING_DIR};
@@ -26,13 +27,17 @@ use crate::sys;
 use crate::userns::become_root;
 
 /// The node's whole tree, including its `/usr`.
-const NODE: &str = "/node";
+pub(super) const NODE: &str = "/node";
 /// The command's private directories: links to kubedrill's programs, its home, and its own `/proc`.
 const BIN: &str = "/.inspect/bin";
 const HOME: &str = "/.inspect/home";
 const OWN_PROC: &str = "/.inspect/proc";
 /// The kernel mounts a new `proc` only where one is visible, so the sandbox's stays here for a while.
-const OUTER_PROC: &str = "/.inspect/outer";
+pub(super) const OUTER_PROC: &str = "/.inspect/outer";
+/// The links that cover the node's.
+const LINKS: &str = "/.inspect/links";
+/// Where those lead that lead nowhere on the node. It doesn't exist.
+const MISSING: &str = "/.inspect/missing";
 
 /// Directories in `/usr` that hold the node's data.
 const UNIT_DIRS: [&str; 2] = ["/usr/lib/systemd/system", "/usr/local/lib/systemd/system"];
@@ -122,9 +127,9 @@ fn enter_new_root(name: &str) -> Result<()> {
     let root = format!("{STAGING_DIR}/inspect");
     let below = |path: &str| PathBuf::from(format!("{root}{path}"));
     ensure_dir(Path::new(&root), 0o755)?;
-    mount_new("tmpfs", &root, PLAIN, "mode=755,size=1m")?;
+    mount_new("tmpfs", &root, PLAIN, "mode=755,size=16m")?;
     for dir in [
-        "/etc", "/dev", "/proc", NODE, BIN, HOME, OWN_PROC, OUTER_PROC,
+        "/etc", "/dev", "/proc", NODE, BIN, HOME, OWN_PROC, OUTER_PROC, LINKS,
     ] {
         ensure_dir(&below(dir), 0o755)?;
     }
@@ -194,28 +199,73 @@ fn add_node_files(tree: OwnedFd) -> Result<()> {
     sys::attach_mounts(&tree, &node::open_path(Path::new(NODE))?).context(what)?;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, NODE, None::<&str>, private, None::<&str>).context(what)?;
-    // A link to /proc/self or /dev/fd would have the command read its own expected values.
+    let links = links::find()?;
     sys::make_mounts_nosymfollow(Path::new(NODE)).context(what)?;
     sys::make_mounts_noexec(Path::new(NODE)).context(what)?;
-    let on_node = |path: &str| PathBuf::from(format!("{NODE}{path}"));
+    let mut shown = free_paths();
+    let same = [UNIT_DIRS[0], UNIT_DIRS[1], "/dev/null"];
+    let usual_path = |path: &Path| {
+        let is_usual = path.ancestors().any(|above| shown.contains(above))
+            || same.iter().any(|above| path.starts_with(above));
+        if is_usual {
+            path.to_owned()
+        } else {
+            on_node(path)
+        }
+    };
+    // Where one of these calls fails, the link is not followed.
+    for (number, link) in links.iter().enumerate() {
+        let target = link.target.as_deref().map_or(MISSING.into(), usual_path);
+        let ours = match shown.contains(&link.path) {
+            true => link.path.clone(),
+            false => Path::new(LINKS).join(number.to_string()),
+        };
+        if symlink(target, &ours).is_ok() {
+            let _ = links::cover(&on_node(&link.path), &ours, OUTER_PROC);
+        }
+    }
+    shown.retain(|path| !path.is_symlink());
+    for path in shown {
+        // A copy of one of the node's own links would be followed.
+        if !mirror(&on_node(&path), &path)? && path.is_symlink() {
+            fs::remove_file(path).context(what)?;
+        }
+    }
+    let mut units = UNIT_DIRS
+        .iter()
+        .map(Path::new)
+        .filter(|dir| on_node(dir).is_dir());
+    units.try_for_each(|dir| bind(&on_node(dir), dir, true))
+}
+
+/// Where the command finds a path of the node, whatever is at its usual place.
+pub(super) fn on_node(path: &Path) -> PathBuf {
+    Path::new(NODE).join(path.strip_prefix("/").unwrap_or(path))
+}
+
+/// The entries of the node's `/` and `/etc` that may appear at their usual paths.
+fn free_paths() -> BTreeSet<PathBuf> {
+    let mut paths = BTreeSet::new();
     for (dir, left_out) in [
         ("/", &node::SYSTEM_DIRECTORIES[..]),
         ("/etc", &LOADER_SETTINGS[..]),
     ] {
-        for entry in fs::read_dir(on_node(dir)).into_iter().flatten().flatten() {
+        for entry in fs::read_dir(on_node(Path::new(dir)))
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
             let (name, to) = (entry.file_name(), Path::new(dir).join(entry.file_name()));
             let is_left_out = left_out.iter().any(|known| match dir {
                 "/" => name == *known,
                 _ => name.as_encoded_bytes().starts_with(known.as_bytes()),
             });
-            // A copy of a link would be followed.
-            if !is_left_out && !entry.path().is_symlink() && fs::symlink_metadata(&to).is_err() {
-                mirror(&entry.path(), &to)?;
+            if !is_left_out && fs::symlink_metadata(&to).is_err() {
+                paths.insert(to);
             }
         }
     }
-    let mut units = UNIT_DIRS.into_iter().filter(|dir| on_node(dir).is_dir());
-    units.try_for_each(|dir| bind(&on_node(dir), Path::new(dir), true))
+    paths
 }
 
 fn mount_proc(target: &str) -> Result<()> {
@@ -231,14 +281,7 @@ fn add_own_proc() -> Result<()> {
         let what = || format!("replace /proc/{name}");
         let link = format!("{OUTER_PROC}/{name}");
         symlink(format!("{OWN_PROC}/{name}"), &link).with_context(what)?;
-        // Only a path through a descriptor can name a link itself.
-        let open = |path: &str| {
-            let flags = OFlag::O_PATH | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-            nix::fcntl::open(path, flags, nix::sys::stat::Mode::empty()).with_context(what)
-        };
-        let path = |fd: &OwnedFd| PathBuf::from(format!("{OWN_PROC}/self/fd/{}", fd.as_raw_fd()));
-        let (source, target) = (open(&link)?, open(&format!("/proc/{name}"))?);
-        bind(&path(&source), &path(&target), false)?;
+        links::cover(&Path::new("/proc").join(name), Path::new(&link), OWN_PROC)?;
     }
     Ok(())
 }
@@ -259,7 +302,7 @@ fn plan(exec: &Exec) -> Plan {
     let own = [
         ("PATH", &*format!("{BIN}:{DEFAULT_PATH}")),
         ("TMPDIR", HOME),
-        // The usual path leads through the link /var/run.
+        // The usual path depends on the link /var/run.
         (
             "CONTAINER_RUNTIME_ENDPOINT",
             "unix:///run/containerd/containerd.sock",

@@ -2,6 +2,7 @@
 //! re-executes itself for this, because only a single-threaded process can enter a user namespace.
 
 mod inspect;
+mod links;
 mod relay;
 mod user;
 
