@@ -79,6 +79,19 @@ pub struct Lab {
     pub wrong: Vec<WrongTurn>,
     /// Facts that no check needs to cover.
     pub free: Vec<Free>,
+    /// The scripts in `lab.toml`, including those of steps that are not part of this run.
+    pub inline_scripts: Vec<InlineScript>,
+}
+
+/// The `run` of a setup step, or the `command` of a check.
+#[derive(Debug, Clone)]
+pub struct InlineScript {
+    /// The line of `lab.toml` that has its first line, starting at 1.
+    pub line: usize,
+    /// The rendered script.
+    pub text: String,
+    /// Whether it is a `command`.
+    pub is_check: bool,
 }
 
 impl Lab {

@@ -233,6 +233,7 @@ impl Format {
             solutions: Vec::new(),
             wrong: Vec::new(),
             free: file.free,
+            inline_scripts: source.scripts.clone(),
         };
         self.resolve(&mut lab, &root);
         setup::load_files(&mut lab, &root, &written_setup);

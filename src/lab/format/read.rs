@@ -20,6 +20,7 @@ use toml::{
 
 use crate::{
     diagnostic::{Diagnostic, Diagnostics, LoadError, did_you_mean, list},
+    model::InlineScript,
     name::{self, Name},
     precheck::{precheck, precheck_text},
     schema::{Shape, Type},
@@ -84,6 +85,7 @@ impl<'a> Document<'a> {
             spans: BTreeMap::new(),
             invalid: BTreeSet::new(),
             namespace: None,
+            scripts: Vec::new(),
         };
         let value = reader.table(&self.root, 0..0, Shape(schema), "");
         match T::deserialize(&value) {
@@ -93,6 +95,7 @@ impl<'a> Document<'a> {
                     spans: reader.spans,
                     invalid: reader.invalid,
                     files: Default::default(),
+                    scripts: reader.scripts,
                 };
                 Ok((value, source))
             }
@@ -114,6 +117,7 @@ struct Reader {
     invalid: BTreeSet<String>,
     /// The `namespace` of `[lab]`, which is read first. It is the default in all other tables.
     namespace: Option<Value>,
+    scripts: Vec<InlineScript>,
 }
 
 impl Reader {
@@ -207,6 +211,19 @@ impl Reader {
             let label = format!("expected at most {max} characters");
             self.error("lab::out-of-range", span, &message, &label);
             return None;
+        }
+        if let Some((_, key @ ("run" | "command"))) = path.rsplit_once('/') {
+            // A line break right after three quotes is not part of the string.
+            let before = self
+                .diagnostics
+                .text()
+                .bytes()
+                .take(span.end.min(span.start + 4));
+            self.scripts.push(InlineScript {
+                line: before.filter(|byte| *byte == b'\n').count() + 1,
+                text: text.clone(),
+                is_check: key == "command",
+            });
         }
         Some(text.into())
     }

@@ -6,7 +6,10 @@ use std::{
     ops::Range,
 };
 
-use crate::diagnostic::{Diagnostics, LoadError};
+use crate::{
+    diagnostic::{Diagnostics, LoadError},
+    model::InlineScript,
+};
 
 /// Where the values of a file came from, and the errors found so far. Values are identified by
 /// their path in the deserialized data, such as `/task/0/id`.
@@ -17,6 +20,7 @@ pub(crate) struct Source {
     pub invalid: BTreeSet<String>,
     /// The files that its values name and that have been read, relative to its directory.
     pub files: RefCell<BTreeSet<String>>,
+    pub scripts: Vec<InlineScript>,
 }
 
 impl Source {

@@ -192,3 +192,30 @@ fn a_closed_pipe_causes_no_panic() {
     let ended = run(&mut command, "").expect(0);
     assert_eq!(ended.stderr, "");
 }
+
+#[test]
+fn lint_locates_long_commands_and_what_shellcheck_finds() {
+    let home = Home::new();
+    let dir = home.path().join("shell");
+    std::fs::create_dir(&dir).expect("a directory");
+    let text = format!(
+        "lab = {{ id = 'shell', title = 'A' }}\nvars.app = 'a'\nsetup = [{{ run = 'ls $app $typo' }}]\n\
+         [[task]]\nid = 'a'\ntext = 'A'\n[[task.check]]\nname = 'a'\ncommand = '''\n{}ls $app'''",
+        "true\n".repeat(10)
+    );
+    std::fs::write(dir.join("lab.toml"), text).expect("written");
+    let ended = crate::support::run(home.kubedrill(["lint"]).arg(&dir), "");
+    let is_installed = std::process::Command::new("shellcheck").output().is_ok();
+    for (finding, expected) in [
+        (":10: warning: this `command` has 11 lines", true),
+        (":3: warning: typo is referenced", is_installed),
+        (":3: warning: app is referenced", false),
+        (":20: warning: app is referenced", is_installed),
+    ] {
+        assert_eq!(
+            ended.stdout.contains(finding),
+            expected,
+            "{finding}: {ended:?}"
+        );
+    }
+}

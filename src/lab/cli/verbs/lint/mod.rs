@@ -1,5 +1,7 @@
 //! `lint`: finds problems in labs and exam packs without running them.
 
+mod shellcheck;
+
 use std::{
     io::Write as _,
     path::Path,
@@ -25,6 +27,9 @@ const SEEDS: u64 = 20;
 
 /// The maximum line length in an indented block: 80 columns minus a task's indent.
 const MAX_BLOCK_WIDTH: usize = 77;
+
+/// A longer `command` is better written with other probes.
+const MAX_COMMAND_LINES: usize = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -204,6 +209,7 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     lint_tasks(lab, found);
     lint_docs(lab, found);
     lint_waiting(lab, found);
+    lint_shell(lab, found);
     for wrong in lab.wrong.iter().filter(|wrong| wrong.says.is_empty()) {
         found.findings.push(Finding {
             rule: "wrong-turn-says-nothing".into(),
@@ -228,7 +234,9 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
 fn lint_variables(lab: &Lab, found: &mut Findings) {
     let scripts = lab.solutions.iter().map(|script| &script.text);
     let wrong = lab.wrong.iter().map(|wrong| &wrong.script.text);
-    let texts: Vec<&String> = scripts.chain(wrong).collect();
+    let read = |file| lab_format::standard::read(&lab.dir, &lab.dir.join(file)).ok();
+    let files = Vec::from_iter(lab.files.iter().filter_map(read));
+    let texts: Vec<&String> = scripts.chain(wrong).chain(&files).collect();
     for name in lab.vars.keys() {
         let uses = found.text.matches(name.as_str()).count();
         let in_scripts = texts.iter().any(|text| text.contains(name.as_str()));
@@ -337,6 +345,27 @@ fn lint_waiting(lab: &Lab, found: &mut Findings) {
                 });
             }
         }
+    }
+}
+
+fn lint_shell(lab: &Lab, found: &mut Findings) {
+    for script in lab.inline_scripts.iter().filter(|script| script.is_check) {
+        let lines = script.text.trim().lines().count();
+        if lines > MAX_COMMAND_LINES {
+            found.findings.push(Finding {
+                rule: "long-command".into(),
+                level: Level::Warning,
+                file: found.file.clone(),
+                line: script.line,
+                message: format!(
+                    "this `command` has {lines} lines; with more than {MAX_COMMAND_LINES}, split it or use other probes"
+                ),
+            });
+        }
+    }
+    match shellcheck::findings(lab) {
+        Ok(findings) => found.findings.extend(findings),
+        Err(error) => found.warn("shellcheck", "[lab]", format!("shellcheck failed: {error}")),
     }
 }
 
