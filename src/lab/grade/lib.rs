@@ -30,6 +30,7 @@ mod retry_budget;
 mod run;
 pub mod runner;
 mod shell;
+mod slow_host;
 mod state;
 mod substitutes;
 pub mod suspend;

@@ -20,7 +20,7 @@ use crate::{
     node::Node,
     probes,
     request::{Baseline, Certificates, GradeRequest, GraderMessage},
-    run, shell, state,
+    run, shell, slow_host, state,
     substitutes::Substitutes,
     suspend::{Checkpoint, Step, Suspensions},
     topology::{Topology, adopt_authorities},
@@ -64,7 +64,7 @@ pub struct GradeOptions {
 }
 
 /// The parts of a [`GradeRequest`] that say what to do.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Work {
     baseline: Option<Baseline>,
     step: Option<Step>,
@@ -202,11 +202,12 @@ pub fn grade(
         checks,
         substitutes: options.substitutes.clone(),
     };
-    let mut outcomes = match send(sandbox, grader_dir, topology, work, on_check)? {
-        GraderMessage::Outcomes(outcomes) => outcomes.into_iter(),
-        GraderMessage::Error(reason) => return Err(GradeError::Failed(reason)),
-        _ => return Err(GradeError::Failed("the grader returned no results".into())),
+    let attempt = || match send(sandbox, grader_dir, topology, work.clone(), on_check)? {
+        GraderMessage::Outcomes(outcomes) => Ok(outcomes),
+        GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
+        _ => Err(GradeError::Failed("the grader returned no results".into())),
     };
+    let mut outcomes = slow_host::run(sandbox, attempt)?.into_iter();
     let missing = || Outcome::grader_error("the grader", "it returned no result for this check");
     let tasks: Vec<TaskReport> = lab
         .tasks

@@ -1,6 +1,6 @@
 //! A node's processes, seen from outside of the node.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs;
 use std::io;
 use std::time::{Duration, SystemTime};
@@ -32,11 +32,6 @@ impl NodeProcess {
 const TICKS_PER_SECOND: u64 = 100;
 
 /// The parent's PID and the start time in ticks since boot; `None` if the process has exited.
-fn stat(pid: i32) -> Option<(i32, u64)> {
-    let text = crate::sys::read_proc(pid, "stat")?;
-    parse_stat(&text)
-}
-
 fn parse_stat(text: &str) -> Option<(i32, u64)> {
     // The name may contain spaces and parentheses, so look for the last `)`.
     let mut fields = text[text.rfind(')')? + 1..].split_whitespace();
@@ -46,6 +41,16 @@ fn parse_stat(text: &str) -> Option<(i32, u64)> {
     let parent = fields.next()?.parse().ok()?;
     // Field 22 in proc(5); fields 3 and 4 are already consumed.
     Some((parent, fields.nth(17)?.parse().ok()?))
+}
+
+/// The parent's PID, and the ticks that the process and its finished children have run. A zombie
+/// counts, because its other threads may still run.
+fn parse_usage(text: &str) -> Option<(i32, u64)> {
+    let mut fields = text[text.rfind(')')? + 1..].split_whitespace();
+    let parent = fields.nth(1)?.parse().ok()?;
+    // Fields 14 to 17 in proc(5).
+    let ticks = fields.skip(9).take(4).flat_map(str::parse::<u64>);
+    Some((parent, ticks.sum()))
 }
 
 /// When the host booted.
@@ -71,7 +76,7 @@ impl Sandbox {
             .filter(|init| init.is_alive())
             .ok_or_else(|| Error::NodeDown(node.to_owned()))?;
         let boot = boot_time().context("read the machine's uptime")?;
-        let known = all_processes().context("list processes")?;
+        let known = all_processes(parse_stat).context("list processes")?;
         let mut found = Vec::new();
         for (pid, (_, ticks)) in &known {
             if !is_descendant(&known, *pid, init.pid) {
@@ -94,14 +99,29 @@ impl Sandbox {
         found.sort_by_key(|process| process.pid);
         Ok(found)
     }
+
+    /// The processor time that each process of the sandbox has used, by its PID on the host.
+    ///
+    /// # Errors
+    /// The sandbox isn't running, or `/proc` can't be read.
+    pub fn processor_times(&self) -> Result<BTreeMap<i32, Duration>> {
+        let first = self.state()?.inside.pid;
+        let known = all_processes(parse_usage).context("list processes")?;
+        let own = known
+            .iter()
+            .filter(|(pid, _)| is_descendant(&known, **pid, first));
+        let time = |ticks| Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND);
+        Ok(own.map(|(pid, (_, ticks))| (*pid, time(ticks))).collect())
+    }
 }
 
-/// The [`stat`] of every live process.
-fn all_processes() -> io::Result<HashMap<i32, (i32, u64)>> {
+/// What `parse` makes of the file `stat` of every process.
+fn all_processes(parse: fn(&str) -> Option<(i32, u64)>) -> io::Result<HashMap<i32, (i32, u64)>> {
     let mut known = HashMap::new();
     for entry in fs::read_dir("/proc")? {
         if let Ok(pid) = entry?.file_name().to_string_lossy().parse() {
-            known.extend(stat(pid).map(|found| (pid, found)));
+            let text = crate::sys::read_proc(pid, "stat");
+            known.extend(text.as_deref().and_then(parse).map(|found| (pid, found)));
         }
     }
     Ok(known)
@@ -109,7 +129,7 @@ fn all_processes() -> io::Result<HashMap<i32, (i32, u64)>> {
 
 /// The live descendants of a process.
 pub fn descendants(ancestor: i32) -> io::Result<Vec<i32>> {
-    let known = all_processes()?;
+    let known = all_processes(parse_stat)?;
     let pids = known.keys().copied();
     Ok(pids
         .filter(|pid| is_descendant(&known, *pid, ancestor))
@@ -140,6 +160,7 @@ mod tests {
     fn a_process_name_ends_at_the_last_parenthesis() {
         let line = "42 (a) b (c)) S 7 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 987654 1 2";
         assert_eq!(parse_stat(line), Some((7, 987_654)));
+        assert_eq!(parse_usage(line), Some((7, 5 + 6 + 7 + 8)));
         assert_eq!(parse_stat("42 (gone) Z 7 1 1 0"), None);
         assert_eq!(parse_stat("nonsense"), None);
     }
