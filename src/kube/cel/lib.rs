@@ -20,6 +20,12 @@ pub use eval::Evaluator;
 pub use syntax::REQUEST_RESOURCE;
 pub use value::Value;
 
+/// Checks an expression whose `variables` can have any type. The error lists its problems.
+pub fn compile(source: &str, variables: &[&str]) -> Result<(), String> {
+    let declare = |scope: check::Declarations, name: &&str| scope.with(name, types::Type::Dyn);
+    check::check(source, &variables.iter().fold(Default::default(), declare)).map(drop)
+}
+
 /// The result of a `messageExpression` as a message; `None` if it isn't fit to be one.
 pub fn message(result: &Value) -> Option<String> {
     const MAX_BYTES: usize = 5 * 1024;

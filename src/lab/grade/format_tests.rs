@@ -622,7 +622,7 @@ fn conditions_shares_symptoms_and_choices_are_validated() {
         ),
         (
             "",
-            "{ object = 'cm/a', field = '.a', matches = '(' }",
+            "{ object = 'cm/a', field = '.a', matches = '(', message = 'b' }",
             "object '('",
         ),
         (

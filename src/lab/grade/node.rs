@@ -103,16 +103,14 @@ impl Node<'_> {
 
     /// Whether `path` is a symbolic link.
     pub(crate) fn is_link(&self, path: &str) -> bool {
-        let path = Path::new(path);
-        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
-            return false;
-        };
-        let Ok(parent) = self.sandbox.open_in_node(self.name, parent) else {
-            return false;
-        };
+        self.link_target(Path::new(path)).is_some()
+    }
+
+    /// Where `path` points, if it is a symbolic link.
+    pub(crate) fn link_target(&self, path: &Path) -> Option<std::path::PathBuf> {
+        let parent = self.sandbox.open_in_node(self.name, path.parent()?).ok()?;
         let handle = format!("/proc/self/fd/{}", parent.as_raw_fd());
-        fs::symlink_metadata(Path::new(&handle).join(name))
-            .is_ok_and(|metadata| metadata.is_symlink())
+        fs::read_link(Path::new(&handle).join(path.file_name()?)).ok()
     }
 
     /// Like [`Self::text`], but a missing or unsuitable file fails the check, which wants `expected`.

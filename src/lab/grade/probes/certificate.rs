@@ -179,7 +179,7 @@ fn check_validity(
 }
 
 /// The DNS names and IP addresses among the subject alternative names.
-fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
+pub(super) fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
     let Ok(Some(extension)) = certificate.subject_alternative_name() else {
         return Vec::new();
     };

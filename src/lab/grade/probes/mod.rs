@@ -9,6 +9,7 @@ pub(crate) mod command;
 pub(crate) mod connect;
 pub(crate) mod connections;
 pub(crate) mod data_dir;
+pub(crate) mod effective;
 pub(crate) mod evidence;
 pub(crate) mod field;
 pub(crate) mod file;
@@ -25,6 +26,7 @@ pub(crate) mod members;
 pub(crate) mod moment;
 pub(crate) mod mutual_tls;
 pub(crate) mod object;
+pub(crate) mod objects;
 pub(crate) mod packages;
 pub(crate) mod permissions;
 pub(crate) mod pods;
@@ -61,6 +63,7 @@ const PROBES: &[DynProbe] = &[
     DynProbe::new::<members::MembersProbe>(),
     DynProbe::new::<handover::HandoverProbe>(),
     DynProbe::new::<object::ObjectProbe>(),
+    DynProbe::new::<objects::ObjectsProbe>(),
     DynProbe::new::<moment::MomentProbe>(),
     DynProbe::new::<connect::ConnectProbe>(),
     DynProbe::new::<connections::ConnectionsProbe>(),

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{evidence::corroborate, field::Fields, snapshot};
+use super::{effective::require_finished, evidence::corroborate, field::Fields, snapshot};
 use crate::{
     live::Found,
     messages,
@@ -31,12 +31,13 @@ pub(crate) struct ObjectProbe {
     /// If false, the object must not exist.
     #[serde(default = "defaults::yes")]
     exists: bool,
-    /// The ready and desired counts that `kubectl get` must show, such as `2/2`.
+    /// The ready and desired counts that `kubectl get` must show, such as `2/2`. A Deployment's
+    /// rollout must have finished.
     #[serde(default)]
     ready: String,
     #[serde(flatten)]
     fields: Fields,
-    /// The container that `image` is about. By default any will do.
+    /// The container that `image` and `effective` are about. By default any, and the first.
     #[serde(default)]
     container: String,
     /// The object must have existed ever since the lab started, and its fields must have been right
@@ -71,8 +72,12 @@ impl Probe for ObjectProbe {
             cluster.require_node(table, "snapshot_node", &self.snapshot_node);
         }
         validate_ready(table, &self.reference, &self.ready);
-        self.fields.validate(table, &self.reference);
-        if table.has("container") && !table.has("image") {
+        match self.since_start {
+            true => self.fields.validate(table, &self.reference),
+            false => self.fields.validate_live(table, &self.reference),
+        }
+        if table.has("container") && !table.has("image") && self.fields.effective().next().is_none()
+        {
             let message = "`container` requires `image`";
             table.error("container", "lab::object", message, "expected `image` too");
         }
@@ -125,18 +130,39 @@ impl Probe for ObjectProbe {
             Found::Object(object) => object,
         };
         context.baseline.suspensions.discount_restarts(&mut object);
+        self.check_found(context, &resource, (kind, name), &object)
+            .await
+    }
+}
+
+impl ObjectProbe {
+    async fn check_found(
+        &self,
+        context: &ProbeContext<'_>,
+        resource: &Resource,
+        (kind, name): (&str, &str),
+        object: &Value,
+    ) -> Result {
+        let location = location(&self.namespace, &self.reference);
         let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
-            check_matches_snapshot(context, self, &location, &key, &object)?;
+            check_matches_snapshot(context, self, &location, &key, object)?;
         }
-        let seen = self.fields.check(&location, &object, &self.container)?;
+        let mut related = self.fields.related(context, &location).await?;
+        let seen = self
+            .fields
+            .check_live(context, &location, object, &self.container, &mut related)
+            .await?;
         let paths = self.fields.paths();
-        let mut corroborated = corroborate(context, from_ref(&*object), &self.ready, &paths).await;
+        let mut corroborated = corroborate(context, from_ref(object), &self.ready, &paths).await;
         let listed = is_listed(context, &resource.path(&self.namespace, ""), name).await;
         if let (Err(Outcome::Failed { found, .. }), Some(false)) = (&mut corroborated, listed) {
             found.push_str(STALE_CACHE_CAUSE);
         }
         corroborated?;
+        if !self.ready.is_empty() {
+            require_finished(context, &self.namespace, &self.reference).await?;
+        }
         if self.since_start {
             check_since_start(context, self, &location, &key).await?;
         }
@@ -271,6 +297,22 @@ pub(crate) async fn get(
         Ok(Found::Missing) => Err(messages::missing(location, &resource.kind, name)),
         Err(reason) => Err(Outcome::error(location, reason)),
     }
+}
+
+/// The objects of a kind, each with its `kind`. An empty namespace means all.
+pub(crate) async fn list_all(
+    context: &ProbeContext<'_>,
+    namespace: &str,
+    kind: &str,
+    location: &str,
+) -> Result<Vec<Value>> {
+    let resource = find_kind(context, kind, location).await?;
+    let items = context.api.list(&resource.path(namespace, "")).await;
+    let items = items.map_err(|reason| Outcome::error(location, reason))?;
+    Ok(items
+        .iter()
+        .map(|one| resource.with_type_meta(one))
+        .collect())
 }
 
 /// How many versions of an object `since_start` reads before it gives up.

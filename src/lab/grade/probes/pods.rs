@@ -8,7 +8,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{command::last_line, evidence::corroborate, field::Fields, object};
+use super::{
+    command::last_line, effective::require_finished, evidence::corroborate, field::Fields, object,
+};
 use crate::{
     live::Found,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
@@ -35,12 +37,14 @@ pub(crate) struct PodsProbe {
     /// Its namespace.
     #[serde(default = "defaults::namespace")]
     namespace: String,
-    /// How many Pods must be ready, and how many must exist, such as `2/2`.
+    /// How many Pods must be ready, and how many must exist, such as `2/2`. A Deployment's
+    /// rollout must have finished.
     #[serde(default)]
     ready: String,
     #[serde(flatten)]
     fields: Fields,
-    /// The container for `logs`, `exec` and `image`. Defaults to the first, and for `image` to any.
+    /// The container for `logs`, `exec`, `effective` and `image`. Defaults to the first,
+    /// and for `image` to any.
     #[serde(default)]
     container: String,
     /// Strings that the log of the container's latest run must contain.
@@ -69,7 +73,7 @@ impl Probe for PodsProbe {
         cluster.require_kubernetes(table, Self::KEY);
         require_workload(table, Self::KEY, &self.reference);
         object::validate_ready(table, &self.reference, &self.ready);
-        self.fields.validate(table, &self.reference);
+        self.fields.validate_live(table, "pod");
         if self.exec.is_empty() && !self.prints.is_empty() {
             let label = "expected `exec` too, or `logs` instead";
             table.error("prints", "lab::object", "`prints` requires `exec`", label);
@@ -86,8 +90,11 @@ impl Probe for PodsProbe {
             .retry_budget
             .retry(SETTLE_TIMEOUT, settled)
             .await??;
+        let mut related = self.fields.related(context, &self.reference).await?;
         for pod in &pods {
-            self.fields.check(&location(pod), pod, &self.container)?;
+            self.fields
+                .check_live(context, &location(pod), pod, &self.container, &mut related)
+                .await?;
             if !self.logs.is_empty() {
                 self.check_log(context, pod).await?;
             }
@@ -96,6 +103,9 @@ impl Probe for PodsProbe {
             }
         }
         corroborate(context, &pods, &self.ready, &self.fields.paths()).await?;
+        if !self.ready.is_empty() {
+            require_finished(context, &self.namespace, &self.reference).await?;
+        }
         let names: Vec<_> = pods.iter().map(name).collect();
         Ok(Outcome::passed(match names[..] {
             [name] => format!("checked the Pod {name}"),

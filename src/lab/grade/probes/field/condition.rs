@@ -8,8 +8,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::path;
-use crate::{probe::Result, verdict::Outcome};
+use super::{cel, path};
+use crate::{
+    probe::Result,
+    probes::effective::{Effective, Related},
+    verdict::Outcome,
+};
 
 /// The keys that say what a field must be.
 const KEYS: [&str; 8] = [
@@ -25,7 +29,20 @@ pub(crate) struct Condition {
     /// A JSONPath, such as `.data.name`. Requires one of `value`, `one_of`, `values`, `contains`,
     /// `matches` and `set`, or `min` and/or `max`.
     #[serde(default, rename = "field")]
-    pub path: String,
+    path: String,
+    /// Instead of `field`, a [CEL expression](lab-format.md#expressions) about the object `self`. It
+    /// must be true or, with `label`, have a value that is compared like a field's.
+    #[serde(default)]
+    cel: String,
+    /// Instead of `field`, a value that [follows from the settings](lab-format.md#effective-values).
+    pub effective: Option<Effective>,
+    /// The variable, path, taint, key or listener that `effective` is about.
+    #[serde(default)]
+    of: String,
+    /// What a failure says instead of the values. `cel` and `matches` need this, or the check's
+    /// `name`, because reports never show them.
+    #[serde(default)]
+    message: String,
     /// What reports call the field, such as `the number of retries`. By default it is derived from
     /// the path.
     #[serde(default)]
@@ -146,6 +163,7 @@ impl Selection {
         match all.char_indices().nth(MAX_SHOWN_CHARS) {
             _ if self.text.is_empty() => "not set".into(),
             _ if all.is_empty() => "empty".into(),
+            _ if all.trim().contains('\n') => format!("a text of {} lines", all.lines().count()),
             Some((end, _)) => format!("{}…", &all[..end]),
             None => all,
         }
@@ -153,24 +171,99 @@ impl Selection {
 }
 
 impl Condition {
-    /// Reports a missing, malformed or contradictory condition.
-    pub(crate) fn validate(&self, table: &Table<'_>) {
+    /// Whether it is about nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.source().is_empty() && self.effective.is_none()
+    }
+
+    /// Its JSONPath or expression.
+    pub(crate) fn source(&self) -> &str {
+        if self.cel.is_empty() {
+            &self.path
+        } else {
+            &self.cel
+        }
+    }
+
+    /// Whether it is an expression that must be true.
+    fn is_assertion(&self) -> bool {
+        !self.cel.is_empty() && self.label.is_empty()
+    }
+
+    /// Whether only its author can say what it expects.
+    pub(crate) fn needs_words(&self) -> bool {
+        self.is_assertion() || self.matches.is_some()
+    }
+
+    /// Reports a missing, malformed or contradictory condition of `check`, on an object of `kind`.
+    pub(crate) fn validate(&self, table: &Table<'_>, check: &Table<'_>, kind: Option<&str>) {
         let error =
             |key, message: &str, label: &str| table.error(key, "lab::object", message, label);
-        let path = &self.path;
-        let given: Vec<_> = KEYS.into_iter().filter(|key| table.has(key)).collect();
-        if path.is_empty() {
-            if let Some(key) = given.first().or(table.has("label").then_some(&"label")) {
+        if self.is_empty() {
+            if let Some(key) = KEYS
+                .into_iter()
+                .chain(["label", "message", "of", "cel"])
+                .find(|key| table.has(key))
+            {
                 let label = "expected `field` too, as in field = \".data.name\"";
                 error(key, &format!("`{key}` requires `field`"), label);
             }
             return;
         }
+        let subjects = Vec::from_iter(
+            ["field", "cel", "effective"]
+                .into_iter()
+                .filter(|key| table.has(key)),
+        );
+        let [subject] = subjects[..] else {
+            let label = "expected only one of `field`, `cel` and `effective`";
+            return error("", "a condition is about one value", label);
+        };
+        self.validate_comparison(table, subject);
+        let path = &self.path;
+        if let Some(effective) = self.effective {
+            if let Some(label) = effective.argument_error(&self.of) {
+                error(subject, "`of` doesn't fit `effective`", label);
+            }
+            if let Some(kind) = kind.filter(|kind| !effective.applies_to(kind)) {
+                error(
+                    subject,
+                    &format!("a {kind} has no such value"),
+                    "expected another kind",
+                );
+            }
+        } else if table.has("of") {
+            error("of", "`of` requires `effective`", "expected no `of`");
+        } else if subject == "cel" {
+            cel::validate(table, subject, &self.cel, check.has("related"));
+        } else if let Err(reason) = expand_relaxed(path).and_then(|full| JsonPath::parse(&full)) {
+            let message = format!("`{path}` is not a valid JSONPath: {reason}");
+            let label = "expected a path as for `kubectl get -o jsonpath`, such as .data.name";
+            error("field", &message, label);
+        }
+        if self.needs_words() && self.message.is_empty() && !check.has("name") {
+            let label = "expected `message` too, or a `name` for the check";
+            error(subject, "reports don't show patterns or expressions", label);
+        }
+    }
+
+    fn validate_comparison(&self, table: &Table<'_>, subject: &'static str) {
+        let error =
+            |key, message: &str, label: &str| table.error(key, "lab::object", message, label);
+        let given: Vec<_> = KEYS.into_iter().filter(|key| table.has(key)).collect();
         match given[..] {
+            [] if self.is_assertion() => {}
+            [key, ..] if self.is_assertion() => {
+                error(
+                    key,
+                    &format!("`cel` with `{key}` requires `label`"),
+                    "expected what reports call the value",
+                );
+            }
             [] => {
                 let label = "expected `value` too, or another condition; use \"\" if the field \
                              must be empty";
-                error("field", "`field` requires `value`", label);
+                error(subject, &format!("`{subject}` requires `value`"), label);
             }
             [_] | ["min", "max"] => {}
             [first, second, ..] => {
@@ -206,27 +299,22 @@ impl Condition {
                 "expected a pattern such as '^v[0-9]+$'",
             );
         }
-        if let Err(reason) = expand_relaxed(path).and_then(|template| JsonPath::parse(&template)) {
-            let message = format!("`{path}` is not a valid JSONPath: {reason}");
-            let label = "expected a path as for `kubectl get -o jsonpath`, such as .data.name";
-            error("field", &message, label);
-        }
     }
 
     /// What reports call the field.
     pub(crate) fn label(&self) -> String {
-        match self.label.as_str() {
-            "" => path::describe(&self.path),
-            label => label.to_owned(),
+        match (self.label.as_str(), self.effective) {
+            ("", Some(effective)) => effective.label().replace("{}", &self.of),
+            ("", None) => path::describe(&self.path),
+            (label, _) => label.to_owned(),
         }
     }
 
     /// Completes a sentence about the field, as in `is at least 3`.
     pub(crate) fn predicate(&self) -> String {
-        match &self.matches {
-            Some(pattern) => format!("matches `{pattern}`"),
-            None if self.contains.is_empty() => format!("is {}", self.expected()),
-            None => format!("includes {}", self.contains.join(" and ")),
+        match self.contains.is_empty() {
+            true => format!("is {}", self.expected()),
+            false => format!("includes {}", self.contains.join(" and ")),
         }
     }
 
@@ -236,10 +324,9 @@ impl Condition {
             "" => "not set".to_owned(),
             value => value.to_owned(),
         };
-        if let Some(pattern) = &self.matches {
-            return format!("a match for `{pattern}`");
-        }
         match (self.values.as_deref(), &*self.min, &*self.max) {
+            // The check's name says it.
+            _ if self.matches.is_some() => String::new(),
             _ if self.set => "set".into(),
             _ if !self.one_of.is_empty() => {
                 Vec::from_iter(self.one_of.iter().map(or_unset)).join(" or ")
@@ -252,6 +339,7 @@ impl Condition {
             (None, "", "") => or_unset(&self.value),
             (None, min, "") => format!("at least {min}"),
             (None, "", max) => format!("at most {max}"),
+            (None, min, max) if min == max => min.into(),
             (None, min, max) => format!("between {min} and {max}"),
         }
     }
@@ -297,122 +385,62 @@ impl Condition {
     }
 
     /// Fails unless `object` meets the condition. Returns what was seen, as a sentence.
-    pub(crate) fn check(&self, location: &str, object: &Value) -> Result<String> {
+    pub(crate) fn check_with(
+        &self,
+        location: &str,
+        object: &Value,
+        container: &str,
+        related: &Related,
+    ) -> Result<String> {
+        let unmet = |found| Err(Outcome::failed(location, found, ""));
+        let compare = |value: Value| {
+            let results = Some(value).filter(|value| !value.is_null());
+            self.compare(location, &Selection::new("", results.as_slice()))
+        };
+        let result = match self.effective {
+            // The items of a list of Pods have no kind.
+            Some(one) if !one.applies_to(object["kind"].as_str().unwrap_or("Pod")) => {
+                unmet("another kind of object")
+            }
+            Some(one) => compare(one.value(&self.of, object, container, related)),
+            None if self.cel.is_empty() => match self.select(object) {
+                Ok(found) => self.compare(location, &found),
+                Err(why) => Err(Outcome::error(location, format!("{}: {why}", self.label()))),
+            },
+            None => match cel::evaluate(location, &self.cel, object, related)? {
+                None => unmet("a required setting is missing"),
+                Some(value) if !self.is_assertion() => compare(value),
+                Some(Value::Bool(true)) => Ok(String::new()),
+                Some(_) => unmet("that is not the case"),
+            },
+        };
+        match result {
+            Err(Outcome::Failed { .. }) if !self.message.is_empty() => unmet(&self.message),
+            other => other,
+        }
+    }
+
+    fn compare(&self, location: &str, found: &Selection) -> Result<String> {
         let label = self.label();
-        let found = self
-            .select(object)
-            .map_err(|reason| Outcome::error(location, format!("{label}: {reason}")))?;
-        let subject = label.split(" of ").next().unwrap_or_default();
-        let verb = match subject.ends_with('s') && (found.is_list || found.items.len() > 1) {
+        // The verb agrees with the noun before the first qualifier.
+        let is_qualifier =
+            |word: &&str| ["of", "in", "at", "for", "on", "with", "that"].contains(word);
+        let noun = label
+            .split(' ')
+            .take_while(|word| !is_qualifier(word))
+            .last()
+            .unwrap_or_default();
+        let is_plural = noun.ends_with('s') && !noun.ends_with("ss") && !noun.ends_with("us");
+        let verb = match is_plural && (found.is_list || found.items.len() > 1) {
             true => "are",
             false => "is",
         };
         let seen = format!("{label} {verb} {}", found.shown());
-        match (self.accepts(&found), self.set) {
+        match (self.accepts(found), self.set) {
             (true, true) => Ok(format!("{label} {verb} set")),
             (true, false) => Ok(seen),
             (false, true) => Err(Outcome::failed(location, seen, "any value")),
             (false, false) => Err(Outcome::failed(location, seen, self.expected())),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    /// Each row: a condition, then values of `.spec.KEY` that meet it, then values that don't.
-    /// `null` leaves the key out.
-    const ROWS: &str = r#"
-        a | "value": "1" | 1; "1" | "1000m"; null
-        a | "value": "" | null; "" | 0
-        a | "set": true | 0 | null
-        a | "min": "250m" | "0.25" | "249m"
-        a | "min": "1Mi", "max": "1Gi" | "1024Mi" | "1025Mi"
-        a | "max": "0" | 0 | null
-        a | "max": "30" | "0%" | "25%"
-        a | "one_of": ["", "false"] | null; false; [false, false] | true; [false, true]
-        a | "one_of": ["x", "y"] | "y" | null; "xy"; []
-        a | "values": ["x", "y"] | ["y", "x"] | ["x"]; ["x", "y", "z"]; ["x", "y", "y"]; null
-        a | "values": [] | null; [] | ["x"]
-        a | "contains": ["get"] | ["list", "get"]; "forget it" | ["forget"]; null
-        a | "contains": ["80"] | 80; [80] | 8080
-        a | "contains": ["k=v"] | {"k": "v", "l": "w"} | {"k": "vv"}
-        a[*] | "contains": ["delete"] | ["delete"] | ["deletecollection"]
-        a | "matches": "^sleep \\d+$" | ["sleep", "9"]; "sleep 1" | "sleep x"; null
-        a[1] | "value": "y" | ["x", "y"] | ["x"]; null
-        a[1] | "value": "" | ["x"] | ["x", "y"]
-        mountPath | "contains": ["/data"] | "/data/" | "/data2"
-        image[*] | "value": "a b" | ["a:latest", "b"] | ["b", "a"]; ["a"]
-        image | "values": ["a:*", "a:1"] | ["a:1", "a:2"] | ["a:2", "a:3"]
-        limits | "values": ["cpu=0.5"] | {"cpu": "500m"} | {"cpu": "500m", "memory": "1"}
-        selector | "value": "a=b" | {"a": "b"}; {"matchLabels": {"a": "b"}} | {"a": "b", "c": "d"}; {}
-        selector | "value": "a=b" | {"matchExpressions": [{"key": "a", "operator": "In", "values": ["b"]}]} | null
-        selector | "value": "{}" | {}; {"matchLabels": {}} | null; {"a": "b"}
-        selector | "value": "" | null | {}
-        selector | "contains": ["a=b,c=d"] | {"a": "b", "c": "d", "e": "f"} | {"a": "b"}; null
-    "#;
-
-    fn condition(field: &str, keys: &str) -> Condition {
-        serde_json::from_str(&format!(r#"{{"field": "{field}", {keys}}}"#)).expect(keys)
-    }
-
-    #[test]
-    fn conditions_accept_and_reject() {
-        for row in ROWS.trim().lines() {
-            let cells: Vec<&str> = row.trim().split(" | ").collect();
-            let condition = condition(&format!(".spec.{}", cells[0]), cells[1]);
-            let key = cells[0].split('[').next().unwrap();
-            for (values, passes) in [(cells[2], true), (cells[3], false)] {
-                for value in values.split("; ") {
-                    let object = match serde_json::from_str(value).expect(value) {
-                        Value::Null => json!({"spec": {}}),
-                        value => json!({"spec": {key: value}}),
-                    };
-                    match condition.check("here", &object) {
-                        Ok(_) if passes => {}
-                        Err(Outcome::Failed { .. }) if !passes => {}
-                        other => panic!("{value} in {row}: {other:?}"),
-                    }
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn a_short_list_does_not_hide_the_items_of_another() {
-        let object = json!({"a": [{"b": [1]}, {"b": [1, 2]}]});
-        let outcome = condition(".a[*].b[1]", r#""value": """#).check("here", &object);
-        assert!(matches!(outcome, Err(Outcome::Error { .. })), "{outcome:?}");
-    }
-
-    #[test]
-    fn failures_are_told_in_plain_words() {
-        let object = json!({"spec": {"backoffLimit": 7, "modes": ["a", "b"]}});
-        for (field, keys, found, expected) in [
-            (
-                ".spec.backoffLimit",
-                r#""one_of": ["", "6"]"#,
-                "the backoffLimit is 7",
-                "not set or 6",
-            ),
-            (
-                ".spec.modes",
-                r#""values": ["a"]"#,
-                "the modes are a, b",
-                "exactly a",
-            ),
-            (
-                ".spec.x",
-                r#""set": true, "label": "the deadline""#,
-                "the deadline is not set",
-                "any value",
-            ),
-        ] {
-            let outcome = condition(field, keys).check("here", &object);
-            assert_eq!(outcome, Err(Outcome::failed("here", found, expected)));
         }
     }
 }

@@ -1,17 +1,27 @@
-//! Conditions on the fields of an object, for the probes `object` and `pods`.
+//! Conditions on the fields of an object.
 
+pub(crate) mod cel;
 mod condition;
+#[cfg(test)]
+mod condition_tests;
 mod path;
 
 use kube_api::jsonpath::{JsonPath, JsonPathError, expand_relaxed};
 use kube_api::object::{list, text};
 use kube_api::resources::Registry;
-use lab_format::Table;
+use lab_format::{Table, kube_names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::{probe::Result, verdict::Outcome};
+use super::{
+    effective::{self, Effective, Related},
+    object,
+};
+use crate::{
+    probe::{ProbeContext, Result},
+    verdict::Outcome,
+};
 use changes::value::FieldKind;
 use condition::Condition;
 pub(crate) use path::describe;
@@ -28,29 +38,60 @@ pub(crate) struct Fields {
     /// tag. Init containers count only if `container` names them.
     #[serde(default)]
     image: String,
+    /// Kinds whose objects, from all namespaces, CEL expressions see as lists such as
+    /// `related.nodes`.
+    #[serde(default)]
+    related: Vec<String>,
 }
 
 /// A condition on one field.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[schemars(extend("x-example" = r#"{ field = ".spec.replicas", value = "2" }"#))]
-struct Item {
+pub(crate) struct Item {
     #[serde(flatten)]
-    condition: Condition,
+    pub condition: Condition,
+}
+
+impl Item {
+    /// Validates the list `key` of a check on objects of `kind`, if that is known.
+    pub(crate) fn validate_all(items: &[Self], check: &Table<'_>, key: &str, kind: Option<&str>) {
+        for (item, table) in items.iter().zip(check.children(key)) {
+            if item.condition.is_empty() {
+                let message = format!("an item of `{key}` has no `field`");
+                let label = "expected a JSONPath, as in field = \".data.name\"";
+                table.error("field", "lab::object", &message, label);
+            } else {
+                item.condition.validate(&table, check, kind);
+            }
+        }
+    }
 }
 
 impl Fields {
-    /// Reports missing, malformed or contradictory conditions on the object `reference`.
+    /// Like [`Self::validate_live`], for [`Self::check`], which sees nothing but the object.
     pub(crate) fn validate(&self, table: &Table<'_>, reference: &str) {
-        self.single.validate(table);
-        for (item, table) in self.fields.iter().zip(table.children("fields")) {
-            match item.condition.path.is_empty() {
-                true => {
-                    let message = "an item of `fields` has no `field`";
-                    let label = "expected a JSONPath, as in field = \".data.name\"";
-                    table.error("field", "lab::object", message, label);
-                }
-                false => item.condition.validate(&table),
-            }
+        self.validate_live(table, reference);
+        if self.needs().next().is_some() || self.needs_admission() {
+            let message = "a condition on an earlier version can't depend on other objects";
+            table.error(
+                "",
+                "lab::object",
+                message,
+                "expected only the object's own fields",
+            );
+        }
+    }
+
+    /// Reports missing, malformed or contradictory conditions on the object `reference`.
+    pub(crate) fn validate_live(&self, table: &Table<'_>, reference: &str) {
+        let word = reference.split('/').next().unwrap_or_default();
+        let kind = Registry::builtin()
+            .by_name(word)
+            .map(|one| one.kind.as_str());
+        self.single.validate(table, table, kind);
+        Item::validate_all(&self.fields, table, "fields", kind);
+        for kind in &self.related {
+            require_object(table, "related", &format!("{kind}/name"));
         }
         if !table.has("image") {
             return;
@@ -61,11 +102,8 @@ impl Fields {
             let message = format!("`{}` is not an image reference", self.image);
             error(&message, "expected a name such as nginx:1.27 or nginx:*");
         }
-        let word = reference.split('/').next().unwrap_or_default();
-        if let Some(resource) = Registry::builtin().by_name(word)
-            && pod_spec_path(&resource.kind).is_none()
-        {
-            let message = format!("a {} has no containers", resource.kind);
+        if let Some(kind) = kind.filter(|kind| pod_spec_path(kind).is_none()) {
+            let message = format!("a {kind} has no containers");
             error(&message, "expected a Pod or a workload");
         }
     }
@@ -73,7 +111,37 @@ impl Fields {
     fn conditions(&self) -> impl Iterator<Item = &Condition> {
         let listed = self.fields.iter().map(|item| &item.condition);
         let all = std::iter::once(&self.single).chain(listed);
-        all.filter(|condition| !condition.path.is_empty())
+        all.filter(|condition| !condition.is_empty())
+    }
+
+    /// The effective values that the conditions are about.
+    pub(crate) fn effective(&self) -> impl Iterator<Item = Effective> {
+        self.conditions().filter_map(|one| one.effective)
+    }
+
+    fn needs(&self) -> impl Iterator<Item = &str> {
+        let mut kinds = Vec::from_iter(self.related.iter().map(String::as_str));
+        for effective in self.effective() {
+            kinds.extend_from_slice(effective.needs());
+        }
+        kinds.into_iter()
+    }
+
+    fn needs_admission(&self) -> bool {
+        self.effective().any(|one| one == Effective::Rollout)
+    }
+
+    /// Lists the other objects that the conditions depend on.
+    pub(crate) async fn related(
+        &self,
+        context: &ProbeContext<'_>,
+        location: &str,
+    ) -> Result<Related> {
+        let mut related = Related::default();
+        for kind in std::collections::BTreeSet::from_iter(self.needs()) {
+            related.lists[kind] = object::list_all(context, "", kind, location).await?.into();
+        }
+        Ok(related)
     }
 
     /// Whether there is nothing to check.
@@ -81,9 +149,9 @@ impl Fields {
         self.image.is_empty() && self.conditions().next().is_none()
     }
 
-    /// The JSONPaths of all conditions.
+    /// The JSONPaths and expressions of all conditions.
     pub(crate) fn paths(&self) -> Vec<&str> {
-        self.conditions().map(|one| one.path.as_str()).collect()
+        self.conditions().map(Condition::source).collect()
     }
 
     /// What passing means for the object `reference`.
@@ -91,7 +159,9 @@ impl Fields {
         match (&Vec::from_iter(self.conditions())[..], self.image.as_str()) {
             ([], "") => format!("{reference} exists"),
             ([], image) => format!("{reference} uses {}", describe_image(image)),
-            ([one], "") => format!("{} of {reference} {}", one.label(), one.predicate()),
+            ([one], "") if !one.needs_words() => {
+                format!("{} of {reference} {}", one.label(), one.predicate())
+            }
             _ => format!("{reference} has the required settings"),
         }
     }
@@ -99,12 +169,37 @@ impl Fields {
     /// Fails unless `object` meets all conditions. `container` narrows `image`, unless it is empty.
     /// Returns what was seen if there is just one condition, and otherwise nothing.
     pub(crate) fn check(&self, location: &str, object: &Value, container: &str) -> Result<String> {
+        self.check_with(location, object, container, &Related::default())
+    }
+
+    /// Like [`Self::check`], for an object as it is now, with the result of [`Self::related`].
+    pub(crate) async fn check_live(
+        &self,
+        context: &ProbeContext<'_>,
+        location: &str,
+        object: &Value,
+        container: &str,
+        related: &mut Related,
+    ) -> Result<String> {
+        if self.needs_admission() {
+            related.refusal = effective::refusal(context, location, object).await?;
+        }
+        self.check_with(location, object, container, related)
+    }
+
+    fn check_with(
+        &self,
+        location: &str,
+        object: &Value,
+        container: &str,
+        related: &Related,
+    ) -> Result<String> {
         let mut seen = Vec::new();
         if !self.image.is_empty() {
             seen.push(self.check_image(location, object, container)?);
         }
         for condition in self.conditions() {
-            seen.push(condition.check(location, object)?);
+            seen.push(condition.check_with(location, object, container, related)?);
         }
         Ok(seen.pop().filter(|_| seen.is_empty()).unwrap_or_default())
     }
@@ -143,7 +238,7 @@ fn describe_image(image: &str) -> String {
 }
 
 /// Where a built-in kind describes its Pods.
-fn pod_spec_path(kind: &str) -> Option<&'static str> {
+pub(super) fn pod_spec_path(kind: &str) -> Option<&'static str> {
     match kind {
         "Pod" => Some("spec"),
         "CronJob" => Some("spec.jobTemplate.spec.template.spec"),
