@@ -1,45 +1,25 @@
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: form}
-data:
-  default.conf: |
-    server { listen {{ form_port }}; listen 9000; return 200 "ballot paper\n"; }
----
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: form}
-spec:
-  selector: {matchLabels: {app: form}}
-  template:
-    metadata: {labels: {app: form}}
-    spec:
-      terminationGracePeriodSeconds: 1
-      volumes: [{name: config, configMap: {name: form}}]
-      containers:
-      - name: form
-        image: nginx:1.28
-        volumeMounts: [{name: config, mountPath: /etc/nginx/conf.d}]
-        ports: [{name: http, containerPort: {{ form_port }}}, {name: debug, containerPort: 9000}]
+{% for name, port, page in [['form', form_port, 'ballot paper'], ['tally', tally_port, 'vote counted']] %}
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: tally}
+metadata: {name: {{ name }}}
 data:
   default.conf: |
-    server { listen {{ tally_port }}; listen 9000; return 200 "vote counted\n"; }
+    server { listen {{ port }}; listen 9000; return 200 "{{ page }}\n"; }
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: tally}
+metadata: {name: {{ name }}}
 spec:
-  selector: {matchLabels: {app: tally}}
+  selector: {matchLabels: {app: {{ name }}}}
   template:
-    metadata: {labels: {app: tally}}
+    metadata: {labels: {app: {{ name }}}}
     spec:
       terminationGracePeriodSeconds: 1
-      volumes: [{name: config, configMap: {name: tally}}]
+      volumes: [{name: config, configMap: {name: {{ name }}}}]
       containers:
-      - name: tally
+      - name: {{ name }}
         image: nginx:1.28
         volumeMounts: [{name: config, mountPath: /etc/nginx/conf.d}]
-        ports: [{name: http, containerPort: {{ tally_port }}}, {name: debug, containerPort: 9000}]
+        ports: [{name: http, containerPort: {{ port }}}, {name: debug, containerPort: 9000}]
+{% endfor %}

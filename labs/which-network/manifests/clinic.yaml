@@ -1,10 +1,6 @@
-apiVersion: v1
-kind: Namespace
-metadata: {name: {{ space }}}
----
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: records, namespace: {{ space }}}
+metadata: {name: records}
 spec:
   selector: {matchLabels: {app: records}}
   template:
@@ -19,7 +15,7 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: records, namespace: {{ space }}}
+metadata: {name: records}
 spec:
   selector: {app: records}
   ports: [{port: 80, targetPort: {{ port }}}]
@@ -27,7 +23,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: {{ client }}, namespace: {{ space }}}
+metadata: {name: {{ client }}}
 spec:
   selector: {matchLabels: {app: {{ client }}}}
   template:
@@ -44,7 +40,7 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: {name: records, namespace: {{ space }}}
+metadata: {name: records}
 spec:
   podSelector: {matchLabels: {app: records}}
   ingress:

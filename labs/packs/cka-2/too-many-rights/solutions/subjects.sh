@@ -1,5 +1,5 @@
 # Three bindings name the account, one of them as a user. All of them serve somebody else too.
-kubectl get rolebindings,clusterrolebindings -A -o wide | grep "$space[/:]$account"
+kubectl get rolebindings,clusterrolebindings -A -o wide | grep -E "$space(/|:)$account"
 
 # Remove only this subject from each. By hand, use kubectl edit.
 kubectl get rolebindings,clusterrolebindings -A --no-headers \

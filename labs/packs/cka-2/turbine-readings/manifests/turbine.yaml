@@ -16,4 +16,4 @@ spec:
         - -c
         - |
           mkdir -p /var/log/turbine
-          while true; do echo "unit {{ mark }} is turning" >> /var/log/turbine/{{ log }}.log; sleep 10; done
+          while true; do echo "unit {{ mark }} is turning at $RANDOM.$RANDOM" >> /var/log/turbine/{{ log }}.log; sleep 1; done
