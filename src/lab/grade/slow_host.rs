@@ -5,7 +5,7 @@
 //! doesn't delay that thread. A lab that keeps the processors busy does, so it is measured too.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     sync::mpsc::{self, RecvTimeoutError},
     thread,
     time::{Duration, Instant},
@@ -20,8 +20,7 @@ const STEP: Duration = Duration::from_millis(25);
 /// all. That is half of the time for which a check waits for a Pod.
 const STEPS: usize = 40;
 const MAX_DELAY: Duration = Duration::from_millis(1500);
-/// The lab's processes are read each time that the delays add up to this, so rarely on a fast machine.
-const DELAY_PER_READING: Duration = Duration::from_millis(300);
+const READING_INTERVAL: Duration = Duration::from_millis(700);
 /// Short-lived processes can use processor time that no reading shows. A lab with more new
 /// processes than this from one reading to the next counts as busy.
 const MAX_NEW_PROCESSES: usize = 32;
@@ -30,48 +29,42 @@ const ATTEMPTS: usize = 3;
 /// The processor time of each of the lab's processes, by PID.
 type Reading = BTreeMap<i32, Duration>;
 
-/// What was measured during one run of the checks.
-#[derive(Default)]
-struct Delays {
-    recent: VecDeque<Duration>,
-    total: Duration,
-    since_reading: Duration,
-    was_slow: bool,
-    last_reading: Option<Reading>,
-    lab_processor_time: Duration,
-    most_new_processes: usize,
+/// Whether the machine was slow at some point, given how long each step took.
+fn was_slow(steps: &[Duration]) -> bool {
+    let delay = |step: &Duration| step.saturating_sub(STEP);
+    let mut windows = steps.windows(steps.len().clamp(1, STEPS));
+    windows.any(|window| window.iter().map(delay).sum::<Duration>() >= MAX_DELAY)
 }
 
-impl Delays {
-    fn add(&mut self, delay: Duration, read: impl FnOnce() -> Reading) {
-        self.recent.push_front(delay);
-        self.recent.truncate(STEPS);
-        self.was_slow |= self.recent.iter().sum::<Duration>() >= MAX_DELAY;
-        self.total += delay;
-        self.since_reading += delay;
-        if self.since_reading >= DELAY_PER_READING {
-            self.add_reading(read());
-        }
-    }
+/// To delay the grader, a lab has to keep a processor busy. Half of one allows for CPU quotas.
+fn was_busy(before: &Reading, after: &Reading, interval: Duration) -> bool {
+    let earlier = |pid| before.get(pid).copied().unwrap_or_default();
+    let used = after
+        .iter()
+        .map(|(pid, time)| time.saturating_sub(earlier(pid)));
+    let new = after.keys().filter(|pid| !before.contains_key(pid));
+    used.sum::<Duration>() > interval.max(READING_INTERVAL) / 2 || new.count() > MAX_NEW_PROCESSES
+}
 
-    fn add_reading(&mut self, now: Reading) {
-        if let Some(before) = &self.last_reading {
-            for (pid, time) in &now {
-                let earlier = before.get(pid).copied().unwrap_or_default();
-                self.lab_processor_time += time.saturating_sub(earlier);
+/// Runs `work`. After each `pause`, and at the end, another thread calls `sample` with the time since
+/// the previous call.
+fn sampling<T>(
+    pause: Duration,
+    mut sample: impl FnMut(Duration) + Send,
+    work: impl FnOnce() -> T,
+) -> T {
+    thread::scope(|scope| {
+        let (_running, ended) = mpsc::channel::<()>();
+        let (mut last, mut is_running) = (Instant::now(), true);
+        scope.spawn(move || {
+            while is_running {
+                is_running = ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
+                let before = std::mem::replace(&mut last, Instant::now());
+                sample(last - before);
             }
-            let new = now.keys().filter(|pid| !before.contains_key(pid));
-            self.most_new_processes = self.most_new_processes.max(new.count());
-        }
-        (self.last_reading, self.since_reading) = (Some(now), Duration::ZERO);
-    }
-
-    /// To delay the grader, a lab has to run meanwhile. Half of that time allows for CPU quotas.
-    fn is_host_to_blame(&self) -> bool {
-        self.was_slow
-            && self.lab_processor_time < self.total / 2
-            && self.most_new_processes <= MAX_NEW_PROCESSES
-    }
+        });
+        work()
+    })
 }
 
 /// Runs `checks`, and again if some fail while the machine is slow. If it stays slow, those failures
@@ -81,26 +74,21 @@ pub(crate) fn run<E>(
     checks: impl Fn() -> Result<Vec<Outcome>, E>,
 ) -> Result<Vec<Outcome>, E> {
     repeat(|is_first| {
-        let read = || sandbox.processor_times().unwrap_or_default();
-        let mut delays = Delays::default();
-        if !is_first {
-            delays.add_reading(read());
-        }
-        let (running, ended) = mpsc::channel::<()>();
-        let outcomes = thread::scope(|scope| {
-            let (delays, mut last) = (&mut delays, Instant::now());
-            scope.spawn(move || {
-                let mut is_running = true;
-                while is_running {
-                    is_running = ended.recv_timeout(STEP) == Err(RecvTimeoutError::Timeout);
-                    let before = std::mem::replace(&mut last, Instant::now());
-                    delays.add((last - before).saturating_sub(STEP), read);
-                }
-            });
-            let _running = running;
-            checks()
-        });
-        Ok((outcomes?, delays.is_host_to_blame()))
+        let (mut steps, mut is_lab_busy) = (Vec::new(), false);
+        let mut timed = || sampling(STEP, |step| steps.push(step), &checks);
+        // Reading all processes is costly, and there is rarely a second attempt.
+        let outcomes = if is_first {
+            timed()
+        } else {
+            let read = || sandbox.processor_times().unwrap_or_default();
+            let mut last = read();
+            let compare = |interval| {
+                let before = std::mem::replace(&mut last, read());
+                is_lab_busy |= was_busy(&before, &last, interval);
+            };
+            sampling(READING_INTERVAL, compare, timed)
+        };
+        Ok((outcomes?, was_slow(&steps) && !is_lab_busy))
     })
 }
 
@@ -130,25 +118,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_host_is_to_blame_for_long_delays_that_the_lab_did_not_cause() {
-        let ms = Duration::from_millis;
-        // For each step: its delay, the lab's processor time, and the processes that it replaces.
-        for (what, steps, delay, used, replaced, expected) in [
-            ("a stopped server", 400, 0, 0, 0, false),
-            ("a busy machine", 4000, 20, 1, 0, false),
-            ("a short pause", 1, 900, 0, 0, false),
-            ("a long pause", 1, 6000, 0, 0, true),
-            ("an overloaded machine", 50, 100, 5, 2, true),
-            ("endless loops in the lab", 50, 100, 120, 0, false),
-            ("short-lived processes in the lab", 50, 100, 5, 100, false),
+    fn only_long_delays_make_a_host_slow() {
+        for (what, count, delay_ms, expected) in [
+            ("a stopped server", 400, 0, false),
+            ("a busy machine", 4000, 20, false),
+            ("a short pause", 1, 900, false),
+            ("a long pause", 1, 6000, true),
+            ("an overloaded machine", 50, 100, true),
         ] {
-            let mut delays = Delays::default();
-            for step in 1..=steps {
-                let others = (0..replaced).map(|pid| (step * 1000 + pid, ms(0)));
-                let server = (1, ms(used) * i32::unsigned_abs(step));
-                delays.add(ms(delay), || others.chain([server]).collect());
-            }
-            assert_eq!(delays.is_host_to_blame(), expected, "{what}");
+            let steps = vec![STEP + Duration::from_millis(delay_ms); count];
+            assert_eq!(was_slow(&steps), expected, "{what}");
+        }
+    }
+
+    #[test]
+    fn a_lab_is_busy_with_much_processor_time_or_many_new_processes() {
+        let ms = Duration::from_millis;
+        let before = Reading::from([(1, ms(9000)), (2, ms(9000))]);
+        for (used, new, expected) in [(100, 5, false), (900, 0, true), (0, 100, true)] {
+            let mut after = Reading::from_iter((10..10 + new).map(|pid| (pid, ms(0))));
+            after.insert(1, ms(9000 + used));
+            assert_eq!(
+                was_busy(&before, &after, ms(1000)),
+                expected,
+                "{used} {new}"
+            );
         }
     }
 
