@@ -52,6 +52,8 @@ pub(crate) enum Effective {
     RouteNamespaces,
     /// The plain text of a Secret's key `of`.
     Data,
+    /// The field `of` in the YAML that a ConfigMap holds, such as `clusters.0.cluster.server`.
+    Setting,
     /// The Secrets, as `NAMESPACE/NAME`, with the CA that signed a Secret's certificate.
     Signer,
     /// The names that a Secret's certificate is for.
@@ -98,7 +100,7 @@ impl Effective {
             Self::Unavailable => "the number of Pods that an update may take down",
             Self::Selected => "the list of what it selects after a rollout",
             Self::RouteNamespaces => "the namespaces that may use the listener {}",
-            Self::Data => "the value of {}",
+            Self::Data | Self::Setting => "the value of {}",
             Self::Signer => "the Secret of its certificate's CA",
             Self::DnsNames => "the names in its certificate",
             Self::ValidHours => "the number of hours that its certificate is valid",
@@ -109,6 +111,7 @@ impl Effective {
     pub(crate) fn applies_to(self, kind: &str) -> bool {
         match self {
             Self::Data | Self::Signer | Self::DnsNames | Self::ValidHours => kind == "Secret",
+            Self::Setting => kind == "ConfigMap",
             Self::RouteNamespaces => kind == "Gateway",
             Self::Selected => matches!(kind, "Service" | "PodDisruptionBudget"),
             Self::Unavailable => kind == "Deployment",
@@ -171,12 +174,25 @@ impl Effective {
             Self::Unavailable => rollout::unavailable(object).into(),
             Self::Selected => selection::selected(object, related).into(),
             Self::RouteNamespaces => selection::route_namespaces(object, of, related).into(),
+            Self::Setting => setting(object, of).unwrap_or_default(),
             Self::Data => secret::plain(&object["data"][of]).into(),
             Self::Signer => secret::signers(object, related).into(),
             Self::DnsNames => secret::read(object, super::certificate::names).into(),
             Self::ValidHours => secret::valid_hours(object).into(),
         }
     }
+}
+
+/// The field at a dotted path in the first of a ConfigMap's files that has it.
+fn setting(config_map: &Value, path: &str) -> Option<Value> {
+    let pointer = format!("/{}", path.replace('.', "/"));
+    let mut files = config_map["data"].as_object()?.values();
+    files.find_map(|file| {
+        go::yaml::parse_one(file.as_str()?)
+            .ok()?
+            .pointer(&pointer)
+            .cloned()
+    })
 }
 
 /// A Pod itself, or the one that a workload would create in its next revision.
