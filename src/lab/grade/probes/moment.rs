@@ -204,6 +204,10 @@ async fn get_at(
 /// a script may uncordon its node sooner.
 fn occasions(versions: &[Value]) -> Vec<(i64, &Value)> {
     let mut all = vec![(revision(&versions[0]), &versions[0])];
+    // Only a status is reported late.
+    if matches!(versions, [new, old, ..] if new["status"] == old["status"]) {
+        return all;
+    }
     for pair in versions.get(1..).unwrap_or_default().windows(2) {
         if pair[0]["status"] != pair[1]["status"] {
             break;
@@ -322,6 +326,7 @@ mod tests {
             (&[(9, "new")][..], &[9][..]),
             (&[(9, "new"), (7, "b"), (3, "a")], &[9]),
             (&[(9, "new"), (7, "b"), (5, "b"), (3, "a")], &[9, 6]),
+            (&[(9, "b"), (7, "b"), (5, "b")], &[9]),
         ] {
             let node = |(revision, status): &(i64, &str)| json!({"metadata": {"resourceVersion": revision.to_string()}, "status": status});
             let versions = Vec::from_iter(versions.iter().map(node));
