@@ -20,6 +20,12 @@ const KEYS: [&str; 4] = [
     "/registry/ranges/*",
 ];
 
+/// The kernel settings that kube-proxy makes.
+const SETTINGS: [&str; 2] = [
+    "net.ipv4.conf.all.route_localnet",
+    "net.netfilter.nf_conntrack_max",
+];
+
 /// The labels and annotations that controllers and kubectl maintain.
 const METADATA: [&str; 13] = [
     "kubectl.kubernetes.io/last-applied-configuration",
@@ -39,6 +45,9 @@ const METADATA: [&str; 13] = [
 
 /// Whether the cluster creates, changes and deletes this item.
 pub(crate) fn is_managed(item: &Item, value: &Value) -> bool {
+    if item.area == Area::Kernel {
+        return SETTINGS.contains(&item.name.as_str());
+    }
     if item.object().is_none() {
         return item.area == Area::Key && KEYS.iter().any(|key| glob::matches(key, &item.name));
     }

@@ -53,10 +53,8 @@ pub struct File {
     pub mode: u32,
     /// The owner's ID on the node; `None` if the node has no such user.
     pub owner: Option<u32>,
-    /// Its text if `is_text`, and otherwise a checksum.
+    /// Its text, or a checksum if it is binary or large.
     pub contents: String,
-    /// False if it is binary or large.
-    pub is_text: bool,
 }
 
 impl Source {
@@ -125,6 +123,20 @@ impl Snapshot {
         let section = self.0.iter().find(|section| section.source == *source);
         let entries = &section.ok_or("it was not recorded")?.entries;
         entries.as_ref().map_err(String::as_str)
+    }
+
+    /// All items of an area that could be read, on all nodes.
+    pub fn items(&self, area: Area) -> impl Iterator<Item = (Item, &Stored)> {
+        let sections = self
+            .0
+            .iter()
+            .filter(move |section| section.source.area == area);
+        sections.flat_map(|Section { source, entries }| {
+            entries
+                .iter()
+                .flatten()
+                .map(|(name, stored)| (source.item(name), stored))
+        })
     }
 
     /// Whether `pattern` matches an item whose changes would be noticed.

@@ -11,8 +11,8 @@ use crate::table::Table;
 /// no check notices.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Free {
-    /// An object as `verify --mutate` names it, such as `deployment/web`, or the path of a file.
-    /// The name `*` stands for all objects of the kind.
+    /// What `verify --mutate` has changed, such as `deployment/web`, `/root/answer` or
+    /// `unit:etcd.service`. It can have wildcards.
     pub target: String,
     /// The facts of the target that are free.
     #[schemars(length(min = 1))]
@@ -33,7 +33,7 @@ pub enum Fact {
     Quantity,
     /// A container of a Job or CronJob runs `true` instead of its command.
     Command,
-    /// A CronJob is suspended.
+    /// A CronJob is suspended, or a Deployment is paused although the text speaks of updates.
     Suspend,
     /// A CronJob runs once a year.
     Schedule,
@@ -41,12 +41,31 @@ pub enum Fact {
     Deadline,
     /// A role allows more, or a binding has one more subject.
     Permissions,
-    /// A NetworkPolicy's rule admits more Pods, namespaces or addresses.
+    /// A NetworkPolicy's rule admits more Pods, namespaces or addresses, or a Gateway's listener more
+    /// namespaces.
     Peers,
     /// A NetworkPolicy's rule admits more ports or protocols, or a Service has another port.
     Ports,
     /// A file that the text names is empty.
     Contents,
+    /// A workload tolerates another taint.
+    Tolerations,
+    /// Something differs that the solution left alone: an entry of a list that it added to, a setting
+    /// of a given manifest, or what the text says to keep.
+    Untouched,
+    /// A unit is disabled, although the text speaks of booting.
+    Unit,
+    /// etcd or a static Pod runs without one of its flags.
+    Flag,
+    /// One of etcd's keys outside `/registry` has another value.
+    Key,
+    /// One of etcd's members is removed.
+    Member,
+    /// The same thing is written in another way. This must keep full marks, unless it is listed here.
+    Spelling,
+    /// The lab's own programs change the target. Otherwise `verify` fails if anything changes in the
+    /// untouched lab.
+    Drift,
 }
 
 impl fmt::Display for Fact {
@@ -56,17 +75,13 @@ impl fmt::Display for Fact {
 }
 
 impl Free {
-    /// Whether this declares `fact` of `target` free. `target` is `kind/name` or a path.
+    /// Whether this declares `fact` of `target` free.
     pub fn covers(&self, target: &str, fact: Fact) -> bool {
-        let is_target = match self.target.strip_suffix("/*") {
-            Some(kind) => target.split_once('/').is_some_and(|(own, _)| own == kind),
-            None => self.target == target,
-        };
-        is_target && self.facts.contains(&fact)
+        posix::glob::matches(&self.target, target) && self.facts.contains(&fact)
     }
 
     pub(crate) fn validate(&self, table: &Table<'_>) {
-        if !self.target.contains('/') {
+        if !self.target.contains(['/', ':']) {
             let message = format!("`{}` is neither an object nor a file", self.target);
             let label = "expected `kind/name`, or an absolute path";
             table.error("target", "lab::object", &message, label);

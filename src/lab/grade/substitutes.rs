@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kube_api::object::uid;
+use kube_api::object::{copy, uid};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -14,7 +14,9 @@ impl Substitutes {
     /// Replaces an object, or the items of a list. `None` if the object is hidden.
     pub(crate) fn apply(&self, mut object: Value) -> Option<Value> {
         if let Some(substitute) = self.0.get(uid(&object)) {
-            return substitute.clone();
+            let mut substitute = substitute.clone()?;
+            copy(&object, &mut substitute, "metadata.resourceVersion");
+            return Some(substitute);
         }
         if let Some(Value::Array(items)) = object.get_mut("items") {
             let stored = std::mem::take(items).into_iter();

@@ -38,11 +38,18 @@ pub(crate) fn run() -> Result<u8, Error> {
                 render::json(&(&before, after))
             })
         }
-        Job::Mutate(request, options) => {
+        Job::GradeAndSnapshot(request, options) => {
             let lab = start(&request)?;
-            let unsolved = mutation::State::read(&lab)?;
+            let before = lab.snapshot()?;
             run_script(&lab, script, options, Format::Json, |report| {
-                render::json(&mutation::run(&lab, &unsolved, report.clone())?)
+                render::json(&(report, [before, lab.snapshot()?]))
+            })
+        }
+        Job::Mutate(request, options, tried) => {
+            let lab = start(&request)?;
+            let unsolved = lab.snapshot()?;
+            run_script(&lab, script, options, Format::Json, |report| {
+                render::json(&mutation::run(&lab, &unsolved, report.clone(), tried)?)
             })
         }
         Job::Template(request) => {

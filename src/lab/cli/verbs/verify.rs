@@ -33,8 +33,11 @@ pub(crate) fn run(args: &Verify) -> Result<u8, Error> {
         print_incomplete(&results, &optional);
         if args.mutate {
             let mutants = results.iter().flat_map(|proof| &proof.mutants);
-            let caught = mutants.clone().filter(|mutant| !mutant.survived).count();
-            println!("{caught} of {} changes lose points", mutants.count());
+            let right = mutants
+                .clone()
+                .filter(|mutant| !mutant.is_misjudged())
+                .count();
+            println!("{right} of {} changes are judged rightly", mutants.count());
         }
     }
     Ok(match failed {

@@ -42,8 +42,11 @@ pub enum Job {
     Grade(LabRequest, ScriptOptions),
     /// Like [`Self::Grade`], but also grades the lab before the script. Prints both grades.
     GradeBeforeAndAfter(LabRequest, ScriptOptions),
-    /// Like [`Self::Grade`], but then also grades mutations of the script's result.
-    Mutate(LabRequest, ScriptOptions),
+    /// Like [`Self::Grade`], but then also grades mutations of the script's result, except for
+    /// this many that an earlier job has tried.
+    Mutate(LabRequest, ScriptOptions, usize),
+    /// Like [`Self::Grade`], but also prints snapshots from before the script and after the grade.
+    GradeAndSnapshot(LabRequest, ScriptOptions),
     /// Makes a template, prints whether it is usable, and keeps it until a signal arrives.
     Template(LabRequest),
     /// Runs the script in the exam with this pack's file. Prints the exam's report.

@@ -157,7 +157,6 @@ impl Walk<'_> {
                 .entry(metadata.uid())
                 .or_insert_with_key(in_node),
             contents: text.map_or_else(|| lab_format::standard::sha256(&bytes), String::from),
-            is_text: text.is_some(),
         };
         self.entries.insert(path.into(), Stored::File(file));
         Ok(())

@@ -1,13 +1,17 @@
 //! Mutations that change who may do or reach what. They are made for real.
 
-use kube_api::object::{list, set, text};
+use kube_api::{
+    object::{list, name, set, text},
+    selector::LabelSelector,
+};
 use lab_format::free::Fact;
 use serde_json::{Value, json};
 
-use super::{Edit, Mutation};
+use super::{Mutation, SolvedObject};
 
 /// Collects the mutations of one object.
 struct Edits<'a> {
+    solved: &'a SolvedObject<'a>,
     object: &'a Value,
     mutations: Vec<Mutation>,
 }
@@ -20,10 +24,8 @@ impl Edits<'_> {
             edit(part);
         }
         if changed != *self.object {
-            let original = self.object.clone();
-            let edit = Edit::Replace { original, changed };
             self.mutations
-                .push(Mutation::new(self.object, fact, change, edit));
+                .push(self.solved.replacement(fact, change, &changed));
         }
     }
 
@@ -60,6 +62,36 @@ impl Edits<'_> {
         let subject = json!({"apiGroup": group, "kind": "Group", "name": "system:authenticated"});
         let change = "also binds every authenticated user".into();
         self.append(Fact::Permissions, change, "/subjects", subject);
+        let subject = json!({"apiGroup": group, "kind": "User", "name": "stranger"});
+        self.append(
+            Fact::Permissions,
+            "also binds another user".into(),
+            "/subjects",
+            subject,
+        );
+    }
+
+    /// Lets each listener that selects namespaces admit one that doesn't exist yet.
+    fn gateway(&mut self) {
+        const LABEL: &str = "kubernetes.io/metadata.name";
+        let namespaces = self
+            .solved
+            .all
+            .iter()
+            .filter(|one| one["kind"] == "Namespace");
+        for (at, listener) in list(self.object, "spec.listeners").iter().enumerate() {
+            let change = format!(
+                "admits new namespaces to the listener {}",
+                text(listener, "name")
+            );
+            let pointer = format!("/spec/listeners/{at}/allowedRoutes/namespaces/selector");
+            self.add(Fact::Peers, change, &pointer, |selector| {
+                let own = LabelSelector::from_object(selector);
+                let others = namespaces.clone().filter(|one| !own.matches(&one["metadata"]["labels"]));
+                let others = Vec::from_iter(others.map(name));
+                *selector = json!({"matchExpressions": [{"key": LABEL, "operator": "NotIn", "values": others}]});
+            });
+        }
     }
 
     fn network_policy(&mut self) {
@@ -123,13 +155,18 @@ fn remove(table: &mut Value, key: &str) {
     kube_api::object::remove(table, key);
 }
 
-pub(super) fn mutations(object: &Value) -> Vec<Mutation> {
-    let mutations = Vec::new();
-    let mut edits = Edits { object, mutations };
+pub(super) fn mutations(solved: &SolvedObject<'_>) -> Vec<Mutation> {
+    let (object, mutations) = (solved.object, Vec::new());
+    let mut edits = Edits {
+        solved,
+        object,
+        mutations,
+    };
     match text(object, "kind") {
         "Role" | "ClusterRole" => edits.role(),
         "RoleBinding" | "ClusterRoleBinding" => edits.binding(),
         "NetworkPolicy" => edits.network_policy(),
+        "Gateway" => edits.gateway(),
         "Service" => edits.service(),
         _ => {}
     }

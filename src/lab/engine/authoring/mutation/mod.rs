@@ -1,30 +1,29 @@
 //! Mutation testing of a lab's checks: changes the solved state one fact at a time, and grades it.
+//! A change for the worse must cost points, and another spelling must not.
 //!
-//! Roles, policies, Services and files are really changed, and then changed back. Changing a
-//! workload would restart its Pods, and a check that failed meanwhile would prove nothing. So the
-//! grader is shown altered copies of the workload and its Pods instead.
+//! Most things are really changed, and then changed back. Changing a workload would restart its Pods,
+//! and a check that failed meanwhile would prove nothing. So the grader is shown altered copies of the
+//! workload and its Pods instead.
 
 mod access;
+mod machines;
+mod rewrites;
+mod text;
+mod untouched;
 mod workloads;
 
-use std::{collections::BTreeMap, thread, time::Duration};
+use std::{thread, time::Duration};
 
+use changes::{Area, ChangeSet, Snapshot, Stored, normalize};
 use grade::{Report, Substitutes, TaskReport};
-use kube_api::{
-    object::{controller_of, list, name, set, text, uid},
-    resources::Registry,
-};
-use lab_format::{Lab, free::Fact};
+use kube_api::object::{controller_of, name, namespace, text, uid};
+use lab_format::free::Fact;
 use sandbox::Exec;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{Error, RunningLab, run::setup::output_of};
-
-/// The kinds that have mutations, and those that their workloads own.
-const KINDS: &str = "pods replicasets deployments statefulsets daemonsets jobs cronjobs \
-    persistentvolumeclaims persistentvolumes resourcequotas limitranges services networkpolicies \
-    roles clusterroles rolebindings clusterrolebindings";
+use crate::{Error, RunningLab, run::setup::run_builtin_step};
+use text::LabText;
 
 /// How often to grade again while a real change, or its reversal, may not have taken effect.
 const SETTLE_ATTEMPTS: u32 = 3;
@@ -33,14 +32,23 @@ const SETTLE_PAUSE: Duration = Duration::from_millis(500);
 /// One change, and whether it still got full marks.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Mutant {
-    /// `kind/name` with the kind in lower case, or the path of a file.
+    /// `kind/name` with the kind in lower case, the path of a file, or a name such as `unit:etcd.service`.
     pub target: String,
     /// The fact that was changed.
     pub fact: Fact,
     /// What was changed, as a sentence about the target.
     pub change: String,
-    /// Whether the lab still gave full marks, which means that no check covers the fact.
+    /// Whether the lab still gave full marks. That is right only if the fact is `spelling`.
     pub survived: bool,
+    /// What the first failed check said; empty if none failed.
+    pub finding: String,
+}
+
+impl Mutant {
+    /// Whether a change for the worse kept full marks, or another spelling lost points.
+    pub fn is_misjudged(&self) -> bool {
+        self.survived != (self.fact == Fact::Spelling)
+    }
 }
 
 /// The result of [`run`].
@@ -50,6 +58,8 @@ pub struct Mutants {
     pub report: Report,
     /// Empty if that grade wasn't full marks.
     pub mutants: Vec<Mutant>,
+    /// Whether the last mutation could not be undone, so that the others need a new run.
+    pub has_more: bool,
 }
 
 /// A change that is yet to be tried.
@@ -64,227 +74,269 @@ struct Mutation {
 #[derive(Debug)]
 enum Edit {
     Show(Substitutes),
-    Replace { original: Value, changed: Value },
-    EmptyFile { node: String, path: String },
+    Run {
+        /// `None` for a control plane.
+        node: Option<String>,
+        script: String,
+        /// `None` if the change is final.
+        undo: Option<String>,
+    },
 }
 
-impl Mutation {
-    fn new(object: &Value, fact: Fact, change: impl Into<String>, edit: Edit) -> Self {
-        Self {
-            target: format!("{}/{}", text(object, "kind").to_lowercase(), name(object)),
-            fact,
-            change: change.into(),
-            edit,
-        }
-    }
+/// A lab before and after its solution.
+struct Solved<'a> {
+    before: &'a Snapshot,
+    after: &'a Snapshot,
+    changes: ChangeSet,
+    text: LabText,
+    /// The clauses of the text that forbid a change.
+    prohibitions: LabText,
 }
 
-/// The parts of a lab's state that have mutations.
-pub struct State {
-    /// `None` if there is no API server, or it is down.
-    objects: Option<Vec<Value>>,
-    /// The checksum of each regular file that a task names, by node and path.
-    files: BTreeMap<(String, String), String>,
-}
-
-impl State {
-    /// # Errors
-    /// A node can't be entered.
-    pub fn read(running_lab: &RunningLab) -> Result<Self, Error> {
-        let lab = &running_lab.lab;
-        let has_api = lab.cluster.control_planes > 0;
-        let objects = has_api.then(|| list_objects(running_lab).ok()).flatten();
-        let mut files = BTreeMap::new();
-        for task in &lab.tasks {
-            const CHECKSUM: &str = r#"[ ! -f "$1" ] || cksum <"$1""#;
-            for path in result_files(&task.text) {
-                let sum = output_of(&running_lab.sandbox, &task.node, &shell(CHECKSUM, path), "")?;
-                if !sum.is_empty() {
-                    files.insert((task.node.clone(), path.to_owned()), sum);
-                }
-            }
-        }
-        Ok(Self { objects, files })
-    }
-}
-
-/// Lists at etcd's current revision, because the API server's cache is stale after a restore.
-fn list_objects(running_lab: &RunningLab) -> Result<Vec<Value>, Error> {
-    // Only a write tells the revision.
-    let marker = ["-n", "kube-node-lease", "configmap", "kubedrill-revision"];
-    let create = [
-        &["create", "-ojsonpath={.metadata.resourceVersion}"][..],
-        &marker,
-    ]
-    .concat();
-    let revision = kubectl(running_lab, &create, "")?;
-    kubectl(running_lab, &[&["delete"][..], &marker].concat(), "")?;
-    let mut objects = Vec::new();
-    let kinds = KINDS.split_whitespace();
-    for resource in kinds.filter_map(|plural| Registry::builtin().by_name(plural)) {
-        let path = resource.path("", "");
-        let url = format!("{path}?resourceVersion={revision}&resourceVersionMatch=Exact");
-        let listed = kubectl(running_lab, &["get", "--raw", &url], "")?.parse::<Value>();
-        let listed = listed.map_err(|error| Error::Failed(format!("{path}: {error}")))?;
-        for mut object in list(&listed, "items").iter().cloned() {
-            set(&mut object, "apiVersion", listed["apiVersion"].clone());
-            set(&mut object, "kind", resource.kind.as_str().into());
-            objects.push(object);
-        }
-    }
-    Ok(objects)
-}
-
-/// The absolute paths in backticks, except those that running programs depend on.
-fn result_files(task_text: &str) -> impl Iterator<Item = &str> {
-    let is_in_use = |path: &str| {
-        let directories = ["/etc/kubernetes/", "/var/lib/", "/usr/"];
-        directories.iter().any(|dir| path.starts_with(dir))
-    };
-    let quoted = task_text.split('`').skip(1).step_by(2);
-    quoted.filter(move |word| word.starts_with('/') && !word.contains(' ') && !is_in_use(word))
-}
-
-/// What a student reads of a lab.
-struct LabText(String);
-
-impl LabText {
-    fn new(lab: &Lab) -> Self {
-        let tasks = lab.tasks.iter().map(|task| task.text.as_str());
-        Self(tasks.fold(lab.intro.clone(), |all, text| all + "\n" + text))
-    }
-
-    /// Whether `word` appears as a whole word.
-    fn states(&self, word: &str) -> bool {
-        let is_separator = |c: char| c.is_whitespace() || "`,;()*\"".contains(c);
-        let mut words = self.0.split(is_separator);
-        words.any(|own| own.trim_end_matches(['.', ':']) == word)
-    }
-}
-
-/// An object that the solution created or changed.
-struct ChangedObject<'a> {
+/// An object of the solved lab.
+struct SolvedObject<'a> {
+    /// How reports name it.
+    target: String,
     object: &'a Value,
-    /// The same object before the solution ran; `None` if it is new or was recreated.
+    /// The same object before the solution ran; `None` if it is new.
     before: Option<&'a Value>,
-    /// All objects of the solved state.
+    /// All objects of the solved lab.
     all: &'a [Value],
     text: &'a LabText,
 }
 
-/// The mutations of the objects that differ between the two states. If the API server was down
-/// before, any object that the text names counts as new.
-fn object_mutations(before: Option<&[Value]>, all: &[Value], text: &LabText) -> Vec<Mutation> {
-    let mut mutations = Vec::new();
-    for object in all {
-        let is_derived = controller_of(object).is_some()
-            || all
-                .iter()
-                .any(|owner| workloads::is_claim_of(owner, object));
-        if is_derived || (before.is_none() && !text.states(name(object))) {
-            continue;
-        }
-        let mut earlier = before.into_iter().flatten();
-        let before = earlier.find(|other| uid(other) == uid(object));
-        let is_same = |other: &Value| {
-            ["spec", "rules", "subjects"]
-                .iter()
-                .all(|key| other[key] == object[key])
-        };
-        if !before.is_some_and(is_same) {
-            let touched = ChangedObject {
-                object,
-                before,
-                all,
-                text,
-            };
-            mutations.extend(workloads::mutations(&touched));
-            mutations.extend(access::mutations(object));
+impl SolvedObject<'_> {
+    fn with_edit(&self, fact: Fact, change: String, edit: Edit) -> Mutation {
+        Mutation {
+            target: self.target.clone(),
+            fact,
+            change,
+            edit,
         }
     }
-    mutations
+
+    /// Really replaces the object.
+    fn replacement(&self, fact: Fact, change: String, changed: &Value) -> Mutation {
+        // Custom kinds can't be replaced without their current version.
+        let replace = |object: &Value| {
+            format!(
+                r#"object={}; version=$(kubectl get -f - -o jsonpath={{.metadata.resourceVersion}} <<<"$object")
+            kubectl patch --local -f - --type=merge -p "metadata: {{resourceVersion: '$version'}}" -o json <<<"$object" | kubectl replace -f -"#,
+                grade::quote(&object.to_string())
+            )
+        };
+        let (script, undo) = (replace(changed), Some(replace(self.object)));
+        self.with_edit(
+            fact,
+            change,
+            Edit::Run {
+                node: None,
+                script,
+                undo,
+            },
+        )
+    }
 }
 
-/// Tries every mutation of what has changed since `before`. `report` is the current grade.
+impl<'a> Solved<'a> {
+    fn new(before: &'a Snapshot, after: &'a Snapshot, text: LabText) -> Self {
+        let (changes, prohibitions) = (ChangeSet::between(before, after), text.prohibitions());
+        Self {
+            before,
+            after,
+            changes,
+            text,
+            prohibitions,
+        }
+    }
+
+    fn object_mutations(&self) -> Vec<Mutation> {
+        let decode = |snapshot: &Snapshot, key: &str| snapshot.object(key).ok().flatten();
+        let items = self
+            .after
+            .items(Area::Key)
+            .filter(|(item, _)| item.object().is_some());
+        let (all, items): (Vec<_>, Vec<_>) = items
+            .filter_map(|(item, _)| Some((decode(self.after, &item.name)?, item)))
+            .unzip();
+        // If etcd was down or empty, every built-in role would count as the solution's work.
+        let cluster = |snapshot| {
+            decode(snapshot, "/registry/namespaces/kube-system").map(|one| uid(&one).to_owned())
+        };
+        let is_comparable = cluster(self.before) == cluster(self.after);
+        let (manifests, mut mutations) = (self.given_manifests(), Vec::new());
+        for (item, object) in items.iter().zip(&all) {
+            let is_touched = match is_comparable {
+                true => self.changes.of(item).is_some(),
+                false => self.text.states(name(object)),
+            };
+            let is_kept = self.is_kept(object);
+            if !(is_touched || is_kept)
+                || controller_of(object).is_some()
+                || all
+                    .iter()
+                    .any(|owner| workloads::is_claim_of(owner, object))
+            {
+                continue;
+            }
+            let before = decode(self.before, &item.name);
+            let solved = SolvedObject {
+                target: item.reference(),
+                object,
+                before: before.as_ref(),
+                all: &all,
+                text: &self.text,
+            };
+            if is_touched {
+                mutations.extend(workloads::mutations(&solved));
+                mutations.extend(access::mutations(&solved));
+                mutations.extend(solved.lost_entries());
+                mutations.extend(solved.rewrites());
+            }
+            let original = match solved.before {
+                Some(before) => (is_kept || self.keeps_rest_of(object)).then_some(before),
+                None => manifests
+                    .iter()
+                    .find(|one| one["kind"] == object["kind"] && name(one) == name(object)),
+            };
+            mutations.extend(
+                original
+                    .into_iter()
+                    .flat_map(|original| solved.other_settings(original)),
+            );
+        }
+        mutations
+    }
+
+    /// Whether the text forbids changing more of `object` than the task requires.
+    fn keeps_rest_of(&self, object: &Value) -> bool {
+        let is_named = |word: &&str| !word.is_empty() && self.text.keeping_rest().states(word);
+        object["type"] != "helm.sh/release.v1"
+            && [name(object), namespace(object)].iter().any(is_named)
+    }
+
+    /// Whether the text forbids changing `object`: by its kind, or by its name alone.
+    fn is_kept(&self, object: &Value) -> bool {
+        let kind = text(object, "kind");
+        let plural = kind
+            .strip_suffix('y')
+            .map_or(format!("{kind}s"), |stem| format!("{stem}ies"));
+        let is_workload = object["spec"].get("template").is_some();
+        (self.prohibitions.states(kind) && self.text.states(name(object)))
+            || (self.prohibitions.states(&plural)
+                && self.text.has(&[&format!("`{}`", namespace(object))]))
+            || (is_workload && self.prohibitions.has(&[&format!("`{}`", name(object))]))
+    }
+
+    /// The objects in the files that the lab opened with, and that its text names.
+    fn given_manifests(&self) -> Vec<Value> {
+        let documents = self
+            .before
+            .items(Area::File)
+            .filter_map(|(item, stored)| match stored {
+                Stored::File(file) if self.text.states(&item.name) => {
+                    normalize::documents(&item.name, &file.contents)
+                }
+                _ => None,
+            });
+        documents.flatten().collect()
+    }
+}
+
+/// Tries the mutations of a solved lab, except for the first `tried`. `before` is its state before the
+/// solution, and `report` its current grade.
 ///
 /// # Errors
-/// The grader failed, or a change could not be made or undone.
-pub fn run(running_lab: &RunningLab, before: &State, report: Report) -> Result<Mutants, Error> {
-    let mut mutants = Vec::new();
-    if !report.solved() {
-        return Ok(Mutants { report, mutants });
-    }
-    let solved = State::read(running_lab)?;
-    if running_lab.lab.cluster.is_initialized() && solved.objects.is_none() {
-        let message = "could not list the objects of the solved lab";
-        return Err(Error::Failed(message.into()));
-    }
-    let all = solved.objects.unwrap_or_default();
-    let text = LabText::new(&running_lab.lab);
-    // After a fault that lost etcd's data, every built-in role would count as the solution's work.
-    let still_exists = |old: &Value| all.iter().any(|object| uid(object) == uid(old));
-    let earlier = before.objects.as_deref();
-    let earlier = earlier.filter(|objects| objects.iter().any(still_exists));
-    let mut mutations = object_mutations(earlier, &all, &text);
-    for (place, sum) in solved.files {
-        if before.files.get(&place) != Some(&sum) {
-            let (node, path) = place;
-            mutations.push(Mutation {
-                target: path.clone(),
-                fact: Fact::Contents,
-                change: format!("is empty on {node}"),
-                edit: Edit::EmptyFile { node, path },
-            });
-        }
-    }
-    // Copies go stale once something really changes.
-    mutations.sort_by_key(|mutation| !matches!(mutation.edit, Edit::Show(_)));
-    for mutation in mutations {
-        mutants.push(Mutant {
-            survived: survives(running_lab, &mutation)?,
-            target: mutation.target,
-            fact: mutation.fact,
-            change: mutation.change,
-        });
-    }
-    Ok(Mutants { report, mutants })
-}
-
-fn survives(running_lab: &RunningLab, mutation: &Mutation) -> Result<bool, Error> {
-    let on_file =
-        |node, script, path| output_of(&running_lab.sandbox, node, &shell(script, path), "");
-    let mutated = match &mutation.edit {
-        Edit::Show(substitutes) => {
-            return Ok(running_lab.check_with(substitutes, &|_| ())?.solved());
-        }
-        Edit::Replace { original, changed } => {
-            replace(running_lab, changed)?;
-            let report = grade_until(running_lab, false);
-            replace(running_lab, original)?;
-            report?
-        }
-        Edit::EmptyFile { node, path } => {
-            on_file(node, r#"cp -p "$1" /var/tmp/unmutated && : >"$1""#, path)?;
-            let report = running_lab.check(&|_| ());
-            on_file(node, r#"cp -p /var/tmp/unmutated "$1""#, path)?;
-            report?
-        }
+/// The grader failed, or a change could not be made.
+pub fn run(
+    running_lab: &RunningLab,
+    before: &Snapshot,
+    report: Report,
+    tried: usize,
+) -> Result<Mutants, Error> {
+    let mut result = Mutants {
+        report,
+        mutants: Vec::new(),
+        has_more: false,
     };
-    // Otherwise every later mutant would seem to be caught.
-    let restored = grade_until(running_lab, true)?;
-    if !restored.solved() {
-        let findings: Vec<_> = restored
+    if !result.report.solved() {
+        return Ok(result);
+    }
+    let after = running_lab.snapshot()?;
+    if running_lab.lab.cluster.is_initialized()
+        && let Err(reason) = after.entries(&changes::Source::keyspace())
+    {
+        return Err(Error::Failed(format!(
+            "could not read the objects of the solved lab: {reason}"
+        )));
+    }
+    let solved = Solved::new(before, &after, LabText::new(&running_lab.lab));
+    let mut mutations = solved.object_mutations();
+    mutations.extend(solved.machine_mutations());
+    // Copies go stale once something really changes.
+    mutations.sort_by_key(|mutation| match &mutation.edit {
+        Edit::Show(_) => None,
+        Edit::Run { undo, .. } => Some(undo.is_none()),
+    });
+    let mut is_solved = true;
+    for mutation in mutations.into_iter().skip(tried) {
+        if !is_solved {
+            result.has_more = true;
+            break;
+        }
+        let report;
+        (report, is_solved) = grade_mutation(running_lab, &mutation)?;
+        let Mutation {
+            target,
+            fact,
+            change,
+            ..
+        } = mutation;
+        let finding = report
             .tasks
             .iter()
             .flat_map(TaskReport::findings)
-            .collect();
-        let Mutation { target, change, .. } = mutation;
-        return Err(Error::Failed(format!(
-            "the lab is no longer solved after undoing that {target} {change}: {}",
-            findings.join("; ")
-        )));
+            .next()
+            .unwrap_or_default();
+        if report.is_inconclusive() {
+            return Err(Error::Failed(format!("when {target} {change}: {finding}")));
+        }
+        result.mutants.push(Mutant {
+            target,
+            fact,
+            change,
+            survived: report.solved(),
+            finding,
+        });
     }
-    Ok(mutated.solved())
+    Ok(result)
+}
+
+/// Returns the grade with the mutation, and whether the lab is solved again afterwards.
+fn grade_mutation(running_lab: &RunningLab, mutation: &Mutation) -> Result<(Report, bool), Error> {
+    let (node, script, undo) = match &mutation.edit {
+        Edit::Show(substitutes) => {
+            return Ok((running_lab.check_with(substitutes, &|_| ())?, true));
+        }
+        Edit::Run { node, script, undo } => (node.as_deref(), script, undo),
+    };
+    let node = node.or_else(|| running_lab.topology.control_plane(&running_lab.sandbox));
+    let run = |script: &str| {
+        let step = format!("the mutation `{} {}`", mutation.target, mutation.change);
+        let exec = Exec::bash([include_str!("common.sh"), script].concat());
+        run_builtin_step(&running_lab.sandbox, node.unwrap_or_default(), &step, &exec)
+    };
+    run(script)?;
+    // A check that fails only while a server restarts has not caught anything.
+    let report = grade_until(
+        running_lab,
+        matches!(mutation.fact, Fact::Spelling | Fact::Flag),
+    )?;
+    let is_undone = undo.as_deref().is_some_and(|undo| run(undo).is_ok());
+    Ok((
+        report,
+        is_undone && grade_until(running_lab, true)?.solved(),
+    ))
 }
 
 /// Grades until the lab is solved or unsolved as wanted, or the attempts are used up.
@@ -297,26 +349,6 @@ fn grade_until(running_lab: &RunningLab, is_solved: bool) -> Result<Report, Erro
         thread::sleep(SETTLE_PAUSE);
     }
     running_lab.check(&|_| ())
-}
-
-fn replace(running_lab: &RunningLab, object: &Value) -> Result<(), Error> {
-    let mut object = object.clone();
-    kube_api::object::remove(&mut object, "metadata.resourceVersion");
-    kubectl(running_lab, &["replace", "-f", "-"], &object.to_string()).map(drop)
-}
-
-fn kubectl(running_lab: &RunningLab, args: &[&str], input: &str) -> Result<String, Error> {
-    // Only the control plane that created the cluster has the first file.
-    const KUBECTL: &str = r#"file=/etc/kubernetes/super-admin.conf
-        [ -e $file ] || file=/etc/kubernetes/admin.conf
-        exec kubectl --kubeconfig=$file --request-timeout=30s "$@""#;
-    let exec = Exec::new(["bash", "-c", KUBECTL, "bash"].iter().chain(args).copied());
-    let node = running_lab.topology.control_plane(&running_lab.sandbox);
-    output_of(&running_lab.sandbox, node.unwrap_or_default(), &exec, input)
-}
-
-fn shell(script: &str, argument: &str) -> Exec {
-    Exec::new(["bash", "-c", script, "bash", argument])
 }
 
 #[cfg(test)]

@@ -10,8 +10,29 @@ fn pod_spec(image: &str) -> Value {
     json!({"containers": [{"name": "main", "image": image, "command": ["echo"]}]})
 }
 
+fn keyspace(objects: &[Value]) -> Snapshot {
+    let system = object("Namespace", "kube-system", Value::Null);
+    let entries = objects.iter().chain([&system]).map(|object| {
+        let resource = kube_api::resources::Registry::builtin()
+            .by_name(&text(object, "kind").to_lowercase())
+            .unwrap();
+        (
+            resource.key("shop", name(object)),
+            Stored::Fields(object.clone()),
+        )
+    });
+    let (source, entries) = (changes::Source::keyspace(), Ok(entries.collect()));
+    Snapshot(vec![changes::Section { source, entries }])
+}
+
+/// `before` is `None` if etcd was down.
+fn object_mutations(before: Option<&[Value]>, solved: &[Value], text: LabText) -> Vec<Mutation> {
+    let (before, after) = (before.map(keyspace).unwrap_or_default(), keyspace(solved));
+    Solved::new(&before, &after, text).object_mutations()
+}
+
 fn changes(before: Option<&[Value]>, solved: &[Value], text: &str) -> Vec<String> {
-    let mutations = object_mutations(before, solved, &LabText(text.into()));
+    let mutations = object_mutations(before, solved, LabText(text.into()));
     let describe = |one: &Mutation| format!("{} {}", one.target, one.change);
     mutations.iter().map(describe).collect()
 }
@@ -55,6 +76,7 @@ fn new_objects_are_mutated_where_the_text_states_a_fact() {
                 "networkpolicy/p admits all Pods in peer 1 of ingress rule 1",
                 "networkpolicy/p admits all ports in ingress rule 1",
                 "networkpolicy/p also admits UDP in ingress rule 1",
+                "networkpolicy/p has matchExpressions for matchLabels",
             ],
         ),
     ] {
@@ -63,13 +85,19 @@ fn new_objects_are_mutated_where_the_text_states_a_fact() {
 }
 
 #[test]
-fn only_what_the_solution_touched_is_mutated() {
+fn only_what_the_solution_touched_or_must_keep_is_mutated() {
     let web = |replicas| [object("Deployment", "web", json!({"replicas": replicas}))];
     let fewer = ["deployment/web has 2 instead of 3 replicas"];
     assert!(changes(Some(&web(3)), &web(3), "web").is_empty());
     assert_eq!(changes(Some(&web(1)), &web(3), ""), fewer);
     assert_eq!(changes(None, &web(3), "`web`"), fewer);
     assert!(changes(None, &web(3), "").is_empty());
+    let kept = |text| changes(Some(&web(3)), &web(3), text);
+    assert_eq!(
+        kept("Expose `web`. Don't change the Deployment."),
+        ["deployment/web has another spec.replicas"]
+    );
+    assert!(kept("Expose the Deployment `web` without changing the Service.").is_empty());
 }
 
 #[test]
@@ -81,7 +109,7 @@ fn a_workloads_pods_change_with_it() {
         pod["metadata"]["ownerReferences"] = json!([{"uid": owner, "controller": true}]);
         all.push(pod);
     }
-    let mutations = object_mutations(Some(&[]), &all, &LabText("redis:7".into()));
+    let mutations = object_mutations(Some(&[]), &all, LabText("redis:7".into()));
     let [Edit::Show(image), Edit::Show(replicas)] = [&mutations[0].edit, &mutations[1].edit] else {
         panic!("{mutations:?}");
     };
@@ -91,7 +119,7 @@ fn a_workloads_pods_change_with_it() {
 
     // Hiding a Pod that is terminating would change nothing.
     all[2]["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
-    let mutations = object_mutations(Some(&[]), &all, &LabText(String::new()));
+    let mutations = object_mutations(Some(&[]), &all, LabText(String::new()));
     let Edit::Show(replicas) = &mutations[0].edit else {
         panic!("{mutations:?}");
     };
@@ -99,7 +127,14 @@ fn a_workloads_pods_change_with_it() {
 }
 
 #[test]
-fn files_that_programs_depend_on_are_left_alone() {
-    let text = "Save `/opt/a.db` from `/var/lib/etcd` with `/bin/x -y`, not /root/b or `c`.";
-    assert_eq!(result_files(text).collect::<Vec<_>>(), ["/opt/a.db"]);
+fn a_list_that_the_solution_added_to_loses_an_entry() {
+    let node = |taints| [object("Node", "a", json!({"taints": taints}))];
+    let (before, after) = (
+        node(json!([{"key": "a"}])),
+        node(json!([{"key": "a"}, {"key": "b"}])),
+    );
+    assert_eq!(
+        changes(Some(&before), &after, ""),
+        ["node/a has lost one of its original taints"]
+    );
 }

@@ -8,7 +8,7 @@ use kube_api::{
 use lab_format::free::Fact;
 use serde_json::{Value, json};
 
-use super::{ChangedObject, Edit, Mutation};
+use super::{Edit, Mutation, SolvedObject};
 
 /// Where the kinds of workload have their Pod's spec.
 const POD_SPECS: [&str; 3] = [
@@ -17,7 +17,7 @@ const POD_SPECS: [&str; 3] = [
     "/spec",
 ];
 
-pub(super) fn mutations(touched: &ChangedObject<'_>) -> Vec<Mutation> {
+pub(super) fn mutations(touched: &SolvedObject<'_>) -> Vec<Mutation> {
     let mut mutations = Vec::new();
     let kind = text(touched.object, "kind");
     for container in containers(touched.object) {
@@ -28,6 +28,14 @@ pub(super) fn mutations(touched: &ChangedObject<'_>) -> Vec<Mutation> {
     }
     mutations.extend(touched.missing_replica());
     mutations.extend(touched.halved_quantities());
+    mutations.extend(touched.wrong_tolerations());
+    if kind == "Deployment"
+        && touched.object["spec"]["paused"] != true
+        && touched.text.has(&["updates", "an update", "rollout"])
+    {
+        let pause = |spec: &mut Value| set(spec, "paused", true.into());
+        mutations.push(touched.mutation_at(Fact::Suspend, "is paused".into(), "/spec", pause));
+    }
     if kind == "CronJob" {
         mutations.extend(touched.cron_job_fields());
     }
@@ -40,13 +48,13 @@ fn container_lists() -> impl Iterator<Item = String> {
     POD_SPECS.into_iter().flat_map(lists)
 }
 
-fn containers(object: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn containers(object: &Value) -> impl Iterator<Item = &Value> {
     container_lists()
         .filter_map(|pointer| object.pointer(&pointer)?.as_array())
         .flatten()
 }
 
-fn edit_container(object: &mut Value, name: &Value, edit: impl Fn(&mut Value)) {
+pub(super) fn edit_container(object: &mut Value, name: &Value, edit: impl Fn(&mut Value)) {
     for pointer in container_lists() {
         if let Some(Value::Array(containers)) = object.pointer_mut(&pointer) {
             let named = containers.iter_mut().filter(|one| one["name"] == *name);
@@ -76,7 +84,7 @@ pub(super) fn is_claim_of(owner: &Value, claim: &Value) -> bool {
         && prefixes.any(|prefix| name(claim).starts_with(&prefix))
 }
 
-impl ChangedObject<'_> {
+impl SolvedObject<'_> {
     /// Whether `other` is the object, or was made from it.
     fn includes(&self, other: &Value) -> bool {
         let mut owner = Some(other);
@@ -105,13 +113,45 @@ impl ChangedObject<'_> {
         substitutes
     }
 
-    fn mutation(&self, fact: Fact, change: String, edit: impl Fn(&mut Value)) -> Mutation {
-        Mutation::new(
-            self.object,
-            fact,
-            change,
-            Edit::Show(self.substitutes(edit)),
-        )
+    pub(super) fn mutation(
+        &self,
+        fact: Fact,
+        change: String,
+        edit: impl Fn(&mut Value),
+    ) -> Mutation {
+        self.with_edit(fact, change, Edit::Show(self.substitutes(edit)))
+    }
+
+    /// Edits the value at `pointer`, and the same value in the Pods of a workload.
+    pub(super) fn mutation_at(
+        &self,
+        fact: Fact,
+        change: String,
+        pointer: &str,
+        edit: impl Fn(&mut Value),
+    ) -> Mutation {
+        self.mutation(fact, change, |object| {
+            let in_pod = pointer
+                .strip_prefix("/spec/template")
+                .filter(|_| object["kind"] == "Pod");
+            object.pointer_mut(in_pod.unwrap_or(pointer)).map(&edit);
+        })
+    }
+
+    /// A running Pod stays on its node even if it doesn't tolerate the node's taints.
+    fn wrong_tolerations(&self) -> Option<Mutation> {
+        const POINTER: &str = "/spec/template/spec/tolerations";
+        let old = self.before.and_then(|before| before.pointer(POINTER));
+        self.object
+            .pointer(POINTER)
+            .filter(|new| old != Some(new) && self.text.has(&["taint"]))?;
+        let edit = |all: &mut Value| *all = json!([{"key": "another", "operator": "Exists"}]);
+        Some(self.mutation_at(
+            Fact::Tolerations,
+            "tolerates another taint".into(),
+            POINTER,
+            edit,
+        ))
     }
 
     /// Only for a new object's image that the text states, or one that the solution changed.
@@ -172,7 +212,7 @@ impl ChangedObject<'_> {
             .extend(last_pod.map(|pod| (uid(pod).into(), None)));
         let change = format!("has {} instead of {replicas} replicas", replicas - 1);
         let edit = Edit::Show(substitutes);
-        Some(Mutation::new(self.object, Fact::Replicas, change, edit))
+        Some(self.with_edit(Fact::Replicas, change, edit))
     }
 
     /// One mutation for each new quantity with a unit that the text states.

@@ -1,12 +1,12 @@
 //! The cases of `verify --mutate`, and their verdicts.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Instant};
 
 use lab_format::Lab;
 
 use super::{
     CaseResult,
-    cases::{self, Scenario},
+    cases::Scenario,
     expectation::{Expectation, findings},
 };
 use crate::{
@@ -21,10 +21,10 @@ use crate::{
     state::session::BinaryOverrides,
 };
 
-/// The first solution for each set of fixed values.
+/// The first solution for each fault.
 pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let mut seen = BTreeSet::new();
-    let mut scenarios = cases::scenarios(lab);
+    let mut scenarios = super::values::scenarios(lab);
     scenarios.retain(|one| one.is_solution() && seen.insert(one.given.clone()));
     for scenario in &mut scenarios {
         scenario.name += " mutated";
@@ -33,7 +33,8 @@ pub(crate) fn scenarios(lab: &Lab) -> Vec<Scenario> {
     scenarios
 }
 
-/// Solves the lab in a child process, which then tries the mutations.
+/// Solves the lab in a child process, which then tries the mutations. Starts over after each one that
+/// can't be undone.
 pub(crate) fn run(
     lab: &Lab,
     script: &[u8],
@@ -47,27 +48,57 @@ pub(crate) fn run(
         limits,
         discard: true,
     };
-    let job = Job::Mutate(LabRequest::same_as(lab, overrides), options);
-    isolated::run_job(&job, script, &TemporaryHome::new()?)
+    let (mut mutants, begun) = (Vec::new(), Instant::now());
+    loop {
+        let job = Job::Mutate(LabRequest::same_as(lab, overrides), options, mutants.len());
+        let mut run: Run<Mutants> = isolated::run_job(&job, script, &TemporaryHome::new()?)?;
+        mutants.append(&mut run.report.mutants);
+        if !run.report.has_more {
+            (run.report.mutants, run.took) = (mutants, begun.elapsed());
+            return Ok(run);
+        }
+    }
 }
 
-/// Fails `proof` if the solution didn't get full marks, or a mutant did that isn't declared free.
+/// Fails `proof` if the solution didn't get full marks, or a mutant was misjudged that isn't
+/// declared free.
 pub(crate) fn judge(lab: &Lab, run: Run<Mutants>, proof: &mut CaseResult) {
-    let Mutants { report, mutants } = run.report;
+    let Mutants {
+        report, mutants, ..
+    } = run.report;
     proof.record(&report, run.took);
-    let is_undeclared = |mutant: &&Mutant| {
-        let mut declarations = lab.free.iter();
-        mutant.survived && !declarations.any(|free| free.covers(&mutant.target, mutant.fact))
+    let is_declared = |one: &Mutant| {
+        lab.free
+            .iter()
+            .any(|free| free.covers(&one.target, one.fact))
     };
-    let describe = |one: &Mutant| format!("\n  {} {} ({})", one.target, one.change, one.fact);
-    let survivors: String = mutants.iter().filter(is_undeclared).map(describe).collect();
+    let (mut accepted, mut refused) = (String::new(), String::new());
+    for one in mutants
+        .iter()
+        .filter(|one| one.is_misjudged() && !is_declared(one))
+    {
+        let line = format!("\n  {} {} ({})", one.target, one.change, one.fact);
+        match one.survived {
+            true => accepted += &line,
+            false => refused += &format!("{line}: {}", one.finding),
+        }
+    }
+    let lists = [
+        (
+            "these changes still get full marks; add a check or a rule",
+            accepted,
+        ),
+        (
+            "these changes mean the same, but lose points; check the outcome",
+            refused,
+        ),
+    ];
+    let lists = lists.iter().filter(|(_, lines)| !lines.is_empty());
+    let lists = lists.map(|(advice, lines)| format!("{advice}, or list them in [[free]]:{lines}"));
+    proof.reason = Vec::from_iter(lists).join("\n");
     if !report.solved() {
         proof.reason = format!("the solution failed: {}", findings(&report));
         proof.transcript = run.transcript;
-    } else if !survivors.is_empty() {
-        proof.reason = format!(
-            "these changes still get full marks; add a check, or list them in [[free]]:{survivors}"
-        );
     }
     proof.passed = proof.reason.is_empty();
     proof.mutants = mutants;

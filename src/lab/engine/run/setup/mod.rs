@@ -121,46 +121,8 @@ pub(crate) const TIMEOUT_SECONDS: u32 = 600;
 /// How much of a failed step's output is shown.
 const QUOTED_BYTES: usize = 16 << 10;
 
-/// More than the JSON of all objects in a lab.
-const MAX_OUTPUT_BYTES: usize = 64 << 20;
-
 /// Runs a setup command, and kills it after `seconds`.
 pub(crate) fn run_step(
-    sandbox: &Sandbox,
-    node: &str,
-    step: &str,
-    exec: &Exec,
-    input: impl AsRef<[u8]>,
-    seconds: u32,
-) -> Result<(), Error> {
-    run_into(None, sandbox, node, step, exec, input, seconds)
-}
-
-/// Runs a command with the default timeout, and returns its standard output.
-pub(crate) fn output_of(
-    sandbox: &Sandbox,
-    node: &str,
-    exec: &Exec,
-    input: &str,
-) -> Result<String, Error> {
-    let step = format!("`{}`", exec.argv.join(" "));
-    let io_error = Error::io("run a command on", node);
-    let stdout = Output::new(MAX_OUTPUT_BYTES).map_err(io_error)?;
-    run_into(
-        Some(&stdout),
-        sandbox,
-        node,
-        &step,
-        exec,
-        input,
-        TIMEOUT_SECONDS,
-    )?;
-    Ok(stdout.finish())
-}
-
-/// Without `stdout`, an error quotes the standard output too.
-fn run_into(
-    stdout: Option<&Output>,
     sandbox: &Sandbox,
     node: &str,
     step: &str,
@@ -173,7 +135,7 @@ fn run_into(
     let mut child = sandbox
         .command(node, exec)?
         .stdin(pipes::input(input.as_ref()).map_err(io_error)?)
-        .stdout(stdout.unwrap_or(&printed).writer().map_err(io_error)?)
+        .stdout(printed.writer().map_err(io_error)?)
         .stderr(printed.writer().map_err(io_error)?)
         .spawn()
         .map_err(io_error)?;
