@@ -25,7 +25,7 @@ pub use snapshot::{Entries, File, Section, Snapshot, Source, Stored};
 /// The difference between two snapshots.
 #[derive(Debug, Default)]
 pub struct ChangeSet {
-    /// In the order of the sources, and then by name.
+    /// Sorted by item.
     pub changes: Vec<Change>,
     /// What could not be read in one of the snapshots, and why. It may have changed too.
     pub unknown: Vec<(Item, String)>,
@@ -58,6 +58,7 @@ impl ChangeSet {
         for section in &after.0 {
             set.add(before, after, &section.source, &|_| true);
         }
+        set.changes.sort_by(|one, other| one.item.cmp(&other.item));
         set
     }
 
@@ -72,8 +73,10 @@ impl ChangeSet {
 
     /// How `item` has changed; `None` if it hasn't.
     pub fn of(&self, item: &Item) -> Option<&ChangeKind> {
-        let found = self.changes.iter().find(|change| change.item == *item);
-        found.map(|change| &change.kind)
+        let at = self
+            .changes
+            .binary_search_by(|change| change.item.cmp(item));
+        Some(&self.changes[at.ok()?].kind)
     }
 
     fn add(

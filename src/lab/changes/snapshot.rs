@@ -115,6 +115,18 @@ impl Stored {
 }
 
 impl Snapshot {
+    /// Takes over the sources that could be read in a later snapshot.
+    pub fn update(&mut self, later: Self) {
+        self.0
+            .retain(|section| later.entries(&section.source).is_err());
+        self.0.extend(
+            later
+                .0
+                .into_iter()
+                .filter(|section| section.entries.is_ok()),
+        );
+    }
+
     /// The items of a source.
     ///
     /// # Errors

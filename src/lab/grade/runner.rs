@@ -89,6 +89,9 @@ pub fn snapshot(
     topology: &Topology,
     sources: &BTreeSet<Source>,
 ) -> Result<Snapshot, GradeError> {
+    if sources.is_empty() {
+        return Ok(Snapshot::default());
+    }
     let work = Work {
         baseline: Some(Baseline::default()),
         step: Some(Step::Snapshot),

@@ -35,7 +35,7 @@ struct Args {
     /// The lab's directory, for start, verify, class and desk
     #[arg(long, global = true, default_value = "labs/etcd-backup-restore")]
     lab: PathBuf,
-    /// Number of runs, for start, life-cycle and control-plane
+    /// Number of runs, for start, changes, life-cycle and control-plane
     #[arg(long, global = true, default_value = "5")]
     runs: NonZeroUsize,
     /// Cargo passes this flag
@@ -47,6 +47,8 @@ struct Args {
 enum Benchmark {
     /// Starting a lab, and checking it
     Start,
+    /// Checking a rule on 5,000 objects
+    Changes,
     /// Proving a lab
     Verify,
     /// Grading classes that are made of a lab's solutions and wrong turns
@@ -74,6 +76,7 @@ fn run(args: Args) -> Result<()> {
     let (lab, runs) = (&std::path::absolute(args.lab)?, args.runs.get());
     match args.benchmark.unwrap_or(Benchmark::Start) {
         Benchmark::Start => start(kubedrill, lab, runs),
+        Benchmark::Changes => changes(kubedrill, runs),
         Benchmark::Verify => verify(kubedrill, lab),
         Benchmark::Class(args) => class::run(kubedrill, lab, &args),
         Benchmark::Exam { pack } => exam::run(kubedrill, &pack),
@@ -94,6 +97,24 @@ fn start(kubedrill: &Kubedrill, lab: &Path, runs: usize) -> Result<()> {
     header();
     row("start until a command has run", &mut start);
     row("check", &mut check);
+    Ok(())
+}
+
+fn changes(kubedrill: &Kubedrill, runs: usize) -> Result<()> {
+    let lab = std::path::absolute("tests/bench/lab/changes")?;
+    let mut shell = Shell::open(kubedrill.start(&lab))?;
+    header();
+    for (work, objects) in [
+        ("check, one object changed", "web-1"),
+        ("check, all objects changed", "--all"),
+    ] {
+        shell.run(&format!("kubectl -n many label podtemplates {objects} a=b"))?;
+        let mut times = Vec::new();
+        for _ in 0..runs {
+            timed(&mut times, || shell.run("check"))?;
+        }
+        row(work, &mut times);
+    }
     Ok(())
 }
 

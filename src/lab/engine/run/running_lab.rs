@@ -88,11 +88,11 @@ impl RunningLab {
             let mut baseline = grade::record_baseline(&sandbox, &grader_dir, &topology, &sources)?;
             reach(StartStep::Faults);
             let now = OffsetDateTime::now_utc().unix_timestamp();
-            faults::inject(&sandbox, &lab.faults, now)?;
-            if !lab.faults.is_empty() && !sources.is_empty() {
-                baseline.after_faults =
-                    grade::snapshot(&sandbox, &grader_dir, &topology, &sources)?;
-            }
+            faults::inject(&sandbox, &lab.faults, now, &mut || {
+                let broken = grade::snapshot(&sandbox, &grader_dir, &topology, &sources)?;
+                baseline.after_faults.update(broken);
+                Ok(())
+            })?;
             session.save_file(&session.baseline_path(), &baseline)?;
             record.ready = true;
             session.save(&record)?;

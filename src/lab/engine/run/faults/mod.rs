@@ -23,11 +23,17 @@ use crate::error::Error;
 /// How long to wait for the process in a fault's `ends`. The kubelet's grace period is 30 s.
 const TIMEOUT: Duration = Duration::from_secs(45);
 
-/// Injects the faults in order.
+/// Injects the faults in order. Calls `record` after the last one, and after each that changes an
+/// object, because the next may stop etcd.
 ///
 /// # Errors
 /// A fault can't be applied to its node, or the process it should end keeps running.
-pub(crate) fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error> {
+pub(crate) fn inject(
+    sandbox: &Sandbox,
+    faults: &[Fault],
+    now: i64,
+    record: &mut dyn FnMut() -> Result<(), Error>,
+) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         tracing::debug!(number = number + 1, fault.node, "injecting a fault");
         if fault.removes(&fault.node) {
@@ -46,8 +52,13 @@ pub(crate) fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<()
                 ))
             })?;
         await_end(sandbox, fault, &before)?;
+        if matches!(fault.kind, lab_format::fault::FaultKind::Object { .. })
+            && number + 1 < faults.len()
+        {
+            record()?;
+        }
     }
-    Ok(())
+    faults.last().map_or(Ok(()), |_| record())
 }
 
 fn inject_one(sandbox: &Sandbox, fault: &Fault, now: i64) -> Result<(), String> {

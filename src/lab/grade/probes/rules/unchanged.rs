@@ -1,5 +1,7 @@
 //! The `unchanged` probe.
 
+use std::cell::LazyCell;
+
 use changes::{Change, ChangeKind, ChangeSet, FieldChange, Pattern, Snapshot, Source, field};
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
@@ -126,9 +128,12 @@ impl UnchangedProbe {
         if let Some((item, reason)) = made.unknown.first() {
             return Err(Outcome::error(item.to_string(), reason));
         }
-        let repair = ChangeSet::matching(opened, healthy, pattern);
-        let remaining = ChangeSet::matching(healthy, now, pattern);
+        let repair = LazyCell::new(|| ChangeSet::matching(opened, healthy, pattern));
+        let remaining = LazyCell::new(|| ChangeSet::matching(healthy, now, pattern));
         for Change { item, kind } in made.changes {
+            if kind != ChangeKind::Created && self.forbidden(&kind, None).is_none() {
+                continue;
+            }
             // An item that a fault has deleted or made unreadable has no fields to compare with.
             let Some(since_healthy) = remaining
                 .of(&item)
