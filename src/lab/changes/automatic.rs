@@ -1,16 +1,13 @@
 //! What a cluster does by itself.
 
-use std::collections::BTreeSet;
-
 use kube_api::{
     defaults::items_mut,
     object::{annotation, controller_of, label, name, namespace, remove, text},
-    resources::{HORIZONTAL_POD_AUTOSCALERS, Registry},
 };
 use posix::glob;
 use serde_json::Value;
 
-use crate::{Area, FieldChange, Item, Snapshot};
+use crate::{Area, FieldChange, Item};
 
 /// The API server's own keys.
 const KEYS: [&str; 4] = [
@@ -18,6 +15,16 @@ const KEYS: [&str; 4] = [
     "/registry/masterleases/*",
     "/registry/peerserverleases/*",
     "/registry/ranges/*",
+];
+
+/// The ConfigMaps that the control plane maintains, by namespace and name.
+const CONFIG_MAPS: [(&str, &str); 3] = [
+    ("kube-public", "cluster-info"),
+    ("kube-system", "extension-apiserver-authentication"),
+    (
+        "kube-system",
+        "kube-apiserver-legacy-service-account-token-tracking",
+    ),
 ];
 
 /// The kernel settings that kube-proxy makes.
@@ -63,9 +70,7 @@ pub(crate) fn is_managed(item: &Item, value: &Value) -> bool {
         }
         "APIService" => !label(value, "kube-aggregator.kubernetes.io/automanaged").is_empty(),
         "CertificateSigningRequest" => text(value, "spec.signerName").contains("kubelet"),
-        "ConfigMap" => {
-            name(value) == "kube-root-ca.crt" || is_builtin(("kube-public", "cluster-info"))
-        }
+        "ConfigMap" => name(value) == "kube-root-ca.crt" || CONFIG_MAPS.into_iter().any(is_builtin),
         _ => false,
     }
 }
@@ -102,17 +107,6 @@ pub(crate) fn is_assigned(field: &FieldChange) -> bool {
         |key: &String| matches!(&**key, "volumeName" | "claimRef" | "podCIDR" | "podCIDRs");
     field.before.is_none()
         && matches!(&field.path[..], [spec, key, ..] if spec == "spec" && is_one(key))
-}
-
-/// The keys of the workloads whose replicas an autoscaler sets.
-pub(crate) fn autoscaled(snapshot: &Snapshot) -> BTreeSet<String> {
-    let target = |autoscaler: &Value| {
-        let target = &autoscaler["spec"]["scaleTargetRef"];
-        let resource = Registry::builtin().by_kind("apps/v1", text(target, "kind"))?;
-        Some(resource.key(namespace(autoscaler), text(target, "name")))
-    };
-    let all = snapshot.objects(&HORIZONTAL_POD_AUTOSCALERS);
-    all.unwrap_or_default().iter().filter_map(target).collect()
 }
 
 /// Removes the fields that the cluster maintains, or chooses anew when an object is recreated.

@@ -6,7 +6,19 @@ use kube_api::jsonpath::to_text;
 use posix::glob;
 use serde_json::Value;
 
-use crate::{normalize::ORDERED, value::FieldKind};
+use crate::value::FieldKind;
+
+/// The lists whose order has a meaning.
+pub(crate) const ORDERED: [&str; 8] = [
+    "initContainers",
+    "envFrom",
+    "filters",
+    "providers",
+    "keys",
+    "nameservers",
+    "searches",
+    "patches",
+];
 
 /// The field for a file's permission bits, beside those of its contents.
 pub const FILE_MODE: &str = "the file's mode";

@@ -6,7 +6,7 @@ use kube_api::resources::{Registry, Resource};
 use posix::glob;
 use serde::{Deserialize, Serialize};
 
-use crate::{Source, value::clean_path};
+use crate::value::clean_path;
 
 /// A kind of state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,6 +41,47 @@ impl Area {
 impl fmt::Display for Area {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(to)
+    }
+}
+
+/// A part of a lab's state that is read at once.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Source {
+    /// What it consists of.
+    pub area: Area,
+    /// Empty for etcd's keys and members.
+    pub node: String,
+    /// For files: the file or directory to read, without a trailing slash. Empty for all.
+    pub root: String,
+}
+
+impl Source {
+    /// All of an area. `node` is ignored for etcd's keys and members.
+    pub fn new(area: Area, node: &str) -> Self {
+        let node = if matches!(area, Area::Key | Area::Member) {
+            ""
+        } else {
+            node
+        };
+        Self {
+            area,
+            node: node.into(),
+            root: String::new(),
+        }
+    }
+
+    /// etcd's keys, which include the Kubernetes objects.
+    pub fn keyspace() -> Self {
+        Self::new(Area::Key, "")
+    }
+
+    /// The item with this name.
+    pub fn item(&self, name: &str) -> Item {
+        Item {
+            area: self.area,
+            node: self.node.clone(),
+            name: name.into(),
+        }
     }
 }
 

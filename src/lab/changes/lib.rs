@@ -18,9 +18,9 @@ pub mod value;
 use std::{collections::BTreeSet, fmt};
 
 pub use field::FieldChange;
-pub use item::{Area, Item, ObjectName, Pattern};
+pub use item::{Area, Item, ObjectName, Pattern, Source};
 use serde_json::Value;
-pub use snapshot::{Entries, File, Section, Snapshot, Source, Stored};
+pub use snapshot::{Entries, File, Section, Snapshot, Stored};
 
 /// The difference between two snapshots.
 #[derive(Debug, Default)]
@@ -94,7 +94,7 @@ impl ChangeSet {
                     .push((source.item(&source.root), reason.into()));
             }
         };
-        let autoscaled = automatic::autoscaled(after);
+        let autoscaled = snapshot::autoscaled(after);
         for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
             let (item, old, new) = (source.item(name), old.get(name), new.get(name));
             if old == new || !is_wanted(&item) {

@@ -3,19 +3,7 @@
 use kube_api::object::{self, list, name};
 use serde_json::{Map, Value, json};
 
-use crate::{automatic, value::clean_path};
-
-/// The lists whose order has a meaning.
-pub(crate) const ORDERED: [&str; 8] = [
-    "initContainers",
-    "envFrom",
-    "filters",
-    "providers",
-    "keys",
-    "nameservers",
-    "searches",
-    "patches",
-];
+use crate::{automatic, field::ORDERED, value::clean_path};
 
 /// The maps that mean nothing if they are empty, unlike `podSelector` or `emptyDir`.
 const OPTIONAL: [&str; 12] = [

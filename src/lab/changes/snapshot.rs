@@ -1,27 +1,20 @@
 //! A lab's state at one moment. Values are kept as they were stored, and decoded only if they differ.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use kube_api::{resources::Resource, storage};
+use kube_api::{
+    object::{namespace, text},
+    resources::{HORIZONTAL_POD_AUTOSCALERS, Registry, Resource},
+    storage,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{Area, Item, Pattern, automatic, normalize};
+use crate::{Area, Item, Pattern, Source, automatic, normalize};
 
 /// The sources that were asked for, each at most once.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot(pub Vec<Section>);
-
-/// A part of a lab's state that is read at once.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Source {
-    /// What it consists of.
-    pub area: Area,
-    /// Empty for etcd's keys and members.
-    pub node: String,
-    /// For files: the file or directory to read, without a trailing slash. Empty for all.
-    pub root: String,
-}
 
 /// The items of a source, by name.
 pub type Entries = BTreeMap<String, Stored>;
@@ -55,36 +48,6 @@ pub struct File {
     pub owner: Option<u32>,
     /// Its text, or a checksum if it is binary or large.
     pub contents: String,
-}
-
-impl Source {
-    /// All of an area. `node` is ignored for etcd's keys and members.
-    pub fn new(area: Area, node: &str) -> Self {
-        let node = if matches!(area, Area::Key | Area::Member) {
-            ""
-        } else {
-            node
-        };
-        Self {
-            area,
-            node: node.into(),
-            root: String::new(),
-        }
-    }
-
-    /// etcd's keys, which include the Kubernetes objects.
-    pub fn keyspace() -> Self {
-        Self::new(Area::Key, "")
-    }
-
-    /// The item with this name.
-    pub fn item(&self, name: &str) -> Item {
-        Item {
-            area: self.area,
-            node: self.node.clone(),
-            name: name.into(),
-        }
-    }
 }
 
 impl Stored {
@@ -184,4 +147,15 @@ impl Snapshot {
             .map(|(key, stored)| stored.decode(&source.item(key)))
             .collect()
     }
+}
+
+/// The keys of the workloads whose replicas an autoscaler sets.
+pub(crate) fn autoscaled(snapshot: &Snapshot) -> BTreeSet<String> {
+    let target = |autoscaler: &Value| {
+        let target = &autoscaler["spec"]["scaleTargetRef"];
+        let resource = Registry::builtin().by_kind("apps/v1", text(target, "kind"))?;
+        Some(resource.key(namespace(autoscaler), text(target, "name")))
+    };
+    let all = snapshot.objects(&HORIZONTAL_POD_AUTOSCALERS);
+    all.unwrap_or_default().iter().filter_map(target).collect()
 }

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Installed, Network, Spare};
 pub use crate::outside::{Download, ImageArchive};
+pub use crate::table::InlineScript;
 pub use crate::until::Until;
 use crate::{Name, defaults, fault::Fault, free::Free};
 
@@ -81,17 +82,6 @@ pub struct Lab {
     pub free: Vec<Free>,
     /// The scripts in `lab.toml`, including those of steps that are not part of this run.
     pub inline_scripts: Vec<InlineScript>,
-}
-
-/// The `run` of a setup step, or the `command` of a check.
-#[derive(Debug, Clone)]
-pub struct InlineScript {
-    /// The line of `lab.toml` that has its first line, starting at 1.
-    pub line: usize,
-    /// The rendered script.
-    pub text: String,
-    /// Whether it is a `command`.
-    pub is_check: bool,
 }
 
 impl Lab {

@@ -4,7 +4,9 @@ use std::ops::Range;
 
 use toml::de::{DeTable, DeValue};
 
-use crate::{diagnostic::Diagnostics, read::Item};
+use crate::diagnostic::Diagnostics;
+
+pub(crate) type Item<'a> = toml::Spanned<DeValue<'a>>;
 
 /// The deepest nesting of tables and lists. It bounds recursion.
 const MAX_DEPTH: usize = 16;

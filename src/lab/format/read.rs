@@ -13,16 +13,13 @@ use std::{
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
-use toml::{
-    Spanned,
-    de::{DeTable, DeValue},
-};
+use toml::de::{DeTable, DeValue};
 
 use crate::{
     diagnostic::{Diagnostic, Diagnostics, LoadError, did_you_mean, list},
     model::InlineScript,
     name::{self, Name},
-    precheck::{precheck, precheck_text},
+    precheck::{Item, precheck, precheck_text},
     schema::{Shape, Type},
     syntax,
     table::Source,
@@ -31,8 +28,6 @@ use crate::{
 
 /// The longest list. It bounds the work of validation, and sums such as a lab's points.
 const MAX_ITEMS: usize = 256;
-
-pub(crate) type Item<'a> = Spanned<DeValue<'a>>;
 
 /// A file that is valid TOML.
 pub(crate) struct Document<'a> {

@@ -6,10 +6,18 @@ use std::{
     ops::Range,
 };
 
-use crate::{
-    diagnostic::{Diagnostics, LoadError},
-    model::InlineScript,
-};
+use crate::diagnostic::{Diagnostics, LoadError};
+
+/// The `run` of a setup step, or the `command` of a check.
+#[derive(Debug, Clone)]
+pub struct InlineScript {
+    /// The line of `lab.toml` that has its first line, starting at 1.
+    pub line: usize,
+    /// The rendered script.
+    pub text: String,
+    /// Whether it is a `command`.
+    pub is_check: bool,
+}
 
 /// Where the values of a file came from, and the errors found so far. Values are identified by
 /// their path in the deserialized data, such as `/task/0/id`.

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod group;
+mod invocation;
 mod journal;
 mod journalctl;
 mod manager;

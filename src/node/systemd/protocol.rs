@@ -8,6 +8,7 @@ use sandbox::Result;
 use sandbox::guest::Context as _;
 use serde::{Deserialize, Serialize};
 
+use super::invocation::Invocation;
 use super::manager::JobResult;
 use super::service::Exit;
 
@@ -62,10 +63,21 @@ pub(super) enum Response {
     Jobs(Vec<(String, JobResult)>),
     /// `None`: there is no such unit.
     Units(Vec<(String, Option<UnitInfo>)>),
-    Reports(Vec<super::report::UnitReport>),
+    Reports(Vec<UnitReport>),
     /// Only root may do this.
     Denied,
     Ok,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct UnitReport {
+    pub(crate) is_active: bool,
+    /// Why the next boot won't start it.
+    pub(crate) obstacle: Option<String>,
+    pub(crate) now: Invocation,
+    pub(crate) at_boot: Invocation,
+    /// For a timer: the seconds between its runs, now and after a boot, or why it has no period.
+    pub(crate) periods: Vec<Result<u64, String>>,
 }
 
 /// A unit's settings and current state.

@@ -1,48 +1,11 @@
 //! `unit-report`, which tells the grader how units run, and what the next boot will make of them.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{fs, path::Path};
 
-use serde::{Deserialize, Serialize};
-
+use crate::invocation::Invocation;
 use crate::manager::{Manager, enabled_units};
-use crate::protocol::{Request, Response, send_request};
-use crate::syntax;
+use crate::protocol::{Request, Response, UnitReport, send_request};
 use crate::unit::{Condition, Unit};
-
-/// How a service's main process is started.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Invocation {
-    argv: Vec<String>,
-    environment: BTreeMap<String, String>,
-}
-
-impl Invocation {
-    /// Reads those of the unit's environment files that `counts` accepts.
-    pub(crate) fn of(unit: &Unit, counts: fn(&Path) -> bool) -> Self {
-        let mut environment = BTreeMap::from_iter(unit.environment.clone());
-        for (path, _) in &unit.environment_files {
-            // A FIFO would block init.
-            if counts(path) && path.is_file() {
-                let text = fs::read_to_string(path).unwrap_or_default();
-                environment.extend(syntax::parse_environment_file(&text));
-            }
-        }
-        let words = unit.start.first().map_or(&[][..], |one| &one.words);
-        let argv = syntax::replace_variables(words, &Vec::from_iter(environment.clone()));
-        Self { argv, environment }
-    }
-}
-
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct UnitReport {
-    is_active: bool,
-    /// Why the next boot won't start it.
-    obstacle: Option<String>,
-    now: Invocation,
-    at_boot: Invocation,
-    /// For a timer: the seconds between its runs, now and after a boot, or why it has no period.
-    periods: Vec<Result<u64, String>>,
-}
 
 /// Whether `path` is or leads to a place that a reboot empties.
 fn is_volatile(path: &Path) -> bool {

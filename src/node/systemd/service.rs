@@ -210,7 +210,7 @@ pub(super) struct Service {
     pub(super) last_trigger: i64,
     pub(super) next_trigger: i64,
     /// How it was last started.
-    pub(super) invocation: super::report::Invocation,
+    pub(super) invocation: super::invocation::Invocation,
 }
 
 impl Service {
@@ -245,7 +245,7 @@ impl Service {
             elapsed: None,
             last_trigger: 0,
             next_trigger: 0,
-            invocation: super::report::Invocation::default(),
+            invocation: super::invocation::Invocation::default(),
         }
     }
 

@@ -10,7 +10,7 @@ use sandbox::guest::{self, Context as _, Plan, User};
 use sandbox::{Error, Result};
 
 use super::group::find_group;
-use super::report::Invocation;
+use super::invocation::Invocation;
 use super::service::Service;
 use super::syntax;
 use super::unit::{Command, Type};

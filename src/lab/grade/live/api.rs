@@ -159,7 +159,7 @@ impl Api {
 }
 
 /// Sends a request with a time limit. Messages call the other side `server`.
-pub(super) async fn send(
+pub(crate) async fn send(
     server: &str,
     config: &Config,
     method: Method,

@@ -1,10 +1,9 @@
 //! Clients for the lab's running servers, using the grader's own certificates.
 
-mod api;
+pub(crate) mod api;
 mod etcd;
 mod exec;
 mod hash;
-pub(crate) mod local;
 pub(crate) mod tls;
 
 use std::time::Duration;

@@ -8,8 +8,8 @@ use serde::Deserialize;
 
 use super::{flags, process};
 use crate::{
-    live::local,
     probe::{Probe, ProbeContext, Result, SETTLE_TIMEOUT},
+    probes::local,
     verdict::Outcome,
 };
 

@@ -14,8 +14,8 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use super::{flags, process};
 use crate::{
-    live::local,
     probe::{Probe, ProbeContext, Result},
+    probes::local,
     verdict::Outcome,
 };
 

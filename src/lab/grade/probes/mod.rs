@@ -21,6 +21,7 @@ pub(crate) mod initial_cluster;
 pub(crate) mod kernel;
 pub(crate) mod key;
 pub(crate) mod kubeconfig;
+mod local;
 pub(crate) mod manifest;
 pub(crate) mod members;
 pub(crate) mod moment;

@@ -9,8 +9,9 @@ use serde::Deserialize;
 
 use super::command;
 use crate::{
-    live::{local, tls},
+    live::tls,
     probe::{Probe, ProbeContext, Result},
+    probes::local,
     verdict::Outcome,
 };
 

@@ -6,8 +6,8 @@ use kube_client::Config;
 use net::Address;
 use serde_json::Value;
 
-use super::api;
-use crate::{node::Node, probe::Result, probes::connect::resolve, verdict::Outcome};
+use super::connect::resolve;
+use crate::{live::api, node::Node, probe::Result, verdict::Outcome};
 
 /// Gets `path`, or posts a `review` to it. The inner error is why the server didn't serve the request.
 ///
