@@ -74,11 +74,11 @@ impl Probe for HealthProbe {
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
         flags::require_values(table, "settings", &self.settings);
-        if table.has("same_settings_as") {
+        if !self.same_settings_as.is_empty() {
             cluster.require_node(table, "same_settings_as", &self.same_settings_as);
         }
         if self.component != Component::Kubelet
-            && (table.has("settings") || table.has("same_settings_as"))
+            && !(self.settings.is_empty() && self.same_settings_as.is_empty())
         {
             let message = "`settings` and `same_settings_as` apply only to the kubelet";
             table.error(

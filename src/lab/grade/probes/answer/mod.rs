@@ -130,7 +130,10 @@ impl Probe for AnswerProbe {
             !self.given.one_of.is_empty(),
             !self.given.words.is_empty(),
         ];
-        if sources.iter().filter(|is_set| **is_set).count() != 1 {
+        let is_readable = |key: &&str| !table.has(key) || table.is_valid(key);
+        if ["one_of", "words"].iter().all(is_readable)
+            && sources.iter().filter(|is_set| **is_set).count() != 1
+        {
             let label = "expected exactly one of `fact`, `one_of` and `words`";
             table.error("", "lab::answer", "the right answer is unclear", label);
         }
