@@ -328,7 +328,7 @@ pub(crate) struct Verify {
     /// Also run each solution without each of its commands; it must then lose points
     #[arg(long)]
     pub incomplete: bool,
-    /// Solve each lab, change one fact at a time, and list the changes that still get full marks
+    /// Solve each lab, change one fact at a time, and list the changes that are graded wrongly
     #[arg(long, conflicts_with_all = ["incomplete", "quick"])]
     pub mutate: bool,
     /// Start each lab once, and grade it before and after its first solution

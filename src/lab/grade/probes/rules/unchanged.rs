@@ -31,6 +31,10 @@ pub(crate) struct UnchangedProbe {
     /// Lists and maps that may get new entries, such as `volumes`.
     #[serde(default)]
     may_add: Vec<String>,
+    /// For a workload that the task builds on: anything may be added, and its update strategy, policies
+    /// and timeouts may change.
+    #[serde(default)]
+    may_extend: bool,
     /// The additions to forbid. By default they are allowed.
     #[serde(default)]
     no_new: Vec<Addition>,
@@ -63,6 +67,7 @@ impl Probe for UnchangedProbe {
         let verb = if self.targets.len() == 1 { "is" } else { "are" };
         match self.except.len() + self.may_add.len() {
             _ if self.except == ["*"] => format!("{targets} {verb} still there"),
+            _ if self.may_extend => format!("no other setting of {targets} is lost"),
             0 => format!("{targets} {verb} unchanged"),
             _ => format!("{targets} {verb} otherwise unchanged"),
         }
@@ -177,7 +182,13 @@ impl UnchangedProbe {
             "spec.ephemeralContainers",
         ];
         let mut except = self.except.iter().map(String::as_str).chain(harmless);
-        except.any(|pattern| field.is_within(pattern))
+        let is_tuning = || {
+            ["strategy", "*Policy", "*Seconds"]
+                .iter()
+                .any(|pattern| field.is_within(pattern))
+        };
+        (self.may_extend && (field.before.is_none() || is_tuning()))
+            || except.any(|pattern| field.is_within(pattern))
             || self
                 .may_add
                 .iter()
@@ -199,6 +210,8 @@ mod tests {
         except: [a]       | a: 1       | a: 1       | a: 2       | kept
         except: ['*']     | a: 1       | a: 1       | -          | broken
                           | a: 1, b: 1 | a: 2, b: 2 | a: 2, b: 2 | kept
+        may_extend: true  | strategy: a | strategy: a | a: 1     | kept
+        may_extend: true  | a: 1       | a: 1       | b: 1       | broken
         repaired: true    | a: 1       | a: 2       | a: 2       | broken
                           | a: 1, b: 1 | a: 2, b: 2 | a: 1, b: 2 | kept
                           | a: 1, b: 1 | a: 2, b: 2 | a: 1, b: 3 | broken
