@@ -25,6 +25,10 @@ pub const FILE_MODE: &str = "the file's mode";
 /// The field for the ID of a file's owner.
 pub const FILE_OWNER: &str = "the file's owner";
 
+/// Each change has a copy of its path. Beyond these limits, a map or a list counts as one value.
+const MAX_DEPTH: usize = 20;
+const MAX_PATH_BYTES: usize = 512;
+
 /// Longer values aren't shown in messages.
 const MAX_SHOWN_BYTES: usize = 60;
 
@@ -62,7 +66,10 @@ impl FieldChange {
     pub(crate) fn describe(&self, shows_values: bool) -> String {
         let name = |keys: &[String]| match keys.join(".").as_str() {
             "" => "it".to_owned(),
-            path => path.trim_start_matches("spec.template.spec.").to_owned(),
+            path => format!(
+                "{:.MAX_PATH_BYTES$}",
+                path.trim_start_matches("spec.template.spec.")
+            ),
         };
         let shown = |value: &Value| {
             let is_short =
@@ -112,8 +119,14 @@ impl Comparison {
         let depth = self.path.len();
         self.path.extend((!key.is_empty()).then(|| key.to_owned()));
         let shared_keys = old.and(new).map_or(shared_keys, |_| self.path.len());
-        let pairs = children(old, new);
-        if pairs.is_empty() && !self.means_the_same(old, new) {
+        let is_too_deep =
+            depth > MAX_DEPTH || self.path.iter().map(String::len).sum::<usize>() > MAX_PATH_BYTES;
+        let pairs = if is_too_deep {
+            Vec::new()
+        } else {
+            children(old, new)
+        };
+        if is_too_deep || (pairs.is_empty() && !self.means_the_same(old, new)) {
             let (path, before, after) = (self.path.clone(), old.cloned(), new.cloned());
             self.found.push(FieldChange {
                 path,

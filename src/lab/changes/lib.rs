@@ -94,7 +94,7 @@ impl ChangeSet {
                     .push((source.item(&source.root), reason.into()));
             }
         };
-        let autoscaled = snapshot::autoscaled(after);
+        let autoscaled = snapshot::autoscaled(before);
         for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
             let (item, old, new) = (source.item(name), old.get(name), new.get(name));
             if old == new || !is_wanted(&item) {

@@ -1,5 +1,7 @@
 //! Rewrites objects and files so that those with the same meaning have the same structure.
 
+use std::collections::BTreeSet;
+
 use kube_api::object::{self, list, name};
 use serde_json::{Map, Value, json};
 
@@ -86,6 +88,16 @@ fn normalize(value: &mut Value, key: &str, pod: &Value) {
             entries
                 .iter_mut()
                 .for_each(|entry| normalize(entry, key, pod));
+            if key == "env" {
+                // The last definition of a variable wins.
+                let mut names = BTreeSet::new();
+                entries.reverse();
+                entries.retain(|entry| {
+                    entry["name"]
+                        .as_str()
+                        .is_none_or(|name| names.insert(name.to_owned()))
+                });
+            }
             if !ORDERED.contains(&key) {
                 entries.sort_by_cached_key(Value::to_string);
             }

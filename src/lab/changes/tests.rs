@@ -63,6 +63,7 @@ const OBJECTS: &str = "
     pod | - | metadata: {ownerReferences: [{controller: true}]} |
     pod | spec: {hostname: a} | metadata: {ownerReferences: [{controller: true}]}, spec: {hostname: b} | spec.hostname is b instead of a
     netpol | - | metadata: {ownerReferences: [{controller: true}]} | it is new
+    pod | spec: {env: [{name: a, value: b}]} | spec: {env: [{name: a, value: b}, {name: a, value: c}]} | spec.env.a.value is c instead of b
     lease | - | |
     sa | - | metadata: {name: default} |
     pod | spec: {volumes: [{name: a}, {name: b}]} | spec: {volumes: [{name: b}, {name: a}]} |
@@ -189,4 +190,10 @@ fn patterns_select_items() {
         let matches = |name| pattern.matches(&pattern.source.item(name));
         assert!(matches(selected) && !matches(other), "{text}");
     }
+}
+
+#[test]
+fn a_long_key_is_not_copied_for_each_value_below_it() {
+    let after = json!({"k".repeat(1000): Vec::from_iter(0..1000)});
+    assert_eq!(field::compare(&json!({}), &after).len(), 1);
 }

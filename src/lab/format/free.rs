@@ -33,7 +33,7 @@ pub enum Fact {
     Quantity,
     /// A container of a Job or CronJob runs `true` instead of its command.
     Command,
-    /// A CronJob is suspended, or a Deployment is paused although the text speaks of updates.
+    /// A CronJob is suspended, or a Deployment is paused although its updates must work.
     Suspend,
     /// A CronJob runs once a year.
     Schedule,

@@ -120,7 +120,22 @@ pub fn record_baseline(
         ..Work::default()
     };
     match send(sandbox, grader_dir, topology, work, &|_| ())? {
-        GraderMessage::Baseline(baseline) => Ok(*baseline),
+        GraderMessage::Baseline(mut baseline) => {
+            // Without one of these, a rule could never be checked.
+            let recorded = &mut baseline.before_faults;
+            let unread = sources
+                .iter()
+                .filter(|source| recorded.entries(source).is_err())
+                .cloned()
+                .collect();
+            recorded.update(snapshot(sandbox, grader_dir, topology, &unread)?);
+            for source in &unread {
+                let failed =
+                    |reason| GradeError::Failed(format!("{}: {reason}", source.item(&source.root)));
+                recorded.entries(source).map_err(failed)?;
+            }
+            Ok(*baseline)
+        }
         GraderMessage::Error(reason) => Err(GradeError::Failed(reason)),
         _ => Err(GradeError::Failed(
             "the grader recorded no initial state".into(),

@@ -55,9 +55,13 @@ pub(crate) fn settings(
 
 /// The fields of a configuration by their dotted paths, each after `prefix`.
 pub(crate) fn flatten(prefix: &str, document: &Value) -> Settings {
+    // Each field has a copy of its path, so a map with a longer one stays one field.
+    const MAX_PATH_BYTES: usize = 128;
     let fields = document.as_object().into_iter().flatten();
     Settings::from_iter(fields.flat_map(|(name, value)| match value {
-        Value::Object(_) => flatten(&format!("{prefix}{name}."), value),
+        Value::Object(_) if prefix.len() + name.len() < MAX_PATH_BYTES => {
+            flatten(&format!("{prefix}{name}."), value)
+        }
         Value::String(text) => [(format!("{prefix}{name}"), text.clone())].into(),
         other => [(format!("{prefix}{name}"), other.to_string())].into(),
     }))

@@ -89,6 +89,9 @@ impl Probe for KubeconfigProbe {
     }
 }
 
+/// The files of each may have to be read.
+const MAX_USERS: usize = 32;
+
 impl KubeconfigProbe {
     fn check_file(&self, context: &ProbeContext<'_>, path: &str, read: Reader<'_>) -> Result {
         let failed = |found: String| Outcome::failed(context.node.location(path), found, "");
@@ -102,6 +105,9 @@ impl KubeconfigProbe {
             kubeconfig::resolve_context(&file, &Overrides::default()).map_err(invalid)?;
         embed_files(&mut current.cluster, read)?;
         embed_files(&mut current.user, read)?;
+        if list(&file, "users").len() > MAX_USERS {
+            return Err(failed(format!("it has more than {MAX_USERS} users")));
+        }
         for entry in list(&file, "users").iter().filter(|_| self.nobody_else) {
             let mut user = entry["user"].as_object().cloned().unwrap_or_default();
             embed_files(&mut user, read)?;
@@ -119,6 +125,21 @@ impl KubeconfigProbe {
         }
         if self.administrator != Some(false) || !self.user.is_empty() {
             self.log_in(context, &current, &failed)?;
+            // The file's own server could be any program.
+            let authority = context
+                .certificates
+                .get("api-ca.crt")
+                .map(go::base64::encode);
+            current.cluster = Map::from_iter([
+                (
+                    "server".into(),
+                    format!("https://{}:6443", context.api.address()).into(),
+                ),
+                ("certificate-authority-data".into(), authority.into()),
+            ]);
+            self.log_in(context, &current, &failed)?;
+        } else if current.user.contains_key("token") {
+            return Err(failed("it has a token, which could be anybody's".into()));
         }
         if !self.administrator.unwrap_or(self.user.is_empty())
             && let Some((name, true)) = subject(&current.user)
@@ -182,13 +203,14 @@ fn client_config(current: &ResolvedContext) -> std::result::Result<Config, Strin
 
 /// Replaces paths by the contents of the node's files. The client would read the host's.
 fn embed_files(entry: &mut Map<String, Value>, read: Reader<'_>) -> Result<()> {
+    entry.retain(|_, value| value != "");
     for key in [
         "certificate-authority",
         "client-certificate",
         "client-key",
         "tokenFile",
     ] {
-        if let Some(Value::String(path)) = entry.remove(key).filter(|path| path != "") {
+        if let Some(Value::String(path)) = entry.remove(key) {
             let (key, value) = match key {
                 "tokenFile" => ("token".to_owned(), read(&path)?.trim().to_owned()),
                 _ => (format!("{key}-data"), go::base64::encode(read(&path)?)),

@@ -87,7 +87,15 @@ impl Probe for MutualTlsProbe {
                 }
             }
         }
-        for address in command::output(context).await?.lines().filter_map(listener) {
+        let listeners =
+            Vec::from_iter(command::output(context).await?.lines().filter_map(listener));
+        if listeners.len() > MAX_LISTENERS {
+            return Err(Outcome::error(
+                &location,
+                "the node has too many open ports to try",
+            ));
+        }
+        for address in listeners {
             if ask(Dialer::tcp(&address, None))?.is_ok() {
                 return Err(failed(format!("anyone can connect at http://{address}")));
             }
@@ -95,6 +103,9 @@ impl Probe for MutualTlsProbe {
         Ok(Outcome::passed(""))
     }
 }
+
+/// Each can take a whole timeout.
+const MAX_LISTENERS: usize = 32;
 
 /// The address at which the socket in a line of `ss` can be reached, unless it is ssh's.
 fn listener(line: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 
 mod files;
 
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, time::Duration};
 
 use changes::{Area, Entries, Section, Snapshot, Source, Stored};
 use kube_api::storage;
@@ -66,14 +66,30 @@ pub(crate) async fn complete(
     sources: &[Source],
     context: &ProbeContext<'_>,
 ) {
+    // Only a check, which has a node, waits for a member that may be restarting.
+    let wait = if context.node.name.is_empty() {
+        Duration::ZERO
+    } else {
+        SETTLE_TIMEOUT
+    };
     for source in sources {
         if snapshot.0.iter().any(|section| section.source == *source) {
             continue;
         }
         let (sandbox, name) = (context.node.sandbox, &source.node);
         let entries = match source.area {
-            Area::Key => keys(context).await,
-            Area::Member => members(context).await,
+            Area::Key => {
+                context
+                    .retry_budget
+                    .retry(wait, async || keys(context).await)
+                    .await
+            }
+            Area::Member => {
+                context
+                    .retry_budget
+                    .retry(wait, async || members(context).await)
+                    .await
+            }
             Area::File => files::read(&Node { sandbox, name }, &source.root),
             Area::Unit | Area::Package | Area::Kernel => continue,
         };
@@ -84,32 +100,25 @@ pub(crate) async fn complete(
 
 /// The member that stands for etcd: the most advanced one of those that have a leader, if any has.
 async fn best_member(context: &ProbeContext<'_>) -> Result<(Ipv4Addr, Identity), String> {
-    let ask_all = async || {
-        let mut answers = Vec::new();
-        for (name, address) in context.addresses {
-            let is_up = context
-                .node
-                .sandbox
-                .boot(name)
-                .is_ok_and(|boot| boot.is_some());
-            // A learner could start an etcd with the original data on a worker.
-            if is_up
-                && !name.starts_with("node")
-                && let Ok(identity) = context.etcd.identity(*address).await
-            {
-                answers.push((*address, identity));
-            }
+    let mut answers = Vec::new();
+    for (name, address) in context.addresses {
+        let is_up = context
+            .node
+            .sandbox
+            .boot(name)
+            .is_ok_and(|boot| boot.is_some());
+        // A learner could start an etcd with the original data on a worker.
+        if is_up
+            && !name.starts_with("node")
+            && let Ok(identity) = context.etcd.identity(*address).await
+        {
+            answers.push((*address, identity));
         }
-        let best = answers
-            .into_iter()
-            .max_by_key(|(_, one)| (one.leader != 0, one.members.len(), one.revision));
-        best.ok_or_else(|| "no member of etcd answers".to_owned())
-    };
-    // Only a check, which has a node, waits for a member that may be restarting.
-    match context.node.name {
-        "" => ask_all().await,
-        _ => context.retry_budget.retry(SETTLE_TIMEOUT, ask_all).await,
     }
+    let best = answers
+        .into_iter()
+        .max_by_key(|(_, one)| (one.leader != 0, one.members.len(), one.revision));
+    best.ok_or_else(|| "no member of etcd answers".to_owned())
 }
 
 async fn members(context: &ProbeContext<'_>) -> Result<Entries, String> {

@@ -37,7 +37,7 @@ impl Solved<'_> {
         let mut mutations = Vec::from_iter(
             self.after
                 .items(Area::File)
-                .flat_map(|(item, _)| self.file(&item)),
+                .flat_map(|(item, stored)| self.file(&item, stored)),
         );
         mutations.extend(
             self.after
@@ -54,14 +54,18 @@ impl Solved<'_> {
         mutations
     }
 
-    fn file(&self, item: &Item) -> Vec<Mutation> {
+    fn file(&self, item: &Item, stored: &Stored) -> Vec<Mutation> {
         let is_in_use = ["/etc/kubernetes/", "/var/lib/", "/usr/"]
             .iter()
             .any(|dir| item.name.starts_with(dir));
+        // A link is no backup, so a database may not be one. Its checksum has no line break.
+        let has_lines = matches!(stored, Stored::File(file) if file.contents.contains('\n'));
+        let emptied = file_mutation(item, Fact::Contents, "is empty", r#": >"$item""#);
         match self.changes.of(item) {
             _ if is_in_use => Vec::new(),
+            Some(_) if self.text.states(&item.name) && !has_lines => vec![emptied],
             Some(_) if self.text.states(&item.name) => vec![
-                file_mutation(item, Fact::Contents, "is empty", r#": >"$item""#),
+                emptied,
                 file_mutation(
                     item,
                     Fact::Spelling,

@@ -31,7 +31,9 @@ pub(super) fn mutations(touched: &SolvedObject<'_>) -> Vec<Mutation> {
     mutations.extend(touched.wrong_tolerations());
     if kind == "Deployment"
         && touched.object["spec"]["paused"] != true
-        && touched.text.has(&["updates", "an update", "rollout"])
+        && touched
+            .text
+            .has(&["updates must", "future updates", "a rollout"])
     {
         let pause = |spec: &mut Value| set(spec, "paused", true.into());
         mutations.push(touched.mutation_at(Fact::Suspend, "is paused".into(), "/spec", pause));

@@ -23,12 +23,20 @@ pub(super) struct Variable {
     pub source: String,
 }
 
-/// The variables that the Pod's spec gives to a container. Later definitions win.
+/// The variables that the Pod's spec gives to a container. Later definitions win. `None` if they
+/// take too much memory.
 pub(super) fn environment(
     pod: &Value,
     container: &Value,
     related: &Related,
-) -> BTreeMap<String, Variable> {
+) -> Option<BTreeMap<String, Variable>> {
+    const MAX_BYTES: usize = 16 << 20;
+    const ENTRY_BYTES: usize = 100;
+    let left_bytes = std::cell::Cell::new(Some(MAX_BYTES));
+    let count = |text: &str| {
+        left_bytes.set(left_bytes.get()?.checked_sub(ENTRY_BYTES + text.len()));
+        left_bytes.get()
+    };
     let read = |kind: &str, reference: &Value| {
         let plural = format!("{kind}s");
         let found = related
@@ -36,6 +44,7 @@ pub(super) fn environment(
             .find(|one| reference["name"] == name(one));
         let data = found.and_then(|one| map(one, "data")).into_iter().flatten();
         BTreeMap::from_iter(data.filter_map(|(key, value)| {
+            count(value.as_str()?)?;
             let value = match kind {
                 "secret" => secret::plain(value)?,
                 _ => value.as_str()?.to_owned(),
@@ -47,7 +56,10 @@ pub(super) fn environment(
     let mut all = BTreeMap::new();
     for from in list(container, "envFrom") {
         for (kind, field) in [("configmap", "configMapRef"), ("secret", "secretRef")] {
-            let found = read(kind, &from[field]).into_iter();
+            count("")?;
+            let found = read(kind, &from[field])
+                .into_iter()
+                .take_while(|_| count(text(from, "prefix")).is_some());
             all.extend(found.map(|(key, one)| (format!("{}{key}", text(from, "prefix")), one)));
         }
     }
@@ -63,9 +75,10 @@ pub(super) fn environment(
                 source: "field".into(),
             }),
         };
+        count(variable.as_ref().map_or("", |one| &one.value))?;
         all.extend(variable.map(|one| (text(entry, "name").to_owned(), one)));
     }
-    all
+    count("").map(|_| all)
 }
 
 /// A value that is just `$(OTHER)` stands for that variable. Other references stay as they are.

@@ -158,10 +158,15 @@ impl Effective {
     ) -> Value {
         let pod = &pod_of(object);
         let container = container::find(pod, container);
-        let variable = || container::environment(pod, container, related).remove(of);
+        let variable = |part: fn(container::Variable) -> String| match container::environment(
+            pod, container, related,
+        ) {
+            Some(mut all) => all.remove(of).map(part).into(),
+            None => "part of an environment that is too large to read".into(),
+        };
         match self {
-            Self::Env => variable().map(|one| one.value).into(),
-            Self::EnvSource => variable().map(|one| one.source).into(),
+            Self::Env => variable(|one| one.value),
+            Self::EnvSource => variable(|one| one.source),
             Self::Mount => container::mount(pod, container, of, false).into(),
             Self::MountPoint => container::mount(pod, container, of, true).into(),
             Self::Nodes => placement::nodes(object, pod, related).into(),

@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
-use kube_api::jsonpath::to_text;
 use kube_api::object::{at, label, namespace, text};
 use serde_json::{Value, json};
 
-use crate::{probe::Result, verdict::Outcome};
+use crate::{probe::Result, probes::flags::flatten, verdict::Outcome};
 
 /// The word for releases in `objects`.
 pub(super) const KIND: &str = "release";
-const MAX_BYTES: u64 = 16 << 20;
+const MAX_BYTES: u64 = 8 << 20;
 
 /// An object for each release that isn't uninstalled.
 pub(super) fn releases(location: &str, secrets: &[Value]) -> Result<Vec<Value>> {
@@ -47,16 +46,6 @@ fn decode(secret: &Value) -> Option<Value> {
         .read_to_end(&mut bytes)
         .ok()?;
     serde_json::from_slice(&bytes).ok()
-}
-
-/// The values as `--set` names them.
-fn flatten(prefix: &str, values: &Value) -> BTreeMap<String, String> {
-    let entries = values.as_object().into_iter().flatten();
-    let leaves = entries.flat_map(|(key, value)| match value.is_object() {
-        true => flatten(&format!("{prefix}{key}."), value),
-        false => [(format!("{prefix}{key}"), to_text(value))].into(),
-    });
-    leaves.collect()
 }
 
 fn summary(oldest: &Value, latest: &Value) -> Option<Value> {

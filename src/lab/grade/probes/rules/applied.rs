@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use changes::{Area, Change, ChangeKind, FieldChange, Snapshot, Source, Stored, normalize};
 use kube_api::{
-    object::{name, set_default, text},
+    object::{list, name, set_default, text},
     resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource, custom::served_versions},
 };
 use lab_format::{Cluster, Table, defaults};
@@ -84,11 +84,12 @@ impl Probe for AppliedProbe {
                 );
             }
             let key = resource.key(text(&wanted, "metadata.namespace"), name(&wanted));
+            let original = opened.object(&key).map_err(unreadable)?;
             let Some(found) = context.now.object(&key).map_err(unreadable)? else {
+                is_begun |= original.is_some();
                 failure.get_or_insert(missing);
                 continue;
             };
-            let original = opened.object(&key).map_err(unreadable)?;
             is_begun |=
                 original.is_none_or(|old| !changes::compare_objects(old, found.clone()).is_empty());
             let fields = self.differences(&resource, wanted, found);
@@ -131,9 +132,15 @@ impl AppliedProbe {
             Some(Stored::File(file)) => normalize::documents(&self.path, &file.contents),
             _ => None,
         };
-        found.ok_or_else(|| {
-            Outcome::grader_error(&self.path, "the lab opened without manifests in this file")
-        })
+        let items = |one: Value| match one["kind"] == "List" {
+            true => list(&one, "items").to_vec(),
+            false => vec![one],
+        };
+        found
+            .map(|all| all.into_iter().flat_map(items).collect())
+            .ok_or_else(|| {
+                Outcome::grader_error(&self.path, "the lab opened without manifests in this file")
+            })
     }
 
     fn differences(

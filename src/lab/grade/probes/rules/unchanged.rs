@@ -31,8 +31,8 @@ pub(crate) struct UnchangedProbe {
     /// Lists and maps that may get new entries, such as `volumes`.
     #[serde(default)]
     may_add: Vec<String>,
-    /// For a workload that the task builds on: anything may be added, and its update strategy, policies
-    /// and timeouts may change.
+    /// For a workload that the task builds on: anything may be added except a command for an old
+    /// container, and its update strategy, policies and timeouts may change.
     #[serde(default)]
     may_extend: bool,
     /// The additions to forbid. By default they are allowed.
@@ -182,12 +182,7 @@ impl UnchangedProbe {
             "spec.ephemeralContainers",
         ];
         let mut except = self.except.iter().map(String::as_str).chain(harmless);
-        let is_tuning = || {
-            ["strategy", "*Policy", "*Seconds"]
-                .iter()
-                .any(|pattern| field.is_within(pattern))
-        };
-        (self.may_extend && (field.before.is_none() || is_tuning()))
+        (self.may_extend && extends(field))
             || except.any(|pattern| field.is_within(pattern))
             || self
                 .may_add
@@ -195,6 +190,18 @@ impl UnchangedProbe {
                 .any(|pattern| field.is_added_to(pattern))
             || (super::is_new_label(field) && !self.no_new.contains(&Addition::Labels))
     }
+}
+
+/// Whether a workload still does all that it did before this change.
+fn extends(field: &FieldChange) -> bool {
+    let is_within = |patterns: &[&str]| patterns.iter().any(|pattern| field.is_within(pattern));
+    let replaces_program = is_within(&["command", "args"])
+        && !is_within(&["exec"])
+        && !["containers", "initContainers"]
+            .iter()
+            .any(|list| field.is_added_to(list));
+    (field.before.is_none() && !replaces_program)
+        || is_within(&["strategy", "updateStrategy", "*Policy", "*Seconds"])
 }
 
 #[cfg(test)]
@@ -211,6 +218,8 @@ mod tests {
         except: ['*']     | a: 1       | a: 1       | -          | broken
                           | a: 1, b: 1 | a: 2, b: 2 | a: 2, b: 2 | kept
         may_extend: true  | strategy: a | strategy: a | a: 1     | kept
+        may_extend: true  | containers: [{name: a}] | containers: [{name: a}] | containers: [{name: a, args: [x]}] | broken
+        may_extend: true  | containers: [{name: a}] | containers: [{name: a}] | containers: [{name: a}, {name: b, args: [x]}] | kept
         may_extend: true  | a: 1       | a: 1       | b: 1       | broken
         repaired: true    | a: 1       | a: 2       | a: 2       | broken
                           | a: 1, b: 1 | a: 2, b: 2 | a: 1, b: 2 | kept
