@@ -15,6 +15,7 @@ const CLASS: [(&str, u32); 3] = [("ada", 2), ("bob", 1), ("cy", 0)];
 fn graded(student: &str, lab: &str, passed: u32) -> Graded {
     let space = format!("{student}-space");
     let half = |number: u32| CheckReport {
+        cost: String::new(),
         name: format!("part {number} is in {space}"),
         percent: Some(50),
         outcome: match number <= passed {

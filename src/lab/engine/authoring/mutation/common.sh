@@ -6,3 +6,5 @@ export KUBECONFIG=/etc/kubernetes/super-admin.conf
 pki=/etc/kubernetes/pki/etcd
 export ETCDCTL_CACERT=$pki/ca.crt ETCDCTL_CERT=$pki/server.crt ETCDCTL_KEY=$pki/server.key
 export ETCDCTL_ENDPOINTS=https://$HOSTNAME:2379
+# The node may have none installed.
+etcdctl() { /usr/local/lib/kubedrill/kubedrill etcdctl "$@"; }

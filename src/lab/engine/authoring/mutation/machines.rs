@@ -2,9 +2,9 @@
 
 use changes::{Area, Item, Source, Stored};
 use grade::quote;
-use lab_format::free::Fact;
+use lab_format::{free::Fact, model::Task};
 
-use super::{Edit, Mutation, Solved};
+use super::{Edit, LabText, Mutation, Solved};
 
 const MANIFESTS: &str = "/etc/kubernetes/manifests/";
 
@@ -33,11 +33,11 @@ fn file_mutation(item: &Item, fact: Fact, change: &str, script: &str) -> Mutatio
 }
 
 impl Solved<'_> {
-    pub(super) fn machine_mutations(&self) -> Vec<Mutation> {
+    pub(super) fn machine_mutations(&self, tasks: &[Task]) -> Vec<Mutation> {
         let mut mutations = Vec::from_iter(
             self.after
                 .items(Area::File)
-                .flat_map(|(item, stored)| self.file(&item, stored)),
+                .flat_map(|(item, stored)| self.file(&item, stored, tasks)),
         );
         mutations.extend(
             self.after
@@ -54,7 +54,19 @@ impl Solved<'_> {
         mutations
     }
 
-    fn file(&self, item: &Item, stored: &Stored) -> Vec<Mutation> {
+    /// What the solution changed, apart from answers and other results that the text names.
+    fn work(&self) -> impl Iterator<Item = &Item> {
+        let items = self.changes.changes.iter().map(|change| &change.item);
+        items.filter(|item| {
+            item.area != Area::File
+                || item.name.starts_with("/etc/")
+                || !self.text.states(&item.name)
+        })
+    }
+
+    fn file(&self, item: &Item, stored: &Stored, tasks: &[Task]) -> Vec<Mutation> {
+        let asks_for_it =
+            |task: &Task| task.node == item.node && LabText(task.text.clone()).states(&item.name);
         let is_in_use = ["/etc/kubernetes/", "/var/lib/", "/usr/"]
             .iter()
             .any(|dir| item.name.starts_with(dir));
@@ -63,8 +75,8 @@ impl Solved<'_> {
         let emptied = file_mutation(item, Fact::Contents, "is empty", r#": >"$item""#);
         match self.changes.of(item) {
             _ if is_in_use => Vec::new(),
-            Some(_) if self.text.states(&item.name) && !has_lines => vec![emptied],
-            Some(_) if self.text.states(&item.name) => vec![
+            Some(_) if tasks.iter().any(asks_for_it) && !has_lines => vec![emptied],
+            Some(_) if tasks.iter().any(asks_for_it) => vec![
                 emptied,
                 file_mutation(
                     item,
@@ -91,11 +103,7 @@ impl Solved<'_> {
         let is_needed = matches!(
             &*item.name,
             "containerd.service" | "kubelet.service" | "etcd.service"
-        ) && self
-            .changes
-            .changes
-            .iter()
-            .any(|one| one.item.node == item.node);
+        ) && self.work().any(|one| one.node == item.node);
         let matters = self.text.has(&["reboot", "at boot", "enable"])
             && (is_needed || self.changes.of(item).is_some());
         let (script, undo) = (
@@ -120,6 +128,10 @@ impl Solved<'_> {
             .entries(&Source::new(Area::File, &item.node))
             .ok();
         let old = files.and_then(|all| all.get(&item.name));
+        // kubeadm has chosen the flags of a new manifest.
+        if old.is_none() && item.name.starts_with(MANIFESTS) {
+            return Vec::new();
+        }
         let is_old = |flag: &str| matches!(old, Some(Stored::File(old)) if old.contents.split_whitespace().any(|word| word == flag));
         let flags = || {
             file.contents
@@ -146,6 +158,7 @@ impl Solved<'_> {
     }
 
     /// Overwrites a key that the solution wrote and one that it didn't, and removes a member.
+    /// A lab in which the learner only looks gets none of these.
     fn etcd(&self) -> Vec<Mutation> {
         let members = Vec::from_iter(self.after.items(Area::Member).map(|(item, _)| item));
         let is_node = |member: &&Item| {
@@ -154,7 +167,11 @@ impl Solved<'_> {
                 .iter()
                 .any(|one| one.source.node == member.name)
         };
-        let Some(first) = members.iter().find(is_node) else {
+        let Some(first) = members
+            .iter()
+            .find(is_node)
+            .filter(|_| self.work().count() > 0)
+        else {
             return Vec::new();
         };
         let through_first = |item: &Item| Item {

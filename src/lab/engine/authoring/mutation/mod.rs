@@ -272,7 +272,7 @@ pub fn run(
     }
     let solved = Solved::new(before, &after, LabText::new(&running_lab.lab));
     let mut mutations = solved.object_mutations();
-    mutations.extend(solved.machine_mutations());
+    mutations.extend(solved.machine_mutations(&running_lab.lab.tasks));
     // Copies go stale once something really changes.
     mutations.sort_by_key(|mutation| match &mutation.edit {
         Edit::Show(_) => None,

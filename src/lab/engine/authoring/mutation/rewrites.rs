@@ -44,7 +44,10 @@ fn other_unit(pointer: &str, value: &Value) -> Option<Value> {
 }
 
 fn match_expressions(_: &str, selector: &Value) -> Option<Value> {
-    selector.get("matchLabels")?;
+    // The API server writes a Job's selector.
+    selector
+        .get("matchLabels")
+        .filter(|labels| labels.get("batch.kubernetes.io/controller-uid").is_none())?;
     let terms = entries(selector, "matchLabels")
         .map(|(key, value)| json!({"key": key, "operator": "In", "values": [value]}));
     let terms = terms.chain(list(selector, "matchExpressions").iter().cloned());

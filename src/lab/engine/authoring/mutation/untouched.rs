@@ -57,6 +57,8 @@ impl SolvedObject<'_> {
                 .before
                 .and_then(|before| before.pointer(pointer)?.as_array());
             if let Some((old, new)) = old.zip(value.as_array())
+                // Only real traffic would show what a policy has lost.
+                && self.object["kind"] != "NetworkPolicy"
                 && LISTS.contains(&last_key(pointer))
                 && new.len() > old.len()
                 && let Some(kept) = old.iter().find(|entry| new.contains(entry))
