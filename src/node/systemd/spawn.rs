@@ -40,14 +40,9 @@ impl Service {
             env.push(("MAINPID".to_owned(), main.to_string()));
         }
         // The last assignment to a name wins.
-        let mut seen = Vec::new();
+        let mut seen = std::collections::BTreeSet::new();
         env.reverse();
-        env.retain(|(name, _)| {
-            !seen.contains(name) && {
-                seen.push(name.clone());
-                true
-            }
-        });
+        env.retain(|(name, _)| seen.insert(name.clone()));
         env.reverse();
         Ok(env)
     }
