@@ -209,7 +209,6 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     lint_tasks(lab, found);
     lint_docs(lab, found);
     lint_waiting(lab, found);
-    lint_shell(lab, found);
     for wrong in lab.wrong.iter().filter(|wrong| wrong.says.is_empty()) {
         found.findings.push(Finding {
             rule: "wrong-turn-says-nothing".into(),
@@ -228,6 +227,7 @@ fn lint_contents(lab: &Lab, found: &mut Findings) -> Result<(), Error> {
     for script in scripts.filter(|script| seen.insert(&script.file)) {
         check_script(lab, script, found)?;
     }
+    lint_shell(lab, found);
     Ok(())
 }
 
