@@ -2,7 +2,7 @@
 
 use kube_api::{
     defaults::items_mut,
-    object::{annotation, controller_of, label, name, namespace, remove, text},
+    object::{annotation, controller_of, entries, label, list, name, namespace, remove, text},
 };
 use posix::glob;
 use serde_json::Value;
@@ -78,6 +78,27 @@ pub(crate) fn is_managed(item: &Item, value: &Value) -> bool {
 /// Whether the cluster creates this object, although people may change or delete it.
 pub(crate) fn is_generated(object: &Value) -> bool {
     match text(object, "kind") {
+        "Namespace" => matches!(
+            name(object),
+            "default" | "kube-system" | "kube-public" | "kube-node-lease"
+        ),
+        "Role" | "ClusterRole" | "RoleBinding" | "ClusterRoleBinding" => {
+            label(object, "kubernetes.io/bootstrapping") == "rbac-defaults"
+        }
+        "PriorityClass" => name(object).starts_with("system-"),
+        "Service" | "ServiceCIDR" if name(object) == "kubernetes" => {
+            matches!(namespace(object), "" | "default")
+        }
+        // As a kubelet registers it.
+        "Node" => {
+            let taints = list(object, "spec.taints")
+                .iter()
+                .map(|taint| text(taint, "key"));
+            let labels = entries(object, "metadata.labels").map(|(key, _)| key.as_str());
+            taints
+                .chain(labels)
+                .all(|key| key.contains("kubernetes.io/") && !key.starts_with("node-role."))
+        }
         "ServiceAccount" => name(object) == "default" || is_controllers_account(object),
         "PersistentVolume" => !annotation(object, "pv.kubernetes.io/provisioned-by").is_empty(),
         "Secret" => !annotation(object, "cert-manager.io/certificate-name").is_empty(),

@@ -64,6 +64,8 @@ const OBJECTS: &str = "
     pod | spec: {hostname: a} | metadata: {ownerReferences: [{controller: true}]}, spec: {hostname: b} | spec.hostname is b instead of a
     netpol | - | metadata: {ownerReferences: [{controller: true}]} | it is new
     pod | spec: {env: [{name: a, value: b}]} | spec: {env: [{name: a, value: b}, {name: a, value: c}]} | spec.env.a.value is c instead of b
+    node | - | metadata: {labels: {kubernetes.io/os: linux}} |
+    node | - | metadata: {labels: {disk: ssd}} | it is new
     lease | - | |
     sa | - | metadata: {name: default} |
     pod | spec: {volumes: [{name: a}, {name: b}]} | spec: {volumes: [{name: b}, {name: a}]} |
