@@ -197,7 +197,7 @@ fn lease_commands_match_the_reference() {
     }
     table.push_str("etcdctl lease revoke LEASE -w json\netcdctl get k\netcdctl lease grant 0\netcdctl lease grant -- -1\netcdctl lease grant 9999999999\n");
     compare("leases", |side| {
-        let member = Member::start(&[]);
+        let member = Member::start_wide();
         run_table_at(&member, &table, &with_lease(&member), side)
     });
 }
