@@ -722,6 +722,39 @@ fn each_rule_about_checks_setup_and_faults_has_its_error() {
             "`set` can't be combined with `value`",
         ),
         (field("min = 'b'"), "`b` is not a quantity"),
+        (
+            check("object = 'cm/a'; name = 'b'; message = 'c'; cel = 'self.'"),
+            "`cel` is not a valid CEL expression",
+        ),
+        (
+            check("object = 'cm/a'; name = 'b'; message = 'c'; cel = 'has(related.a)'"),
+            "`cel` is not a valid CEL expression",
+        ),
+        (
+            check("object = 'pod/a'; name = 'b'; effective = 'env'; value = 'c'"),
+            "expected `of` too",
+        ),
+        (
+            check("object = 'pod/a'; name = 'b'; effective = 'mount'; of = 'd'; value = 'c'"),
+            "expected an absolute path",
+        ),
+        (
+            check("objects = 'pods'"),
+            "`objects` requires a kind and `name`",
+        ),
+        (
+            check("objects = 'pods'; name = 'a'; count = 'b'"),
+            "`count` is not a number",
+        ),
+        (
+            check("objects = 'b'; name = 'a'; from = '/c'"),
+            "`b` is not a built-in kind",
+        ),
+        (
+            check("objects = 'pods'; name = 'a'; where = '('"),
+            "`where` is not a valid CEL expression",
+        ),
+        (check("unchanged = 'web'"), "`web` names nothing"),
         (field("min = '1'; max = '900m'"), "`max` is less than `min`"),
         (field("one_of = []"), "`one_of` in [[task.check]] is empty"),
         (

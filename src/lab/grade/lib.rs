@@ -49,4 +49,4 @@ pub use runner::{
 pub use shell::quote;
 pub use substitutes::Substitutes;
 pub use verdict::{Outcome, Provenance, Report, TaskReport};
-pub use worker::run as run_worker;
+pub use worker::{limit_resources, run as run_worker};

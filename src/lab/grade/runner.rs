@@ -367,7 +367,7 @@ fn send(
         baseline: work.baseline,
         substitutes: work.substitutes,
         step: work.step,
-        read_on_nodes: state::read_on_nodes(sandbox, &sources),
+        read_on_nodes: state::read_on_nodes(sandbox, &sources).map_err(GradeError::Failed)?,
         sources,
         ran: checks
             .iter()

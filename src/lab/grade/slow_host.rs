@@ -3,9 +3,13 @@
 //! Any check can fail because something didn't answer in time. So while the checks run, a thread
 //! sleeps in short steps and measures how late it wakes up. A server that a learner has stopped
 //! doesn't delay that thread. A lab that keeps the processors busy does, so it is measured too.
+//! Another thread times small writes to the lab's disk, and the lab's own writes are measured likewise.
 
 use std::{
     collections::BTreeMap,
+    fs,
+    io::{self, Write},
+    path::Path,
     sync::mpsc::{self, RecvTimeoutError},
     thread,
     time::{Duration, Instant},
@@ -24,6 +28,8 @@ const READING_INTERVAL: Duration = Duration::from_millis(700);
 /// Short-lived processes can use processor time that no reading shows. A lab with more new
 /// processes than this from one reading to the next counts as busy.
 const MAX_NEW_PROCESSES: usize = 32;
+/// A lab that writes more than this from one reading to the next counts as busy.
+const MAX_WRITTEN_BYTES: u64 = 4 << 20;
 const ATTEMPTS: usize = 3;
 
 /// The processor time of each of the lab's processes, by PID.
@@ -44,6 +50,26 @@ fn was_busy(before: &Reading, after: &Reading, interval: Duration) -> bool {
         .map(|(pid, time)| time.saturating_sub(earlier(pid)));
     let new = after.keys().filter(|pid| !before.contains_key(pid));
     used.sum::<Duration>() > interval.max(READING_INTERVAL) / 2 || new.count() > MAX_NEW_PROCESSES
+}
+
+/// How many bytes the processes have written to disks. Those that can't be inspected count as 0.
+fn written_bytes(processes: &Reading) -> u64 {
+    let written = |pid| {
+        let counters = fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
+        counters
+            .lines()
+            .find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<u64>().ok())
+    };
+    processes.keys().filter_map(written).sum()
+}
+
+/// How long it takes to make a byte durable in `dir`, as etcd must for every write.
+fn sync_time(dir: &Path) -> io::Result<Duration> {
+    let begun = Instant::now();
+    let mut file = tempfile::tempfile_in(dir)?;
+    file.write_all(&[0])?;
+    file.sync_data()?;
+    Ok(begun.elapsed())
 }
 
 /// Runs `work`. After each `pause`, and at the end, another thread calls `sample` with the time since
@@ -75,20 +101,33 @@ pub(crate) fn run<E>(
 ) -> Result<Vec<Outcome>, E> {
     repeat(|is_first| {
         let (mut steps, mut is_lab_busy) = (Vec::new(), false);
-        let mut timed = || sampling(STEP, |step| steps.push(step), &checks);
+        let mut is_disk_slow = false;
+        // Checks that end sooner haven't waited for the disk.
+        let mut try_disk = |interval| {
+            is_disk_slow |= interval >= READING_INTERVAL
+                && sync_time(sandbox.session_dir()).is_ok_and(|time| time >= MAX_DELAY);
+        };
+        let with_disk = || sampling(READING_INTERVAL, &mut try_disk, &checks);
+        let timed = || sampling(STEP, |step| steps.push(step), with_disk);
         // Reading all processes is costly, and there is rarely a second attempt.
         let outcomes = if is_first {
             timed()
         } else {
             let read = || sandbox.processor_times().unwrap_or_default();
             let mut last = read();
+            let mut written = written_bytes(&last);
             let compare = |interval| {
                 let before = std::mem::replace(&mut last, read());
-                is_lab_busy |= was_busy(&before, &last, interval);
+                let written_before = std::mem::replace(&mut written, written_bytes(&last));
+                is_lab_busy |= was_busy(&before, &last, interval)
+                    || written > written_before + MAX_WRITTEN_BYTES;
             };
             sampling(READING_INTERVAL, compare, timed)
         };
-        Ok((outcomes?, was_slow(&steps) && !is_lab_busy))
+        Ok((
+            outcomes?,
+            (was_slow(&steps) || is_disk_slow) && !is_lab_busy,
+        ))
     })
 }
 

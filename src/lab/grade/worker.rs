@@ -6,9 +6,11 @@ use std::{
     io::{self, Read, Write},
     net::Ipv4Addr,
     process::ExitCode,
+    time::Duration,
 };
 
 use changes::Snapshot;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use sandbox::Sandbox;
 
 use crate::{
@@ -24,6 +26,22 @@ use crate::{
     suspend::Step,
     verdict::Outcome,
 };
+
+/// Limits this process's memory and processor time, because it reads what a stranger wrote.
+///
+/// # Errors
+/// The kernel refused.
+pub fn limit_resources(memory_bytes: u64, processor_seconds: u64) -> nix::Result<()> {
+    for (resource, limit) in [
+        (Resource::RLIMIT_CPU, processor_seconds),
+        (Resource::RLIMIT_DATA, memory_bytes),
+        (Resource::RLIMIT_CORE, 0),
+    ] {
+        let limit = limit.min(getrlimit(resource)?.1);
+        setrlimit(resource, limit, limit)?;
+    }
+    Ok(())
+}
 
 /// The entry point: reads a `GradeRequest` from standard input and writes `GraderMessage`s to standard
 /// output, as lines of JSON. With [`inspect::ARGUMENT`], it answers an inspector's queries instead.
@@ -50,6 +68,9 @@ fn read_request() -> Result<GradeRequest, String> {
 }
 
 fn handle(request: &GradeRequest) -> GraderMessage {
+    if let Err(error) = limit_resources(4 << 30, 120) {
+        return GraderMessage::Error(format!("the grader could not set its limits: {error}"));
+    }
     let sandbox = match Sandbox::attach(&request.sandbox_dir) {
         Ok(Some(sandbox)) => sandbox,
         Ok(None) => return GraderMessage::Error("the lab is not running".into()),
@@ -114,7 +135,7 @@ async fn execute(request: &GradeRequest, sandbox: &Sandbox) -> GraderMessage {
 
 async fn snapshot(request: &GradeRequest, context: &ProbeContext<'_>) -> Snapshot {
     let mut snapshot = request.read_on_nodes.clone();
-    state::complete(&mut snapshot, &request.sources, context).await;
+    state::complete(&mut snapshot, &request.sources, context, Duration::ZERO).await;
     snapshot
 }
 
@@ -131,7 +152,13 @@ async fn run_checks(request: &GradeRequest, lab: &ProbeContext<'_>) -> Vec<Outco
             ran: request.ran.get(at).and_then(Option::as_ref),
             ..*lab
         };
-        state::complete(&mut now, &probes::sources_for(check), &context).await;
+        state::complete(
+            &mut now,
+            &probes::sources_for(check),
+            &context,
+            SETTLE_TIMEOUT,
+        )
+        .await;
         context.now = &now;
         outcomes.push(probes::run(check, &context).await);
     }

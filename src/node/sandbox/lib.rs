@@ -51,7 +51,7 @@ pub use spec::{
     Account, Balancer, Directory, Exec, File, HostBind, NodeSpec, SandboxSpec, Sites, Subnet,
 };
 #[cfg(target_env = "gnu")]
-pub use sys::{remove_default_acl, use_built_in_name_services};
+pub use sys::{open_in_root, remove_default_acl, use_built_in_name_services};
 pub use terminal_filter::TerminalFilter;
 pub use tree::large_files;
 pub use window::{columns, window_size};

@@ -182,46 +182,26 @@ pub(crate) fn pidfd_signal(pidfd: BorrowedFd<'_>, signal: i32) -> io::Result<()>
 }
 
 /// Opens `path` as if `root` were `/`, also when resolving symlinks.
-pub(crate) fn open_in_root(root: BorrowedFd<'_>, path: &Path, flags: i32) -> io::Result<OwnedFd> {
-    #[repr(C)]
-    struct OpenHow {
-        flags: u64,
-        mode: u64,
-        resolve: u64,
-    }
-    const RESOLVE_NO_MAGICLINKS: u64 = 0x02;
-    const RESOLVE_IN_ROOT: u64 = 0x10;
-    let path = CString::new(path.as_os_str().as_bytes())?;
-    let how = OpenHow {
-        flags: (flags | libc::O_CLOEXEC) as u64,
-        mode: 0,
-        resolve: RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS,
-    };
+///
+/// # Errors
+/// Those of `openat2(2)`.
+pub fn open_in_root(root: BorrowedFd<'_>, path: &Path, flags: i32) -> io::Result<OwnedFd> {
+    use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat2};
+    let how = OpenHow::new()
+        .flags(OFlag::from_bits_retain(flags) | OFlag::O_CLOEXEC)
+        .resolve(ResolveFlag::RESOLVE_IN_ROOT | ResolveFlag::RESOLVE_NO_MAGICLINKS);
     // A concurrent rename or mount anywhere on the system causes EAGAIN. During a build, or while
     // many labs are starting, that can happen many times in a row.
     for attempt in 0..2000 {
         if attempt >= 32 {
             std::thread::sleep(std::time::Duration::from_millis(1));
         }
-        // SAFETY: the path is a C string and `how` has the size that we state;
-        // both outlive the call.
-        let answer = unsafe {
-            libc::syscall(
-                libc::SYS_openat2,
-                root.as_raw_fd(),
-                path.as_ptr(),
-                &raw const how,
-                size_of::<OpenHow>(),
-            )
-        };
-        match check(answer) {
-            // SAFETY: the kernel has just given us this descriptor.
-            Ok(fd) => return Ok(unsafe { OwnedFd::from_raw_fd(fd as RawFd) }),
-            Err(error) if error.raw_os_error() == Some(libc::EAGAIN) => {}
-            Err(error) => return Err(error),
+        match openat2(root, path, how) {
+            Err(nix::Error::EAGAIN) => {}
+            opened => return Ok(opened?),
         }
     }
-    Err(io::Error::from_raw_os_error(libc::EAGAIN))
+    Err(nix::Error::EAGAIN.into())
 }
 
 /// Takes over a descriptor that was inherited under a known number.

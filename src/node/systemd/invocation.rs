@@ -1,5 +1,6 @@
 //! The command line and the environment that a unit's files give its main process.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::{collections::BTreeMap, fs, path::Path};
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,8 @@ use crate::{syntax, unit::Unit};
 pub(crate) struct Invocation {
     pub(crate) argv: Vec<String>,
     pub(crate) environment: BTreeMap<String, String>,
+    /// The path of its configuration file, and a hash of the lines that aren't comments.
+    pub(crate) configuration: Option<(String, u64)>,
 }
 
 impl Invocation {
@@ -26,6 +29,25 @@ impl Invocation {
         }
         let words = unit.start.first().map_or(&[][..], |one| &one.words);
         let argv = syntax::replace_variables(words, &Vec::from_iter(environment.clone()));
-        Self { argv, environment }
+        Self {
+            configuration: configuration(&argv),
+            argv,
+            environment,
+        }
     }
+}
+
+fn configuration(argv: &[String]) -> Option<(String, u64)> {
+    let words = Vec::from_iter(argv.iter().map(String::as_str));
+    let path = go::flag::lookup(&words, "config").or(go::flag::lookup(&words, "config-file"));
+    let is_containerd = words.first()?.ends_with("containerd");
+    let path = path.or(is_containerd.then_some("/etc/containerd/config.toml"))?;
+    let text = Path::new(path)
+        .is_file()
+        .then(|| fs::read_to_string(path))?
+        .ok()?;
+    let mut hasher = DefaultHasher::new();
+    let is_setting = |line: &&str| line.trim().starts_with(|first| first != '#');
+    Vec::from_iter(text.lines().filter(is_setting)).hash(&mut hasher);
+    Some((path.into(), hasher.finish()))
 }

@@ -14,4 +14,4 @@ pub(crate) use etcd::{Etcd, Identity};
 pub(crate) use hash::refuses_connections;
 
 /// The time limit for a request. A slower server counts as unreachable.
-const TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);

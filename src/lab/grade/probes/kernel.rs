@@ -5,7 +5,7 @@ use sandbox::Exec;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::command;
+use super::{command, flags};
 use crate::{
     probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
@@ -55,10 +55,7 @@ impl Probe for KernelProbe {
             let label = "expected `modules`, `sysctl` or `swap`";
             table.error("", "lab::missing-key", "there is nothing to check", label);
         }
-        if let Some(entry) = self.sysctl.iter().find(|entry| !entry.contains('=')) {
-            let message = format!("`{entry}` has no value");
-            table.error("sysctl", "lab::kernel", &message, "expected `NAME=VALUE`");
-        }
+        flags::require_values(table, "sysctl", &self.sysctl);
     }
 
     fn command(&self) -> Option<(Exec, u32)> {

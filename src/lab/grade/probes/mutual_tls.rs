@@ -1,5 +1,7 @@
 //! The `mutual_tls` probe.
 
+use std::time::Instant;
+
 use kube_client::Config;
 use lab_format::{Cluster, Table};
 use net::Dialer;
@@ -9,7 +11,7 @@ use serde::Deserialize;
 
 use super::command;
 use crate::{
-    live::tls,
+    live::{TIMEOUT, tls},
     probe::{Probe, ProbeContext, Result},
     probes::local,
     verdict::Outcome,
@@ -96,8 +98,13 @@ impl Probe for MutualTlsProbe {
             ));
         }
         for address in listeners {
+            let asked = Instant::now();
             if ask(Dialer::tcp(&address, None))?.is_ok() {
                 return Err(failed(format!("anyone can connect at http://{address}")));
+            }
+            if asked.elapsed() >= TIMEOUT {
+                let reason = format!("{address} neither served nor refused a request without TLS");
+                return Err(Outcome::error(&location, reason));
             }
         }
         Ok(Outcome::passed(""))

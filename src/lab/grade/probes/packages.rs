@@ -1,10 +1,13 @@
 //! The `packages` probe.
 
+use changes::{Entries, Stored};
+use kube_api::object::text;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
     probe::{Probe, ProbeContext, Result},
+    state::packages,
     verdict::Outcome,
 };
 
@@ -30,14 +33,12 @@ impl Probe for PackagesProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
-        let status = context
-            .node
-            .required_text("/var/lib/dpkg/status", "the list of packages")?;
+        let installed = packages::read(&context.node)?;
         let location = format!("the packages on {}", context.node.name);
         match self
             .packages
             .iter()
-            .find_map(|name| self.mismatch(&status, name))
+            .find_map(|name| self.mismatch(&installed, name))
         {
             Some((found, expected)) => Err(Outcome::failed(location, found, expected)),
             None => Ok(Outcome::passed("")),
@@ -47,24 +48,16 @@ impl Probe for PackagesProbe {
 
 impl PackagesProbe {
     /// What dpkg's status file says about a package, and what was expected instead.
-    fn mismatch(&self, status: &str, name: &str) -> Option<(String, &str)> {
-        let heading = format!("Package: {name}");
-        let entry = status.lines().skip_while(|line| *line != heading);
-        let entry = entry.take_while(|line| !line.is_empty());
-        let field = |key| {
-            entry
-                .clone()
-                .find_map(|line| line.strip_prefix(key))
-                .unwrap_or_default()
+    fn mismatch(&self, installed: &Entries, name: &str) -> Option<(String, &str)> {
+        let Some(Stored::Fields(package)) = installed.get(name) else {
+            return Some((format!("{name} is not installed"), "the package"));
         };
-        let (state, version) = (field("Status: "), field("Version: "));
+        let version = text(package, "version");
         let upstream = version.rsplit_once('-').map_or(version, |parts| parts.0);
-        if !state.ends_with(" ok installed") {
-            Some((format!("{name} is not installed"), "the package"))
-        } else if !["", version, upstream].contains(&self.version.as_str()) {
+        if !["", version, upstream].contains(&self.version.as_str()) {
             Some((format!("{name} has the version {version}"), &self.version))
         } else {
-            let lacks_hold = self.held && !state.starts_with("hold ");
+            let lacks_hold = self.held && package["held"] != "true";
             lacks_hold.then(|| (format!("{name} is not held"), "a held package"))
         }
     }
@@ -94,7 +87,7 @@ mod tests {
                 held,
             };
             assert_eq!(
-                probe.mismatch(status, name).is_none(),
+                probe.mismatch(&packages::parse(status), name).is_none(),
                 passes,
                 "{name} {probe:?}"
             );

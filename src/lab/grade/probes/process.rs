@@ -3,14 +3,10 @@
 use std::{
     fs,
     io::{self, Read},
-    time::Duration,
+    os::fd::AsFd,
 };
 
 use lab_format::defaults;
-use nix::{
-    errno::Errno,
-    fcntl::{OFlag, OpenHow, ResolveFlag, openat2},
-};
 use sandbox::NodeProcess;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -168,20 +164,11 @@ pub(crate) fn settings(node: &Node<'_>, process: &NodeProcess) -> Result<flags::
 
 /// Up to a mebibyte of a file as a process sees it, also in a container.
 pub(crate) fn read(node: &Node<'_>, process: &NodeProcess, path: &str) -> Result<String> {
-    let how = OpenHow::new()
-        .flags(OFlag::O_NONBLOCK | OFlag::O_NOCTTY | OFlag::O_CLOEXEC)
-        .resolve(ResolveFlag::RESOLVE_IN_ROOT | ResolveFlag::RESOLVE_NO_MAGICLINKS);
     let read = || {
         let root = fs::File::open(format!("/proc/{}/root", process.pid))?;
         let path = fs::read_link(format!("/proc/{}/cwd", process.pid))?.join(path);
-        // A concurrent rename or mount anywhere on the host causes EAGAIN.
-        for _ in 0..2000 {
-            match openat2(&root, &path, how) {
-                Err(Errno::EAGAIN) => std::thread::sleep(Duration::from_millis(1)),
-                file => return io::read_to_string(fs::File::from(file?).take(1 << 20)),
-            }
-        }
-        Err(Errno::EAGAIN.into())
+        let file = sandbox::open_in_root(root.as_fd(), &path, libc::O_NONBLOCK | libc::O_NOCTTY)?;
+        io::read_to_string(fs::File::from(file).take(1 << 20))
     };
     read().map_err(|error| node.unreadable(path, &error))
 }

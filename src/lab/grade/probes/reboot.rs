@@ -37,6 +37,7 @@ pub(super) struct UnitReport {
 struct Invocation {
     argv: Vec<String>,
     environment: BTreeMap<String, String>,
+    configuration: Option<(String, u64)>,
 }
 
 /// Parses the first line of a command's output, which must describe `count` units.
@@ -85,6 +86,12 @@ impl Probe for RebootProbe {
             let settings = |one: &Invocation| flags::settings(&one.argv, &one.environment, &read);
             if let Some(change) = difference(&settings(&report.now)?, &settings(&report.at_boot)?) {
                 return failed(format!("after a reboot, {name} would run {change}"));
+            }
+            let (loaded, saved) = (report.now.configuration, report.at_boot.configuration);
+            if loaded != saved
+                && let Some((path, _)) = saved.or(loaded)
+            {
+                return failed(format!("{path} has changed since {name} read it"));
             }
             if let Some(change) = kernel_change(output).filter(|_| name.starts_with("kubelet")) {
                 return failed(change);

@@ -1,6 +1,7 @@
 //! Reads the snapshots that the crate `changes` compares.
 
 mod files;
+pub(crate) mod packages;
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -12,7 +13,7 @@ use serde_json::{Value, json};
 use crate::{
     live::{Found, Identity},
     node::Node,
-    probe::{ProbeContext, SETTLE_TIMEOUT},
+    probe::ProbeContext,
     run::{self, CommandOutput},
     shell,
 };
@@ -21,29 +22,29 @@ use crate::{
 const SCRIPT_SECONDS: u32 = 20;
 
 /// Reads those of `sources` that only a program on the node can tell. The grader process can't start
-/// one.
-pub(crate) fn read_on_nodes(sandbox: &Sandbox, sources: &[Source]) -> Snapshot {
+/// one. The error says why the host could not start it either.
+pub(crate) fn read_on_nodes(sandbox: &Sandbox, sources: &[Source]) -> Result<Snapshot, String> {
     let read = |source: &Source| {
         let script = match source.area {
             Area::Unit => include_str!("units.sh"),
             Area::Kernel => include_str!("kernel.sh"),
-            Area::Package => include_str!("packages.sh"),
-            Area::Key | Area::Member | Area::File => return None,
+            Area::Key | Area::Member | Area::File | Area::Package => return None,
         };
         let script = shell::script(&Exec::bash(script), None);
         let entries = match run::on_node(sandbox, &source.node, script, SCRIPT_SECONDS) {
             CommandOutput::Exited {
                 status: 0, stdout, ..
             } => Ok(parse_listing(&stdout)),
-            CommandOutput::Exited { stderr: reason, .. }
-            | CommandOutput::NotRun(reason)
-            | CommandOutput::NotStarted(reason) => Err(reason),
+            CommandOutput::Exited { stderr: reason, .. } | CommandOutput::NotRun(reason) => {
+                Err(reason)
+            }
+            CommandOutput::NotStarted(reason) => return Some(Err(reason)),
             CommandOutput::TimedOut(_) => Err("the node did not answer".into()),
         };
         let source = source.clone();
-        Some(Section { source, entries })
+        Some(Ok(Section { source, entries }))
     };
-    Snapshot(sources.iter().filter_map(read).collect())
+    Result::from_iter(sources.iter().filter_map(read)).map(Snapshot)
 }
 
 fn parse_listing(text: &str) -> Entries {
@@ -60,18 +61,14 @@ fn parse_listing(text: &str) -> Entries {
     entries
 }
 
-/// Adds the other `sources` to a snapshot from [`read_on_nodes`], unless it has them.
+/// Adds the other `sources` to a snapshot from [`read_on_nodes`], unless it has them. It retries
+/// for `wait` if etcd doesn't answer.
 pub(crate) async fn complete(
     snapshot: &mut Snapshot,
     sources: &[Source],
     context: &ProbeContext<'_>,
+    wait: Duration,
 ) {
-    // Only a check, which has a node, waits for a member that may be restarting.
-    let wait = if context.node.name.is_empty() {
-        Duration::ZERO
-    } else {
-        SETTLE_TIMEOUT
-    };
     for source in sources {
         if snapshot.0.iter().any(|section| section.source == *source) {
             continue;
@@ -91,7 +88,9 @@ pub(crate) async fn complete(
                     .await
             }
             Area::File => files::read(&Node { sandbox, name }, &source.root),
-            Area::Unit | Area::Package | Area::Kernel => continue,
+            Area::Package => packages::read(&Node { sandbox, name })
+                .map_err(|_| "dpkg's status can't be read".into()),
+            Area::Unit | Area::Kernel => continue,
         };
         let source = source.clone();
         snapshot.0.push(Section { source, entries });

@@ -1,4 +1,4 @@
-//! Mutations of what the solution did not touch. They are only shown to the grader.
+//! Mutations of what the solution did not touch. Most are only shown to the grader.
 
 use changes::compare_objects;
 use kube_api::{
@@ -57,18 +57,22 @@ impl SolvedObject<'_> {
                 .before
                 .and_then(|before| before.pointer(pointer)?.as_array());
             if let Some((old, new)) = old.zip(value.as_array())
-                // Only real traffic would show what a policy has lost.
-                && self.object["kind"] != "NetworkPolicy"
                 && LISTS.contains(&last_key(pointer))
                 && new.len() > old.len()
                 && let Some(kept) = old.iter().find(|entry| new.contains(entry))
             {
                 let change = format!("has lost one of its original {}", last_key(pointer));
-                mutations.push(self.mutation_at(Fact::Untouched, change, pointer, |list| {
-                    list.as_array_mut()
-                        .into_iter()
-                        .for_each(|list| list.retain(|entry| entry != kept));
-                }));
+                let lose = |list: &mut Value| {
+                    *list = new.iter().filter(|entry| *entry != kept).cloned().collect()
+                };
+                // Only real traffic shows what a policy has lost.
+                mutations.push(if self.object["kind"] == "NetworkPolicy" {
+                    let mut changed = self.object.clone();
+                    changed.pointer_mut(pointer).map(lose);
+                    self.replacement(Fact::Untouched, change, &changed)
+                } else {
+                    self.mutation_at(Fact::Untouched, change, pointer, lose)
+                });
             }
         });
         mutations

@@ -33,6 +33,8 @@ pub(crate) enum Effective {
     Nodes,
     /// The labels that the Pods require of any node, as `key=value`.
     NodeLabels,
+    /// Who chose a Pod's node: `scheduler`, `user`, or `unknown` once its events may have expired.
+    PlacedBy,
     /// How long the Pods tolerate the taint `of`: `none`, `unlimited` or a number of seconds.
     Toleration,
     /// The workloads, such as `deployment/web`, that the Pods must share the topology key `of` with.
@@ -92,6 +94,7 @@ impl Effective {
             Self::Mount | Self::MountPoint => "the volume at {}",
             Self::Nodes => "the possible nodes",
             Self::NodeLabels => "the required node labels",
+            Self::PlacedBy => "the one who chose its node",
             Self::Toleration => "the toleration of {}",
             Self::Affinity => "the target of required affinity by {}",
             Self::AntiAffinity => "the target of required anti-affinity by {}",
@@ -111,6 +114,7 @@ impl Effective {
     pub(crate) fn applies_to(self, kind: &str) -> bool {
         match self {
             Self::Data | Self::Signer | Self::DnsNames | Self::ValidHours => kind == "Secret",
+            Self::PlacedBy => kind == "Pod",
             Self::Setting => kind == "ConfigMap",
             Self::RouteNamespaces => kind == "Gateway",
             Self::Selected => matches!(kind, "Service" | "PodDisruptionBudget"),
@@ -125,6 +129,7 @@ impl Effective {
     pub(crate) fn needs(self) -> &'static [&'static str] {
         match self {
             Self::Env | Self::EnvSource => &["configmaps", "secrets"],
+            Self::PlacedBy => &["events", "leases"],
             Self::Nodes => &["nodes"],
             Self::Affinity | Self::AntiAffinity | Self::Spread => &["deploy", "sts", "ds", "ns"],
             Self::Selected => &["deploy", "sts", "ds", "endpointslices"],
@@ -171,6 +176,7 @@ impl Effective {
             Self::MountPoint => container::mount(pod, container, of, true).into(),
             Self::Nodes => placement::nodes(object, pod, related).into(),
             Self::NodeLabels => placement::node_labels(pod).into(),
+            Self::PlacedBy => placement::placed_by(pod, related).into(),
             Self::Toleration => placement::toleration(pod, of).into(),
             Self::Affinity => selection::affinity(pod, "podAffinity", of, related).into(),
             Self::AntiAffinity => selection::affinity(pod, "podAntiAffinity", of, related).into(),

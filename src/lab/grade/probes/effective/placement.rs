@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use kube_api::object::{int, list, map, name, text};
+use kube_api::object::{condition, int, list, map, name, text, uid};
 use kube_api::placement::{fits_daemon, tolerates};
+use kube_api::time::seconds_at;
 use serde_json::{Value, json};
 
 use super::Related;
@@ -43,6 +44,26 @@ pub(super) fn node_labels(pod: &Value) -> Vec<String> {
     let selected = map(pod, "spec.nodeSelector").into_iter().flatten();
     labels.extend(selected.filter_map(|(key, value)| pair(key, value)));
     labels.into_iter().collect()
+}
+
+/// `None` if the Pod has no node. A binding leaves no trace of its author, except that the scheduler
+/// records an event, which lasts for an hour.
+pub(super) fn placed_by(pod: &Value, related: &Related) -> Option<&'static str> {
+    pod["spec"].get("nodeName")?;
+    let is_record = |event: &Value| {
+        event["reason"] == "Scheduled" && text(event, "involvedObject.uid") == uid(pod)
+    };
+    let placed =
+        condition(pod, "PodScheduled").and_then(|one| seconds_at(one, "lastTransitionTime"));
+    let leases = related.all("leases").iter();
+    let now = leases
+        .filter_map(|one| seconds_at(one, "spec.renewTime"))
+        .max();
+    Some(match placed.zip(now) {
+        _ if related.all("events").iter().any(is_record) => "scheduler",
+        Some((placed, now)) if now - placed < 55 * 60 => "user",
+        _ => "unknown",
+    })
 }
 
 /// Reads `KEY=VALUE:EFFECT` or `KEY:EFFECT`.

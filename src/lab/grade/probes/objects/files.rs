@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use kube_api::{object::list, resources::Registry};
+use kube_api::resources::Registry;
 use kustomize::{Files, Restriction};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -81,8 +81,8 @@ impl Files for EditedFiles<'_> {
     }
 }
 
-/// The objects of a built-in kind at `path`, or for `*` all.
-pub(super) fn read(node: &Node<'_>, path: &str, edits: &[Edit], kind: &str) -> Result<Vec<Value>> {
+/// The objects at `path`.
+pub(super) fn read(node: &Node<'_>, path: &str, edits: &[Edit]) -> Result<Vec<Value>> {
     let files = EditedFiles { node, edits };
     let failed = |reason: String| {
         Outcome::failed(
@@ -98,15 +98,14 @@ pub(super) fn read(node: &Node<'_>, path: &str, edits: &[Edit], kind: &str) -> R
         false => files.text(path, "manifests")?,
     };
     let documents = go::yaml::parse_documents(&text).map_err(|error| failed(error.to_string()))?;
-    let objects = documents
-        .iter()
-        .flat_map(|one| match one["kind"] == "List" {
-            true => list(one, "items"),
-            false => std::slice::from_ref(one),
-        });
+    Ok(documents.iter().flat_map(super::items).cloned().collect())
+}
+
+/// Those of `objects` that have a built-in kind, or for `*` all.
+pub(super) fn of_kind(objects: &[Value], kind: &str) -> Vec<Value> {
     let resource = Registry::builtin().by_name(kind);
     let is_wanted = |one: &&Value| {
         one.is_object() && resource.is_none_or(|own| one["kind"] == own.kind.as_str())
     };
-    Ok(objects.filter(is_wanted).cloned().collect())
+    objects.iter().filter(is_wanted).cloned().collect()
 }

@@ -5,7 +5,7 @@ mod helm;
 
 use std::slice::from_ref;
 
-use kube_api::object::{at, is_deleting, name, namespace, text};
+use kube_api::object::{at, is_deleting, list, name, namespace, text};
 use kube_api::{resources::Registry, selector::LabelSelector};
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
 use schemars::JsonSchema;
@@ -52,6 +52,14 @@ pub(crate) struct ObjectsProbe {
     /// Conditions on the whole set, which is the list `.items`.
     #[serde(default)]
     together: Vec<Item>,
+}
+
+/// The items of a `List`, or any other document itself.
+pub(super) fn items(document: &Value) -> &[Value] {
+    match document["kind"] == "List" {
+        true => list(document, "items"),
+        false => from_ref(document),
+    }
 }
 
 fn split(entry: &str) -> (&str, &str) {
@@ -163,13 +171,15 @@ impl ObjectsProbe {
         let namespace = self.namespace.trim_matches('*');
         let may_be_empty =
             self.names.is_some() || !self.count.is_empty() || !self.together.is_empty();
+        let in_files = match self.from.as_str() {
+            "" => Vec::new(),
+            path => files::read(&context.node, path, &self.edits)?,
+        };
         let mut found = Vec::new();
         for entry in &self.objects {
             let (kind, wanted) = split(entry);
             let all = match kind {
-                _ if !self.from.is_empty() => {
-                    files::read(&context.node, &self.from, &self.edits, kind)?
-                }
+                _ if !self.from.is_empty() => files::of_kind(&in_files, kind),
                 helm::KIND => helm::releases(
                     location,
                     &object::list_all(context, namespace, "secrets", location).await?,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use changes::{Area, Change, ChangeKind, FieldChange, Snapshot, Source, Stored, normalize};
 use kube_api::{
-    object::{list, name, set_default, text},
+    object::{name, set_default, text},
     resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource, custom::served_versions},
 };
 use lab_format::{Cluster, Table, defaults};
@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use crate::{
     probe::{Probe, ProbeContext, Result},
+    probes::objects::items,
     verdict::Outcome,
 };
 
@@ -73,6 +74,11 @@ impl Probe for AppliedProbe {
         for mut wanted in self.manifests(context)? {
             let missing = crate::messages::missing(&location, text(&wanted, "kind"), name(&wanted));
             let Some(resource) = resource_of(&wanted, context.now).map_err(unreadable)? else {
+                // Only a group with a dot in its name can still be defined.
+                if !text(&wanted, "apiVersion").contains('.') {
+                    let reason = format!("there is no kind `{}`", text(&wanted, "kind"));
+                    return Err(Outcome::grader_error(&location, reason));
+                }
                 failure.get_or_insert(missing);
                 continue;
             };
@@ -132,12 +138,8 @@ impl AppliedProbe {
             Some(Stored::File(file)) => normalize::documents(&self.path, &file.contents),
             _ => None,
         };
-        let items = |one: Value| match one["kind"] == "List" {
-            true => list(&one, "items").to_vec(),
-            false => vec![one],
-        };
         found
-            .map(|all| all.into_iter().flat_map(items).collect())
+            .map(|all| all.iter().flat_map(items).cloned().collect())
             .ok_or_else(|| {
                 Outcome::grader_error(&self.path, "the lab opened without manifests in this file")
             })

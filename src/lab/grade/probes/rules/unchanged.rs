@@ -22,7 +22,7 @@ pub(crate) struct UnchangedProbe {
     #[serde(rename = "unchanged")]
     #[schemars(length(min = 1))]
     targets: Vec<String>,
-    /// The objects' namespace. If empty, all namespaces.
+    /// The objects' namespace; `*` means all.
     #[serde(default = "defaults::namespace")]
     namespace: String,
     /// Fields that may change, such as `replicas`, `containers.web.image` or `--etcd-servers`.
