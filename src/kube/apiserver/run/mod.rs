@@ -175,9 +175,19 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
     let ports = flags
         .get("service-node-port-range")
         .unwrap_or("30000-32767");
-    let node_ports = ports
-        .split_once('-')
-        .and_then(|(a, b)| Some((a.parse().ok()?, b.parse().ok()?)))
+    let (first, last) = ports.split_once(['-', '+']).unwrap_or((ports, ports));
+    let node_ports = (first.parse::<u16>().ok())
+        .zip(last.parse().ok())
+        .and_then(|(a, b)| {
+            Some((
+                a,
+                if ports.contains('+') {
+                    a.checked_add(b)?
+                } else {
+                    b
+                },
+            ))
+        })
         .filter(|(a, b): &(u16, u16)| a <= b)
         .ok_or_else(|| {
             format!("invalid argument \"{ports}\" for \"--service-node-port-range\" flag")
