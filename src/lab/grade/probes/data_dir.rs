@@ -58,6 +58,7 @@ impl Probe for DataDirProbe {
     fn default_name(&self) -> String {
         match self.in_use {
             true => format!("etcd runs on {}", self.path),
+            false if self.restored => format!("{} was restored as required", self.path),
             false => format!("{} is an etcd data directory", self.path),
         }
     }

@@ -25,7 +25,7 @@ const ADMINISTRATORS: [&str; 2] = ["system:masters", "kubeadm:cluster-admins"];
 /// aren't run, and impersonation is refused.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct KubeconfigProbe {
-    /// The file's path, or the name of a process, for the `--kubeconfig` that it sees.
+    /// The file's path, or the name of a process, for each kubeconfig in its flags.
     kubeconfig: String,
     /// The user as whom it must log in, without being in a group of administrators.
     #[serde(default)]
@@ -83,9 +83,17 @@ impl Probe for KubeconfigProbe {
             None if self.administrator == Some(false) => return Ok(Outcome::passed("")),
             None => return Err(failed(format!("{name} is not running"))),
         };
-        let path = flags::value_of(&process::arguments(process), "--kubeconfig");
+        let (words, read) = (process::arguments(process), |path: &str| {
+            process::read(node, process, path)
+        });
+        for flag in ["--authentication-kubeconfig", "--authorization-kubeconfig"] {
+            if let Some(path) = flags::value_of(&words, flag).filter(|path| !path.is_empty()) {
+                self.check_file(context, path, &read)?;
+            }
+        }
+        let path = flags::value_of(&words, "--kubeconfig");
         let path = path.ok_or_else(|| failed(format!("{name} has no --kubeconfig")))?;
-        self.check_file(context, path, &|path| process::read(node, process, path))
+        self.check_file(context, path, &read)
     }
 }
 

@@ -37,6 +37,9 @@ pub(crate) struct ProcessProbe {
     /// The user as whom every process of that name must run.
     #[serde(default)]
     user: String,
+    /// It must run in a container that the kubelet started.
+    #[serde(default)]
+    in_pod: bool,
 }
 
 impl Probe for ProcessProbe {
@@ -66,6 +69,10 @@ impl Probe for ProcessProbe {
             (Some(process), true) => process,
         };
         self.check_flags(&context.node, process, &location)?;
+        if self.in_pod && !proc_file(process, "mountinfo")?.contains(" /dev/termination-log ") {
+            let found = format!("{} runs outside any Pod", self.name);
+            return Err(Outcome::failed(location, found, "a Pod's container"));
+        }
         for one in all
             .iter()
             .filter(|one| !self.user.is_empty() && one.name() == self.name)

@@ -64,10 +64,10 @@ fn unquoted(text: &str) -> String {
     text.trim().trim_matches(['"', '\'', '`']).to_owned()
 }
 
-/// The words of an answer, separated by commas or white space.
+/// The words of an answer, separated by commas, parentheses or white space.
 fn words(answer: &str) -> BTreeSet<String> {
     answer
-        .split(|letter: char| letter.is_whitespace() || letter == ',' || letter == ';')
+        .split(|letter: char| letter.is_whitespace() || ",;()".contains(letter))
         .map(unquoted)
         .filter(|word| !word.is_empty())
         .collect()
@@ -189,10 +189,10 @@ pub(crate) fn mismatch(truth: &Expected, answer: &str) -> Option<String> {
             return set_mismatch(&given, &wanted, answer);
         }
         Expected::OneMember { id, names } => {
-            let answer = unquoted(answer);
-            let is_name =
-                |name: &String| name.eq_ignore_ascii_case(&answer) || url(name) == url(&answer);
-            is_id(&answer, *id) || names.iter().any(is_name)
+            let given = words(answer);
+            let is_member =
+                |word: &String| is_id(word, *id) || names.iter().any(|name| url(name) == url(word));
+            !given.is_empty() && given.iter().all(is_member)
         }
         Expected::Sizes(sizes) => {
             let Some(given) = parse_bytes(&unquoted(answer)) else {
@@ -348,6 +348,8 @@ mod tests {
             (leader.clone(), "8E9E05C52164694D", true),
             (leader.clone(), "10276657743932975437", true),
             (leader.clone(), "0x8e9e05c52164694d", true),
+            (leader.clone(), "m1 (8e9e05c52164694d)", true),
+            (leader.clone(), "m1 m2", false),
             (leader, "m2", false),
             (ids.clone(), "178, 8E9E05C52164694D", true),
             (ids.clone(), "0xb2 10276657743932975437", true),

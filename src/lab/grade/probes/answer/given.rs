@@ -16,6 +16,9 @@ pub(crate) struct Given {
     /// The `words` must be in this order.
     #[serde(default)]
     ordered: bool,
+    /// Each of the `words` must have a line of its own.
+    #[serde(default)]
+    one_per_line: bool,
     /// What may stand before the answer or each of its `words`, such as `pod/`.
     #[serde(default)]
     optional_prefixes: Vec<String>,
@@ -37,6 +40,10 @@ impl Given {
             text.split([' ', ',', ';'])
                 .filter(|word| !["", "-"].contains(word)),
         );
+        let lines = answer.lines().filter(|line| !line.trim().is_empty());
+        if self.one_per_line && lines.count() < given.len() {
+            return false;
+        }
         if self.ordered {
             let mut pairs = given.iter().zip(&self.words);
             return given.len() == self.words.len() && pairs.all(|(word, one)| self.is(word, one));
@@ -73,7 +80,7 @@ mod tests {
     fn spellings_sets_and_lists() {
         let flag = json!({"one_of": ["mode", "mode=*"], "optional_prefixes": ["-", "--"]});
         let set = json!({"words": ["a", "b"], "optional_prefixes": ["pod/"]});
-        let list = json!({"words": ["a", "b"], "ordered": true});
+        let list = json!({"words": ["a", "b"], "ordered": true, "one_per_line": true});
         for (keys, answer, right) in [
             (&flag, " `--Mode`\n", true),
             (&flag, "mode=a,b", true),
@@ -83,8 +90,9 @@ mod tests {
             (&set, "a", false),
             (&set, "a b c", false),
             (&list, "- a\n- b\n", true),
-            (&list, "b a", false),
-            (&list, "a b b", false),
+            (&list, "b\na", false),
+            (&list, "a b", false),
+            (&list, "a\nb\nb", false),
         ] {
             assert_eq!(
                 Given::deserialize(keys).unwrap().accepts(answer),

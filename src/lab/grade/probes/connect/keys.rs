@@ -14,6 +14,13 @@ pub(crate) struct ConnectProbe {
     /// `http://HOST/PATH`, `https://HOST/PATH`, `tcp://HOST:PORT` or `udp://HOST:PORT`.
     /// `dns://NAME` only looks up the name, and ignores `/etc/hosts`.
     pub connect: String,
+    /// Patterns of `HOST/PATH`, or of names for `dns://`, such as `shop.example/*`. The check must also
+    /// hold for whatever matches among [those that the cluster mentions](lab-format.md#traffic).
+    #[serde(default)]
+    pub also: Vec<String>,
+    /// Patterns to leave out of `also`.
+    #[serde(default)]
+    pub except: Vec<String>,
     /// What must happen.
     #[serde(default)]
     pub expect: Expect,
@@ -120,6 +127,7 @@ pub(crate) enum Scheme {
 }
 
 pub(crate) struct Url {
+    pub text: String,
     pub scheme: Scheme,
     pub host: String,
     pub port: u16,
@@ -144,6 +152,7 @@ impl Url {
             uri.port_u16()?
         };
         Some(Self {
+            text: text.into(),
             scheme,
             host,
             port,
@@ -203,6 +212,9 @@ pub(crate) fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster
                 label,
             );
         }
+    }
+    if table.has("also") {
+        cluster.require_kubernetes(table, "also");
     }
     for header in probe.headers.iter().filter(|header| !header.contains(':')) {
         table.error(
@@ -266,6 +278,12 @@ fn reject_ineffective_keys(probe: &ConnectProbe, scheme: Scheme, table: &Table<'
             probe.expect == Expect::Answers,
             "`expect = \"answers\"`",
         ),
+        (
+            "also",
+            is_http || scheme == Scheme::Dns,
+            "another kind of URL",
+        ),
+        ("except", table.has("also"), "`also`"),
         ("via", table.has("to_service"), "`to_service`"),
         (
             "from_namespace",

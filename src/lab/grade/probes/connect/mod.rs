@@ -5,6 +5,7 @@ mod client;
 mod endpoints;
 mod guest;
 mod keys;
+mod mentioned;
 pub(crate) mod resolve;
 mod services;
 
@@ -56,6 +57,7 @@ impl Probe for ConnectProbe {
         let url = Url::parse(&self.connect).ok_or_else(|| self.cannot_check("invalid URL"))?;
         guest::await_policies(context)?;
         let synced = services::await_rules(context).await;
+        let others = mentioned::urls(context, self, &url).await?;
         let try_all = async || {
             let sources = match self.from_labels.as_str() {
                 "" => endpoints::sources(context, self).await?,
@@ -67,6 +69,9 @@ impl Probe for ConnectProbe {
                 for target in &targets {
                     for _ in 0..self.repeat {
                         found = self.try_once(context, &url, source, target)?;
+                    }
+                    for other in &others {
+                        self.try_once(context, other, source, target)?;
                     }
                 }
             }
@@ -105,7 +110,7 @@ impl ConnectProbe {
         source: &Source,
         target: &Target,
     ) -> Result<String> {
-        let location = format!("{}{} from {}", self.connect, target.label, source.label);
+        let location = format!("{}{} from {}", url.text, target.label, source.label);
         let mut seen = self.observe(url, source, target.address)?;
         if let (Expect::Dropped, &Observation::Silence(address)) = (self.expect, &seen) {
             if !self.is_alive(context, url, address)? {

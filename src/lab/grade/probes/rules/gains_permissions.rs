@@ -30,6 +30,9 @@ pub(crate) struct GainsPermissionsProbe {
     /// as `group:NAME`. Names can have wildcards. `[]` means nobody.
     #[serde(rename = "gains_permissions")]
     allowed: Vec<String>,
+    /// Nobody else may lose a permission either.
+    #[serde(default)]
+    others_keep: bool,
 }
 
 /// Both lists include the cluster-wide kinds.
@@ -57,7 +60,8 @@ impl Probe for GainsPermissionsProbe {
 
     fn default_name(&self) -> String {
         let others = if self.allowed.is_empty() { "" } else { " else" };
-        format!("nobody{others} has gained a permission")
+        let lost = if self.others_keep { " or lost" } else { "" };
+        format!("nobody{others} has gained{lost} a permission")
     }
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
@@ -79,7 +83,12 @@ impl Probe for GainsPermissionsProbe {
         let gain = now
             .bindings
             .iter()
-            .find_map(|binding| self.gain(binding, &now.roles, &originals));
+            .find_map(|binding| self.gain(binding, &now.roles, &originals, "may now"));
+        let (opened, now) = (&originals[0], [now]);
+        let mut kept = opened.bindings.iter().filter(|_| self.others_keep);
+        let gain = gain.or_else(|| {
+            kept.find_map(|binding| self.gain(binding, &opened.roles, &now, "may no longer"))
+        });
         Ok(gain.map_or(Outcome::passed(""), |found| {
             Outcome::failed(LOCATION, found, "")
         }))
@@ -87,8 +96,15 @@ impl Probe for GainsPermissionsProbe {
 }
 
 impl GainsPermissionsProbe {
-    /// The first forbidden gain through `binding`, as a sentence.
-    fn gain(&self, binding: &Value, roles: &[Value], originals: &[Policy]) -> Option<String> {
+    /// The first forbidden gain through `binding`, as a sentence with `verb`. With the two times
+    /// swapped, it is a loss.
+    fn gain(
+        &self,
+        binding: &Value,
+        roles: &[Value],
+        originals: &[Policy],
+        verb: &str,
+    ) -> Option<String> {
         let is_in = |old: &Policy| {
             old.bindings.contains(binding)
                 && rbac::rules(binding, &old.roles) == rbac::rules(binding, roles)
@@ -135,7 +151,7 @@ impl GainsPermissionsProbe {
                 &Vec::from_iter(held),
             )? {
                 Difference::Extra { what, binding } => {
-                    Some(format!("{who} may now {what}, through {binding}"))
+                    Some(format!("{who} {verb} {what}, through {binding}"))
                 }
                 _ => Some(format!("{who} has too many rules to compare")),
             }
