@@ -80,7 +80,7 @@ pub(crate) fn open(file: File) -> bolt::Result<Db> {
 }
 
 /// Reads the keyspace and the changes of `interest`, in one pass and in memory that
-/// depends on the keys of interest alone.
+/// depends on the keys of interest alone. One that ends with `*` stands for all with that prefix.
 ///
 /// # Errors
 /// A page can't be read, or a record is invalid.
@@ -131,20 +131,24 @@ impl Keyspace {
         self.revision = self.revision.max(main);
         let record = KeyValue::decode(value)
             .map_err(|error| format!("the record of revision {main} can't be decoded: {error}"))?;
-        if !interest.iter().any(|key| key.as_bytes() == &record.key[..]) {
+        let covers = |key: &&String| match key.strip_suffix('*') {
+            Some(prefix) => record.key.starts_with(prefix.as_bytes()),
+            None => key.as_bytes() == &record.key[..],
+        };
+        let Some(key) = interest.iter().find(covers).cloned().map(Bytes::from) else {
             return Ok(());
-        }
+        };
         let change = match revision.get(17) {
             Some(b't') => Change::Deleted,
             _ if record.version == 1 => Change::Created,
             _ => Change::Updated,
         };
         self.changes
-            .entry(record.key.clone())
+            .entry(key.clone())
             .or_default()
             .push((main, change));
         if change != Change::Deleted {
-            self.values.insert(record.key, record.value);
+            self.values.insert(key, record.value);
         }
         Ok(())
     }

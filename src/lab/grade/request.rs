@@ -19,6 +19,9 @@ pub(crate) type Certificates = BTreeMap<String, String>;
 /// The lab's initial state, recorded after the setup and before the faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Baseline {
+    /// `None` in labs that an older version has saved.
+    #[serde(default)]
+    pub recorded_at: Option<std::time::SystemTime>,
     /// 0 if no member ran.
     pub etcd_cluster_id: u64,
     /// By member name, which is also the node's name.

@@ -6,7 +6,7 @@ use std::{
     io::{self, Read, Write},
     net::Ipv4Addr,
     process::ExitCode,
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use changes::Snapshot;
@@ -236,7 +236,10 @@ async fn current_baseline(
     etcd: &Etcd,
     api: &Api,
 ) -> Result<Baseline, String> {
-    let mut baseline = Baseline::default();
+    let mut baseline = Baseline {
+        recorded_at: Some(SystemTime::now()),
+        ..Baseline::default()
+    };
     let known = RetryBudget::default()
         .retry(SETTLE_TIMEOUT, async || {
             most_advanced_member(request, etcd).await

@@ -1,9 +1,11 @@
 //! The `handover` probe, which reads the members' logs.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::UNIX_EPOCH};
 
+use kube_api::time;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::Value;
 
 use crate::{
     logs,
@@ -15,7 +17,7 @@ use crate::{
 /// losing it in an election.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct HandoverProbe {
-    /// The member that must have taken over first, and must be the leader now.
+    /// The member that must have taken over first, before any member was restarted.
     #[serde(rename = "handover")]
     to: String,
 }
@@ -28,23 +30,12 @@ impl Probe for HandoverProbe {
     }
 
     async fn check(&self, context: &ProbeContext<'_>) -> Result {
-        let expected = format!("the previous leader to hand over to {}", self.to);
         let address = *context.addresses.get(&self.to).unwrap_or(&context.address);
         let location = format!("https://{address}:2379");
         let identity = context.identity(address).await.map_err(|reason| {
             Outcome::error(&location, format!("etcd does not answer: {reason}"))
         })?;
-        let leader = identity
-            .members
-            .iter()
-            .find(|member| member.id == identity.leader);
-        let Some(leader) = leader else {
-            return Err(Outcome::failed(location, "no leader", expected));
-        };
-        if leader.name != self.to {
-            let found = format!("{} is the leader", leader.name);
-            return Err(Outcome::failed(location, found, expected));
-        }
+        let wanted = identity.members.iter().find(|one| one.name == self.to);
         let terms = terms(context)?;
         // The term in which the first leader after the lab's start came to lead. Elections
         // after that may have reasons of their own, a slow machine for one.
@@ -53,7 +44,8 @@ impl Probe for HandoverProbe {
             .suspensions
             .term_after(context.baseline.raft_term);
         let found = match terms.iter().find(|(term, _)| *term == first) {
-            Some((_, successor)) if *successor == leader.id => {
+            Some((_, successor)) if wanted.is_some_and(|one| one.id == *successor) => {
+                check_no_restart(context, first.saturating_sub(1))?;
                 return Ok(Outcome::passed("the original leader handed over directly"));
             }
             Some((_, successor)) => {
@@ -66,6 +58,32 @@ impl Probe for HandoverProbe {
         let expected = format!("the first change of leader to be a handover to {}", self.to);
         Err(Outcome::failed("etcd's logs", found, expected))
     }
+}
+
+/// Fails if a member has started in `term`, after the setup.
+fn check_no_restart(context: &ProbeContext<'_>, term: u64) -> Result<()> {
+    let opened = context
+        .baseline
+        .recorded_at
+        .and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+    let is_later = |line: &Value| {
+        let logged_us = line["ts"].as_str().and_then(time::parse_micro);
+        logged_us
+            .zip(opened)
+            .is_some_and(|(logged_us, opened)| logged_us > opened.as_micros() as i64)
+    };
+    for node in context.nodes() {
+        let starts = logs::etcd_lines(&node, &format!("], term: {term}, commit: "))?;
+        if starts.iter().any(is_later) {
+            let found = format!("the member on {} was restarted first", node.name);
+            return Err(Outcome::failed(
+                "etcd's logs",
+                found,
+                "no restart before the handover",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The terms that began with a handover, each with the ID of the member that took over.

@@ -60,7 +60,7 @@ impl HistoryProbe {
 #[serde(rename_all = "snake_case")]
 #[schemars(extend("x-rule" = "lab::event", "x-example" = r#"{ create = "/registry/…" }"#))]
 enum Event {
-    /// This key was created.
+    /// This key was created. A final `*` stands for any rest.
     Create(String),
     /// This key was deleted.
     Delete(String),

@@ -119,7 +119,7 @@ impl KubeconfigProbe {
         for entry in list(&file, "users").iter().filter(|_| self.nobody_else) {
             let mut user = entry["user"].as_object().cloned().unwrap_or_default();
             embed_files(&mut user, read)?;
-            if ["token", "exec", "password"]
+            if ["token", "exec", "password", "auth-provider"]
                 .iter()
                 .any(|key| user.contains_key(*key))
             {

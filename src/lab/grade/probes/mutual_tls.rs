@@ -1,15 +1,16 @@
 //! The `mutual_tls` probe.
 
-use std::time::Instant;
+use std::{collections::BTreeSet, time::Instant};
 
 use kube_client::Config;
 use lab_format::{Cluster, Table};
 use net::Dialer;
+use rustls_pki_types::{CertificateDer, pem::PemObject};
 use sandbox::Exec;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::command;
+use super::{command, process};
 use crate::{
     live::{TIMEOUT, tls},
     probe::{Probe, ProbeContext, Result},
@@ -89,6 +90,9 @@ impl Probe for MutualTlsProbe {
                 }
             }
         }
+        if trusts_several_authorities(context, &location)? {
+            return Err(failed("it also trusts another CA".into()));
+        }
         let listeners =
             Vec::from_iter(command::output(context).await?.lines().filter_map(listener));
         if listeners.len() > MAX_LISTENERS {
@@ -109,6 +113,26 @@ impl Probe for MutualTlsProbe {
         }
         Ok(Outcome::passed(""))
     }
+}
+
+fn trusts_several_authorities(context: &ProbeContext<'_>, location: &str) -> Result<bool> {
+    let mut authorities = BTreeSet::new();
+    for etcd in process::all(context, location)?
+        .iter()
+        .filter(|one| one.name() == "etcd")
+    {
+        for (name, path) in process::settings(&context.node, etcd)? {
+            if name.ends_with("trusted-ca-file") && !path.is_empty() {
+                let pem = process::read(&context.node, etcd, &path)?;
+                authorities.extend(
+                    CertificateDer::pem_slice_iter(pem.as_bytes())
+                        .flatten()
+                        .map(|der| der.to_vec()),
+                );
+            }
+        }
+    }
+    Ok(authorities.len() > 1)
 }
 
 /// Each can take a whole timeout.

@@ -130,6 +130,7 @@ impl Probe for ObjectProbe {
             Found::Object(object) => object,
         };
         context.baseline.suspensions.discount_restarts(&mut object);
+        sort_containers(context, &self.namespace, &self.reference, &mut object);
         self.check_found(context, &resource, (kind, name), &object)
             .await
     }
@@ -173,6 +174,27 @@ impl ObjectProbe {
                 false => seen + &remark,
             },
         ))
+    }
+}
+
+/// Puts the original containers of a workload first, in it or in one of its Pods, because a patch puts
+/// new ones first. Only labs with a rule on objects have recorded the originals.
+pub(crate) fn sort_containers(
+    context: &ProbeContext<'_>,
+    namespace: &str,
+    workload: &str,
+    object: &mut Value,
+) {
+    let original = workload.split_once('/').and_then(|(kind, name)| {
+        let key = Registry::builtin().by_name(kind)?.key(namespace, name);
+        context.baseline.before_faults.object(&key).ok()?
+    });
+    let original = original.unwrap_or_default();
+    let originals = list(&original, "spec.template.spec.containers");
+    for pointer in ["/spec/containers", "/spec/template/spec/containers"] {
+        if let Some(Value::Array(all)) = object.pointer_mut(pointer) {
+            all.sort_by_key(|one| originals.iter().all(|old| old["name"] != one["name"]));
+        }
     }
 }
 

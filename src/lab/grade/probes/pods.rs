@@ -217,6 +217,7 @@ pub(crate) async fn find(
     pods.retain(|pod| !is_deleting(pod));
     for pod in &mut pods {
         context.baseline.suspensions.discount_restarts(pod);
+        object::sort_containers(context, namespace, reference, pod);
     }
     match pods.is_empty() {
         true => Err(Outcome::failed(

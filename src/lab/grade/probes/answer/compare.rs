@@ -45,19 +45,20 @@ pub(crate) enum Expected {
 /// The tolerance for sizes: the database keeps growing, and etcdctl rounds.
 const SIZE_TOLERANCE_PERCENT: i64 = 15;
 
-/// The answer after `label` and a colon, an equals sign or white space; the last one
-/// counts. Upper case and quotes don't matter.
-pub(crate) fn labelled_answer(text: &str, label: &str) -> Option<String> {
+/// The answers after `label` and a colon, an equals sign or white space, the last one first.
+/// Upper case and quotes don't matter.
+pub(crate) fn labelled_answers(text: &str, label: &str) -> Vec<String> {
     let plain = |text: &str| text.to_lowercase().replace(['-', '_'], " ");
     let wanted = plain(label);
-    text.lines().rev().find_map(|line| {
+    let answers = text.lines().rev().filter_map(|line| {
         let line = line.trim().trim_start_matches(['-', '*', ' ']);
         let head = line.get(..label.len())?;
         let rest = line.get(label.len()..)?;
         let parted = rest.starts_with([':', '=', ' ', '\t']);
         (plain(head) == wanted && parted)
             .then(|| unquoted(rest.trim_start_matches([':', '=', ' ', '\t'])))
-    })
+    });
+    answers.collect()
 }
 
 fn unquoted(text: &str) -> String {
@@ -301,7 +302,11 @@ mod tests {
             ("", "leader", None),
             ("ü", "leader", None),
         ] {
-            assert_eq!(labelled_answer(text, label).as_deref(), answer, "{text}");
+            assert_eq!(
+                labelled_answers(text, label).first().map(String::as_str),
+                answer,
+                "{text}"
+            );
         }
     }
 

@@ -48,7 +48,7 @@ pub(crate) async fn fingerprint_if_right(
     let text = context.node.text(&probe.path).ok()?;
     let answer = match probe.line.as_str() {
         "" => text,
-        line => compare::labelled_answer(&text, line)?,
+        line => compare::labelled_answers(&text, line).into_iter().next()?,
     };
     let fingerprint = fingerprint(&probe, &check.node, &answer)?;
     probe.check(&context).await.is_ok().then_some(fingerprint)

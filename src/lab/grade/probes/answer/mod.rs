@@ -184,10 +184,12 @@ impl Probe for AnswerProbe {
         let text = context
             .node
             .required_text(&self.path, "a file with the answers")?;
+        let mut answers = Vec::new().into_iter();
         let answer = if self.line.is_empty() {
             text
         } else {
-            compare::labelled_answer(&text, &self.line).ok_or_else(|| {
+            answers = compare::labelled_answers(&text, &self.line).into_iter();
+            answers.next().ok_or_else(|| {
                 let found = format!("no line `{}: …`", self.line);
                 Outcome::failed(&location, found, "an answer")
             })?
@@ -196,7 +198,12 @@ impl Probe for AnswerProbe {
             return Ok(Outcome::passed("the answer was right before the break"));
         }
         let truth = expected(context, self).await?;
-        match compare::mismatch(&truth, &answer) {
+        let contradiction = || {
+            let mut earlier = answers.filter(|one| !one.is_empty());
+            let differs = earlier.any(|one| compare::mismatch(&truth, &one).is_some());
+            differs.then(|| format!("several lines `{}: …` that disagree", self.line))
+        };
+        match compare::mismatch(&truth, &answer).or_else(contradiction) {
             None => Ok(Outcome::passed("")),
             Some(found) => Err(Outcome::failed(location, found, truth.describe_expected())),
         }

@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use kube_api::object::{list, map, name, text};
+use kube_api::object::{int, list, map, name, strings, text};
+use kube_api::{jsonpath::to_text, pattern};
 use serde_json::Value;
 
 use super::{Related, secret};
@@ -16,6 +17,54 @@ pub(super) fn find<'a>(pod: &'a Value, wanted: &str) -> &'a Value {
         .flatten()
         .find(is_wanted)
         .unwrap_or(&Value::Null)
+}
+
+/// The command line of a container, or of a probe's `exec`.
+pub(super) fn command(of: &Value) -> String {
+    let words = Vec::from_iter(strings(of, "command").chain(strings(of, "args")));
+    let is_shell = |pair: &[&str]| pair[0].ends_with("sh") && pair[1].starts_with('-');
+    let script = words
+        .windows(2)
+        .position(is_shell)
+        .and_then(|at| words[at + 1..].iter().find(|word| !word.starts_with('-')));
+    let line = script.map_or_else(
+        || words.join(" "),
+        |script| script.trim().replace(['"', '\''], "").replace('\n', "; "),
+    );
+    let mut words = line.trim_end_matches(';').split_whitespace();
+    let mut programs = words.by_ref().filter_map(|word| word.rsplit('/').next());
+    let program = programs.find(|name| !["exec", "env", "busybox"].contains(name));
+    Vec::from_iter(program.into_iter().chain(words)).join(" ")
+}
+
+pub(super) fn probe(container: &Value, probe: &Value) -> Option<String> {
+    let number = |key| int(probe, key).unwrap_or(0);
+    let failing_seconds = number("periodSeconds").saturating_mul(number("failureThreshold"));
+    if failing_seconds.saturating_add(number("initialDelaySeconds")) > 600 {
+        return None;
+    }
+    let url = |scheme: &str, target: &Value| {
+        let named = list(container, "ports")
+            .iter()
+            .find(|port| port["name"] == target["port"]);
+        let port = to_text(named.map_or(&target["port"], |port| &port["containerPort"]));
+        let host = target["host"].as_str().unwrap_or("localhost");
+        format!("{scheme}://{host}:{port}")
+    };
+    if let Some(get) = probe.get("httpGet") {
+        return Some(format!(
+            "{}/{}",
+            url("http", get),
+            text(get, "path").trim_start_matches('/')
+        ));
+    }
+    if let Some(socket) = probe.get("tcpSocket") {
+        return Some(url("tcp", socket));
+    }
+    let line = command(probe.get("exec")?);
+    let ends_well = pattern::compile(r"(^|\|\||;) *(true|:|exit 0|echo[^;|>&]*) *(#.*)?$").ok()?;
+    let exits_early = line.contains("exit 1") || line.contains("set -e");
+    (exits_early || !ends_well.is_match(&line)).then_some(line)
 }
 
 pub(super) struct Variable {

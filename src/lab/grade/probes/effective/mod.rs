@@ -24,6 +24,11 @@ pub(crate) enum Effective {
     Env,
     /// Where that comes from: `configmap/NAME`, `secret/NAME`, `literal` or `field`.
     EnvSource,
+    /// The container's command line, without `sh -c`, `exec`, quotes and the program's directory.
+    Command,
+    /// What the probe `of`, such as `readinessProbe`, tests: `http://localhost:PORT/PATH`,
+    /// `tcp://localhost:PORT` or a command line. Not set if it can't fail within ten minutes.
+    Probe,
     /// The volume that holds the path `of`: `pvc/NAME`, `configmap/NAME`, `secret/NAME`,
     /// `hostPath/PATH`, or its type and its own name, as in `emptyDir/logs`.
     Mount,
@@ -92,6 +97,8 @@ impl Effective {
             Self::Env => "the variable {}",
             Self::EnvSource => "the source of the variable {}",
             Self::Mount | Self::MountPoint => "the volume at {}",
+            Self::Command => "the command",
+            Self::Probe => "the target of the {}",
             Self::Nodes => "the possible nodes",
             Self::NodeLabels => "the required node labels",
             Self::PlacedBy => "the one who chose its node",
@@ -172,6 +179,8 @@ impl Effective {
         match self {
             Self::Env => variable(|one| one.value),
             Self::EnvSource => variable(|one| one.source),
+            Self::Command => container::command(container).into(),
+            Self::Probe => container::probe(container, &container[of]).into(),
             Self::Mount => container::mount(pod, container, of, false).into(),
             Self::MountPoint => container::mount(pod, container, of, true).into(),
             Self::Nodes => placement::nodes(object, pod, related).into(),

@@ -68,23 +68,24 @@ pub(crate) async fn refusal(
     }
 }
 
-/// Fails if `reference` is a Deployment whose replicas don't all have its current template.
+/// Fails if `reference` is a Deployment or a DaemonSet whose Pods don't all have its current template.
 pub(crate) async fn require_finished(
     context: &ProbeContext<'_>,
     namespace: &str,
     reference: &str,
 ) -> Result<()> {
     let word = reference.split('/').next().unwrap_or_default();
-    if Registry::builtin()
-        .by_name(word)
-        .is_none_or(|one| one.kind != "Deployment")
-    {
-        return Ok(());
-    }
+    let counts = match Registry::builtin().by_name(word).map(|one| &*one.kind) {
+        Some("Deployment") => ["status.updatedReplicas", "status.replicas"],
+        Some("DaemonSet") => [
+            "status.updatedNumberScheduled",
+            "status.currentNumberScheduled",
+        ],
+        _ => return Ok(()),
+    };
     let look = async || {
-        let deployment = object::get(context, namespace, reference).await?;
-        let [updated, all] = ["status.updatedReplicas", "status.replicas"]
-            .map(|path| int(&deployment, path).unwrap_or(0));
+        let workload = object::get(context, namespace, reference).await?;
+        let [updated, all] = counts.map(|path| int(&workload, path).unwrap_or(0));
         if updated >= all {
             return Ok(());
         }

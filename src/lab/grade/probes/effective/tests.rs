@@ -18,6 +18,12 @@ template | env | B | containers: [{env: [{name: B, valueFrom: {configMapKeyRef: 
 template | env-source | B | containers: [{env: [{name: B, valueFrom: {secretKeyRef: {name: s, key: A}}}]}] | secret/s
 template | env-source | A | containers: [{envFrom: [{secretRef: {name: s}}], env: [{name: A, value: x}]}] | literal
 template | env-source | B | containers: [{envFrom: [{secretRef: {name: s}}], env: [{name: B, value: $(A)}]}] | secret/s
+template | command |  | containers: [{command: [/bin/sh, -ec], args: [exec /bin/sleep '1', sleep, x]}] | sleep 1
+template | command |  | containers: [{args: [busybox, echo, a/b]}] | echo a/b
+template | probe | p | containers: [{p: {httpGet: {port: a, path: b}}, ports: [{name: a, containerPort: 1}]}] | http://localhost:1/b
+template | probe | p | containers: [{p: {tcpSocket: {port: 1}, initialDelaySeconds: 999}}] | null
+template | probe | p | containers: [{p: {exec: {command: [sh, -c, curl a||true]}}}] | null
+template | probe | p | containers: [{p: {exec: {command: [sh, -c, echo >/dev/tcp/a/1]}}}] | echo >/dev/tcp/a/1
 template | mount | /a/b | containers: [{volumeMounts: [{name: v, mountPath: /a/}]}], volumes: [{name: v, projected: {sources: [{secret: {name: s}}]}}] | [secret/s]
 template | mount | /ab | containers: [{volumeMounts: [{name: v, mountPath: /a}]}], volumes: [{name: v, emptyDir: {}}] | null
 template | mount-point | /a/b | containers: [{volumeMounts: [{name: v, mountPath: /a}]}], volumes: [{name: v, emptyDir: {}}] | null
