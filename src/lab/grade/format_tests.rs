@@ -732,11 +732,11 @@ fn each_rule_about_checks_setup_and_faults_has_its_error() {
         ),
         (
             check("object = 'pod/a'; name = 'b'; effective = 'env'; value = 'c'"),
-            "expected `of` too",
+            "`of` doesn't fit `effective`",
         ),
         (
             check("object = 'pod/a'; name = 'b'; effective = 'mount'; of = 'd'; value = 'c'"),
-            "expected an absolute path",
+            "`of` doesn't fit `effective`",
         ),
         (
             check("objects = 'pods'"),
