@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kube_api::object::{condition, int, list, map, name, text, uid};
 use kube_api::placement::{fits_daemon, tolerates};
-use kube_api::time::seconds_at;
+use kube_api::time;
 use serde_json::{Value, json};
 
 use super::Related;
@@ -54,10 +54,10 @@ pub(super) fn placed_by(pod: &Value, related: &Related) -> Option<&'static str> 
         event["reason"] == "Scheduled" && text(event, "involvedObject.uid") == uid(pod)
     };
     let placed =
-        condition(pod, "PodScheduled").and_then(|one| seconds_at(one, "lastTransitionTime"));
+        condition(pod, "PodScheduled").and_then(|one| time::parse(text(one, "lastTransitionTime")));
     let leases = related.all("leases").iter();
     let now = leases
-        .filter_map(|one| seconds_at(one, "spec.renewTime"))
+        .filter_map(|one| time::parse(text(one, "spec.renewTime")))
         .max();
     Some(match placed.zip(now) {
         _ if related.all("events").iter().any(is_record) => "scheduler",
