@@ -21,9 +21,9 @@ impl Invocation {
     pub(crate) fn of(unit: &Unit, counts: fn(&Path) -> bool) -> Self {
         let mut environment = BTreeMap::from_iter(unit.environment.clone());
         for (path, _) in &unit.environment_files {
-            // A FIFO would block init.
-            if counts(path) && path.is_file() {
-                let text = fs::read_to_string(path).unwrap_or_default();
+            if counts(path)
+                && let Some(text) = read_text(path)
+            {
                 environment.extend(syntax::parse_environment_file(&text));
             }
         }
@@ -37,15 +37,18 @@ impl Invocation {
     }
 }
 
+/// Reads a small regular file. A FIFO would block init, and a huge file would exhaust its memory.
+pub(crate) fn read_text(path: &Path) -> Option<String> {
+    let found = fs::metadata(path).ok()?;
+    (found.is_file() && found.len() <= 1 << 20).then(|| fs::read_to_string(path).ok())?
+}
+
 fn configuration(argv: &[String]) -> Option<(String, u64)> {
     let words = Vec::from_iter(argv.iter().map(String::as_str));
     let path = go::flag::lookup(&words, "config").or(go::flag::lookup(&words, "config-file"));
     let is_containerd = words.first()?.ends_with("containerd");
     let path = path.or(is_containerd.then_some("/etc/containerd/config.toml"))?;
-    let text = Path::new(path)
-        .is_file()
-        .then(|| fs::read_to_string(path))?
-        .ok()?;
+    let text = read_text(Path::new(path))?;
     let mut hasher = DefaultHasher::new();
     let is_setting = |line: &&str| line.trim().starts_with(|first| first != '#');
     Vec::from_iter(text.lines().filter(is_setting)).hash(&mut hasher);

@@ -40,6 +40,8 @@ pub(super) enum Request {
     Report {
         units: Vec<String>,
     },
+    /// List the command lines that the next boot will run.
+    BootCommands,
     /// Power off or reboot.
     Shutdown {
         reboot: bool,
@@ -64,6 +66,7 @@ pub(super) enum Response {
     /// `None`: there is no such unit.
     Units(Vec<(String, Option<UnitInfo>)>),
     Reports(Vec<UnitReport>),
+    BootCommands(Vec<String>),
     /// Only root may do this.
     Denied,
     Ok,

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, read_text};
 use crate::manager::{Manager, enabled_units};
 use crate::protocol::{Request, Response, UnitReport, send_request};
 use crate::unit::{Condition, Unit};
@@ -75,6 +75,34 @@ fn wanted_at_boot() -> Vec<String> {
     wanted
 }
 
+/// The command lines of the units that start at boot, each followed by the script that it runs.
+pub(crate) fn boot_commands() -> Vec<String> {
+    let mut lines = Vec::new();
+    for unit in wanted_at_boot()
+        .iter()
+        .flat_map(|name| startable(name, &[]))
+    {
+        for command in [unit.start_pre, unit.start, unit.start_post]
+            .iter()
+            .flatten()
+        {
+            let is_shell = |word: &&String| {
+                matches!(word.rsplit('/').next(), Some("sh" | "bash")) || word.starts_with('-')
+            };
+            let words = Vec::from_iter(command.words.iter().skip_while(is_shell).cloned());
+            lines.push(words.join(" "));
+            lines.extend(
+                words
+                    .first()
+                    .map(Path::new)
+                    .filter(|path| lasts(path))
+                    .and_then(read_text),
+            );
+        }
+    }
+    lines
+}
+
 impl Manager {
     /// Reports on a unit without changing anything.
     pub(crate) fn report(&self, name: &String) -> UnitReport {
@@ -97,14 +125,19 @@ impl Manager {
     }
 }
 
-/// Prints one line of JSON with a report for each unit.
+/// Prints one line of JSON with a report for each unit. Without units, prints the commands of a boot.
 ///
 /// # Errors
 /// Init doesn't answer.
 pub fn run(units: &[String]) -> posix::Outcome {
     let units = Vec::from_iter(units.iter().map(|name| crate::unit::full_name(name)));
-    match send_request(&Request::Report { units }).map_err(|error| error.to_string())? {
+    let request = match units.is_empty() {
+        true => Request::BootCommands,
+        false => Request::Report { units },
+    };
+    match send_request(&request).map_err(|error| error.to_string())? {
         Response::Reports(reports) => println!("{}", serde_json::json!(reports)),
+        Response::BootCommands(lines) => println!("{}", lines.join("\n")),
         _ => return Err("unexpected response from init".to_owned()),
     }
     Ok(0)

@@ -84,6 +84,7 @@ impl Init {
             Request::Report { units } => {
                 Response::Reports(units.iter().map(|name| self.manager.report(name)).collect())
             }
+            Request::BootCommands => Response::BootCommands(crate::report::boot_commands()),
             Request::Shutdown { reboot } => {
                 self.begin_shutdown(reboot);
                 Response::Ok

@@ -32,8 +32,8 @@ pub(crate) struct KernelProbe {
 enum Period {
     /// At the time of the check.
     Now,
-    /// Also after the next boot, according to `/etc/fstab`, `modules-load.d` and `sysctl.d`. What
-    /// units and scripts would do then doesn't count.
+    /// Also after the next boot, according to `/etc/fstab`, `modules-load.d`, `sysctl.d`, and plain
+    /// commands such as `modprobe` in enabled units and their scripts.
     Permanent,
 }
 

@@ -86,13 +86,15 @@ impl Probe for KubeconfigProbe {
         let (words, read) = (process::arguments(process), |path: &str| {
             process::read(node, process, path)
         });
-        for flag in ["--authentication-kubeconfig", "--authorization-kubeconfig"] {
-            if let Some(path) = flags::value_of(&words, flag).filter(|path| !path.is_empty()) {
-                self.check_file(context, path, &read)?;
-            }
-        }
         let path = flags::value_of(&words, "--kubeconfig");
         let path = path.ok_or_else(|| failed(format!("{name} has no --kubeconfig")))?;
+        for flag in ["--authentication-kubeconfig", "--authorization-kubeconfig"] {
+            if let Some(other) =
+                flags::value_of(&words, flag).filter(|one| !["", path].contains(one))
+            {
+                self.check_file(context, other, &read)?;
+            }
+        }
         self.check_file(context, path, &read)
     }
 }

@@ -25,6 +25,9 @@ use crate::{
 /// How many versions of an object are read. A Node gets one every ten seconds.
 const MAX_VERSIONS: usize = 5000;
 
+/// How long after its `renewTime` a Lease may have been stored.
+const MAX_WRITE_US: i64 = 1_000_000;
+
 /// Checks what the cluster was like each time that an object got the given fields. Requires
 /// `keep_history`, and `then` or `drained`.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -273,15 +276,16 @@ async fn was_in_service(
         return Ok(true);
     }
     let started = kubelet_start_us(context, reported)?;
-    Ok(written(EVENTS.path("", ""), "reason=Scheduled")
-        .await?
-        .any(|event| {
-            let scheduled = time::parse_micro(text(&event, "eventTime"));
-            text(&event, "message").ends_with(&format!(" to {node}"))
-                && scheduled
-                    .zip(started)
-                    .is_some_and(|(pod, kubelet)| pod < kubelet)
-        }))
+    // Events and Leases are dated to the microsecond, unlike the uncordoning before them.
+    let events = written(EVENTS.path("", ""), "reason=Scheduled").await?;
+    let leases = written("/apis/coordination.k8s.io/v1/leases".into(), "").await?;
+    let placed = events.filter(|event| text(event, "message").ends_with(&format!(" to {node}")));
+    let placed = placed.filter_map(|event| time::parse_micro(text(&event, "eventTime")));
+    let renewed = leases.filter_map(|lease| time::parse_micro(text(&lease, "spec.renewTime")));
+    let first = placed.chain(renewed.map(|time| time + MAX_WRITE_US)).min();
+    Ok(first
+        .zip(started)
+        .is_some_and(|(first, kubelet)| first < kubelet))
 }
 
 /// When the kubelet that wrote `reported` started; `None` if it has been replaced since.
@@ -294,7 +298,7 @@ fn kubelet_start_us(context: &ProbeContext<'_>, reported: &Value) -> Result<Opti
         let started = i64::try_from(started.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()?;
         let conditions = list(reported, "status.conditions").iter();
         let heartbeat = conditions
-            .filter_map(|one| time::seconds_at(one, "lastHeartbeatTime"))
+            .filter_map(|one| time::parse(text(one, "lastHeartbeatTime")))
             .max()?;
         (started / 1_000_000 <= heartbeat).then_some(started)
     }))

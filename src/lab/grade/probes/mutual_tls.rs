@@ -116,7 +116,6 @@ impl Probe for MutualTlsProbe {
 }
 
 fn trusts_several_authorities(context: &ProbeContext<'_>, location: &str) -> Result<bool> {
-    let mut authorities = BTreeSet::new();
     for etcd in process::all(context, location)?
         .iter()
         .filter(|one| one.name() == "etcd")
@@ -124,15 +123,14 @@ fn trusts_several_authorities(context: &ProbeContext<'_>, location: &str) -> Res
         for (name, path) in process::settings(&context.node, etcd)? {
             if name.ends_with("trusted-ca-file") && !path.is_empty() {
                 let pem = process::read(&context.node, etcd, &path)?;
-                authorities.extend(
-                    CertificateDer::pem_slice_iter(pem.as_bytes())
-                        .flatten()
-                        .map(|der| der.to_vec()),
-                );
+                let authorities = CertificateDer::pem_slice_iter(pem.as_bytes()).flatten();
+                if BTreeSet::from_iter(authorities.map(|der| der.to_vec())).len() > 1 {
+                    return Ok(true);
+                }
             }
         }
     }
-    Ok(authorities.len() > 1)
+    Ok(false)
 }
 
 /// Each can take a whole timeout.

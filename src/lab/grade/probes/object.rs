@@ -127,10 +127,22 @@ impl Probe for ObjectProbe {
                 let expected = format!("no {} named {name}", resource.kind);
                 return Err(Outcome::failed(location, found, expected));
             }
+            Found::Object(object) if kube_api::object::is_deleting(&object) => {
+                return Err(Outcome::failed(
+                    location,
+                    "it is being deleted",
+                    "it to stay",
+                ));
+            }
             Found::Object(object) => object,
         };
         context.baseline.suspensions.discount_restarts(&mut object);
-        sort_containers(context, &self.namespace, &self.reference, &mut object);
+        sort_containers(
+            context,
+            &self.namespace,
+            &self.reference,
+            std::slice::from_mut(&mut object),
+        );
         self.check_found(context, &resource, (kind, name), &object)
             .await
     }
@@ -177,13 +189,13 @@ impl ObjectProbe {
     }
 }
 
-/// Puts the original containers of a workload first, in it or in one of its Pods, because a patch puts
+/// Puts the original containers of a workload first, in it or in its Pods, because a patch puts
 /// new ones first. Only labs with a rule on objects have recorded the originals.
 pub(crate) fn sort_containers(
     context: &ProbeContext<'_>,
     namespace: &str,
     workload: &str,
-    object: &mut Value,
+    objects: &mut [Value],
 ) {
     let original = workload.split_once('/').and_then(|(kind, name)| {
         let key = Registry::builtin().by_name(kind)?.key(namespace, name);
@@ -191,7 +203,11 @@ pub(crate) fn sort_containers(
     });
     let original = original.unwrap_or_default();
     let originals = list(&original, "spec.template.spec.containers");
-    for pointer in ["/spec/containers", "/spec/template/spec/containers"] {
+    for object in objects {
+        let pointer = match object["spec"].get("template") {
+            Some(_) => "/spec/template/spec/containers",
+            None => "/spec/containers",
+        };
         if let Some(Value::Array(all)) = object.pointer_mut(pointer) {
             all.sort_by_key(|one| originals.iter().all(|old| old["name"] != one["name"]));
         }

@@ -1,6 +1,8 @@
 //! The `pods` probe.
 
-use kube_api::object::{condition, is_condition_true, is_deleting, list, name, namespace, text};
+use kube_api::object::{
+    condition, controller_of, is_condition_true, is_deleting, list, name, namespace, text,
+};
 use kube_api::resources::{PODS, Registry};
 use kube_api::{request::Target, selector::selector_text};
 use lab_format::{Cluster, Table, defaults, kube_names::require_object};
@@ -38,7 +40,7 @@ pub(crate) struct PodsProbe {
     #[serde(default = "defaults::namespace")]
     namespace: String,
     /// How many Pods must be ready, and how many must exist, such as `2/2`. A Deployment's
-    /// rollout must have finished.
+    /// rollout must have finished, and no workload's Pod may have been edited by hand.
     #[serde(default)]
     ready: String,
     #[serde(flatten)]
@@ -95,6 +97,14 @@ impl Probe for PodsProbe {
             self.fields
                 .check_live(context, &location(pod), pod, &self.container, &mut related)
                 .await?;
+            if !self.ready.is_empty() && was_edited(pod) {
+                let found = "the Pod itself was edited, so its replacement will differ";
+                return Err(Outcome::failed(
+                    location(pod),
+                    found,
+                    "a change to its template",
+                ));
+            }
             if !self.logs.is_empty() {
                 self.check_log(context, pod).await?;
             }
@@ -175,6 +185,12 @@ impl PodsProbe {
     }
 }
 
+/// Whether the spec of a workload's Pod has changed since its creation, other than for debugging.
+fn was_edited(pod: &Value) -> bool {
+    let debuggers = list(pod, "spec.ephemeralContainers").len() as u64;
+    controller_of(pod).is_some() && pod["metadata"]["generation"].as_u64() > Some(1 + debuggers)
+}
+
 /// Reports `reference`, the value of `key`, unless [`find`] supports it.
 pub(crate) fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
     require_object(table, key, reference);
@@ -217,8 +233,8 @@ pub(crate) async fn find(
     pods.retain(|pod| !is_deleting(pod));
     for pod in &mut pods {
         context.baseline.suspensions.discount_restarts(pod);
-        object::sort_containers(context, namespace, reference, pod);
     }
+    object::sort_containers(context, namespace, reference, &mut pods);
     match pods.is_empty() {
         true => Err(Outcome::failed(
             location,

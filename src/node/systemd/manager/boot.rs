@@ -90,6 +90,7 @@ pub(crate) fn enabled_units() -> Vec<String> {
         "sockets",
         "timers",
     ] {
+        names.extend(unit::Unit::added_to_target(&format!("{target}.target")));
         for kind in ["wants", "requires"] {
             let path = format!("/etc/systemd/system/{target}.target.{kind}");
             let entries = fs::read_dir(path).into_iter().flatten().flatten();

@@ -272,6 +272,15 @@ impl Unit {
         Ok(Some(unit))
     }
 
+    /// The units that drop-ins make a built-in target want or require.
+    pub(super) fn added_to_target(name: &str) -> Vec<String> {
+        let mut target = Unit::empty(name, PathBuf::new());
+        for file in find_drop_ins(name, |path| path.is_file() && !path.starts_with("/run")) {
+            target.parse(&fs::read_to_string(file).unwrap_or_default());
+        }
+        [target.wants, target.requires].concat()
+    }
+
     fn bad_setting(&self) -> Option<String> {
         let reason = match self.name.rsplit('.').next()? {
             "service" if self.start.is_empty() && self.stop.is_empty() => {

@@ -168,6 +168,12 @@ pub(super) fn configured_value(path: &str) -> Option<String> {
     last.map(|assignment| assignment.value)
 }
 
+/// The value that the lines of a configuration file give to the setting at `path`.
+pub(super) fn value_in(text: &str, path: &str) -> Option<String> {
+    let last = parse_file(text).0.into_iter().rfind(|one| one.path == path);
+    last.map(|assignment| assignment.value)
+}
+
 /// Applies all configuration files, as at boot. Returns the problems.
 pub(super) fn apply_configured() -> Vec<String> {
     let (assignments, mut problems) = configured(PARENTS);

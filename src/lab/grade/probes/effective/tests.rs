@@ -70,3 +70,22 @@ fn settings_have_their_effects() {
         assert_eq!(found, yaml(&format!("row: {}", cells[4]))["row"], "{row}");
     }
 }
+
+#[test]
+fn a_pod_without_a_recent_event_was_placed_by_hand() {
+    let pod = json!({"kind": "Pod", "metadata": {"uid": "own"}, "spec": {"nodeName": "one"}, "status":
+        {"conditions": [{"type": "PodScheduled", "lastTransitionTime": "2026-01-01T10:00:00Z"}]}});
+    for (scheduled, now, expected) in [
+        ("own", "10:01", "scheduler"),
+        ("other", "10:01", "user"),
+        ("other", "11:01", "unknown"),
+    ] {
+        let lists = json!({"events": [{"reason": "Scheduled", "involvedObject": {"uid": scheduled}}],
+            "leases": [{"spec": {"renewTime": format!("2026-01-01T{now}:00.000000Z")}}]});
+        let related = Related {
+            lists,
+            refusal: None,
+        };
+        assert_eq!(Effective::PlacedBy.value("", &pod, "", &related), expected);
+    }
+}
