@@ -17,7 +17,7 @@ mib_share=$(((node_mib - archive_mib - 100) / 3))
 
 # task: shares, run
 # Request a little less than that; a limit of the whole node does no harm. Recreate removes the old
-# Pods first, which makes room.
+# Pods first, which makes room. A missing request equals its limit.
 kubectl -n studio patch deploy render -p "
 spec:
   strategy: {type: Recreate, rollingUpdate: null}
@@ -27,7 +27,7 @@ spec:
       containers:
       - name: render
         resources:
-          requests: {cpu: $((cpu_share - 20))m, memory: ${mib_share}M}
-          limits: {cpu: $cores}"
+          requests: {cpu: $((cpu_share - 20))m}
+          limits: {cpu: $cores, memory: ${mib_share}M}"
 kubectl -n studio rollout status deploy/render --timeout=120s
 kubectl -n studio wait pod/preview --for=condition=Ready --timeout=120s

@@ -143,6 +143,7 @@ impl Probe for ObjectProbe {
             &self.reference,
             std::slice::from_mut(&mut object),
         );
+        default_requests(&mut object);
         self.check_found(context, &resource, (kind, name), &object)
             .await
     }
@@ -186,6 +187,22 @@ impl ObjectProbe {
                 false => seen + &remark,
             },
         ))
+    }
+}
+
+/// Gives a workload's template the requests that its Pods get: a missing one equals its limit.
+fn default_requests(workload: &mut Value) {
+    let containers = workload.pointer_mut("/spec/template/spec/containers");
+    for container in containers
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+    {
+        let given = |key| container.pointer(key)?.as_object().cloned();
+        if let Some(mut requests) = given("/resources/limits") {
+            requests.extend(given("/resources/requests").unwrap_or_default());
+            container["resources"]["requests"] = requests.into();
+        }
     }
 }
 

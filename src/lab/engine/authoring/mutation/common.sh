@@ -5,6 +5,6 @@ export KUBECONFIG=/etc/kubernetes/super-admin.conf
 [ -e $KUBECONFIG ] || KUBECONFIG=/etc/kubernetes/admin.conf
 pki=/etc/kubernetes/pki/etcd
 export ETCDCTL_CACERT=$pki/ca.crt ETCDCTL_CERT=$pki/server.crt ETCDCTL_KEY=$pki/server.key
-export ETCDCTL_ENDPOINTS=https://$HOSTNAME:2379
+export ETCDCTL_ENDPOINTS=https://$HOSTNAME:2379 ETCDCTL_COMMAND_TIMEOUT=30s
 # The node may have none installed.
 etcdctl() { /usr/local/lib/kubedrill/kubedrill etcdctl "$@"; }

@@ -241,6 +241,7 @@ fn set_mismatch(
     Some(match wanted.len() {
         0 | 1 => quote_answer(answer),
         all if right == given.len() => format!("only {right} of {all}"),
+        all if right == all => format!("all {all}, but also {} more", given.len() - all),
         all => format!(
             "{}, in which {right} of {all} are right",
             quote_answer(answer)
