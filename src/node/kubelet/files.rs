@@ -98,6 +98,7 @@ fn read(dir: &Path, node: &str, now: &str, parsed: &mut Parsed) -> Vec<Value> {
     let mut known = std::mem::take(parsed);
     let mut files: Vec<PathBuf> = match std::fs::read_dir(dir) {
         Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
+        Err(_) if dir.is_file() => vec![dir.to_owned()],
         Err(error) => {
             let path = dir.display().to_string();
             let error = match error.kind() {
@@ -133,6 +134,10 @@ fn read(dir: &Path, node: &str, now: &str, parsed: &mut Parsed) -> Vec<Value> {
             });
         match found {
             Ok((text, pod)) => {
+                // The real kubelet stores them by name, so the last file wins, even if it is a
+                // backup (kubernetes/kubernetes#55596).
+                let is_same = |other: &Value, key| other["metadata"][key] == pod["metadata"][key];
+                pods.retain(|other| !(is_same(other, "name") && is_same(other, "namespace")));
                 pods.push(pod.clone());
                 parsed.insert(file, (text, pod));
             }
@@ -170,17 +175,31 @@ mod tests {
         for (name, text) in [
             ("a.yaml", POD),
             ("b.yaml", "kind: ["),
-            (".hidden.yaml", POD),
-            ("a.yaml.bak", POD),
+            (".hidden.yaml", &POD.replace("web", "hidden")),
+            ("c.yaml", &POD.replace("web", "other")),
         ] {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
-        // As with the real kubelet, a backup copy is a second Pod of the same name.
         let parsed = &mut Parsed::new();
         assert_eq!(read(dir.path(), "node01", "", parsed).len(), 2);
         std::fs::write(dir.path().join("a.yaml"), "kind: [").unwrap();
         assert_eq!(read(dir.path(), "node01", "", parsed).len(), 1);
         assert!(read(&dir.path().join("absent"), "node01", "", parsed).is_empty());
+    }
+
+    #[test]
+    fn a_backup_hides_an_edit() {
+        let dir = tempfile::tempdir().unwrap();
+        let edited = dir.path().join("web.yaml");
+        std::fs::write(&edited, POD.replace("nginx", "httpd")).unwrap();
+        std::fs::write(dir.path().join("web.yaml.bak"), POD).unwrap();
+        for (path, image) in [(dir.path(), "nginx"), (&edited, "httpd")] {
+            let pods = read(path, "node01", "", &mut Parsed::new());
+            let images = pods
+                .iter()
+                .map(|pod| &pod["spec"]["containers"][0]["image"]);
+            assert_eq!(Vec::from_iter(images), [image]);
+        }
     }
 
     #[tokio::test]

@@ -1,7 +1,7 @@
 //! Parses static Pod manifests and builds their mirror Pods.
 
 use data_encoding::HEXLOWER;
-use kube_api::object;
+use kube_api::{object, resources::PODS};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -42,15 +42,9 @@ pub(crate) fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Val
     if name.is_empty() {
         return invalid("metadata.name: Required value");
     }
-    if object::list(&pod, "spec.containers").is_empty() {
-        return invalid("spec.containers: Required value");
-    }
-    let errors = validate(&pod);
-    if !errors.is_empty() {
-        return Err(Error::Invalid(errors));
-    }
-    // Hash the parsed Pod, so that editing a comment doesn't restart it. Include the file name, so
-    // that two identical files are two Pods.
+
+    // Hash the parsed Pod, so that editing a comment doesn't restart it. Include the file name, as
+    // the real kubelet does.
     let mut digest = Sha256::new();
     digest.update(pod.to_string());
     digest.update(format!("host:{node}file:{file}"));
@@ -77,42 +71,22 @@ pub(crate) fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Val
         json!([{"effect": "NoExecute", "operator": "Exists"}]),
     );
     object::remove(&mut pod, "status");
+    validate(pod.clone())?;
     Ok(pod)
 }
 
-/// A Pod's validation errors (Kubernetes 1.32 `pkg/apis/core/validation`).
-fn validate(pod: &Value) -> Vec<String> {
-    let mut errors = Vec::new();
-    let volumes: Vec<&str> = object::list(pod, "spec.volumes")
-        .iter()
-        .map(|volume| object::text(volume, "name"))
-        .collect();
-    for (index, name) in volumes.iter().enumerate() {
-        if volumes[..index].contains(name) {
-            errors.push(format!(
-                "spec.volumes[{index}].name: Duplicate value: {name:?}"
-            ));
-        }
+/// Applies the API server's rules, as the real kubelet does.
+fn validate(mut pod: Value) -> Result<(), Error> {
+    PODS.decode(&mut pod)
+        .map_err(|error| Error::Parse(error.to_string()))?;
+    PODS.apply_defaults(&mut pod);
+    let errors = validation::validate(&PODS, &pod, None, "");
+    match errors.is_empty() {
+        true => Ok(()),
+        false => Err(Error::Invalid(
+            errors.iter().map(ToString::to_string).collect(),
+        )),
     }
-    for (index, container) in object::list(pod, "spec.containers").iter().enumerate() {
-        let path = format!("spec.containers[{index}]");
-        for key in ["name", "image"] {
-            if object::text(container, key).is_empty() {
-                errors.push(format!("{path}.{key}: Required value"));
-            }
-        }
-        for (at, mount) in object::list(container, "volumeMounts").iter().enumerate() {
-            let name = object::text(mount, "name");
-            let path = format!("{path}.volumeMounts[{at}]");
-            if !volumes.contains(&name) {
-                errors.push(format!("{path}.name: Not found: {name:?}"));
-            }
-            if object::text(mount, "mountPath").is_empty() {
-                errors.push(format!("{path}.mountPath: Required value"));
-            }
-        }
-    }
-    errors
 }
 
 /// Builds the mirror Pod for a static Pod.
@@ -171,6 +145,18 @@ mod tests {
         for (text, expected) in [
             ("", "found 0 documents"),
             ("a: [", ""),
+            (
+                &format!("{POD}    command: etcd\n"),
+                "cannot unmarshal string",
+            ),
+            (
+                &format!("{POD}    imagePullPolicy: never\n"),
+                "Unsupported value",
+            ),
+            (
+                &format!("{POD}    resources: {{requests: {{cpu: 2}}, limits: {{cpu: 1}}}}\n"),
+                "must be less than or equal to cpu limit",
+            ),
             ("kind: Service\napiVersion: v1\n", r#"kind \"Service\""#),
             ("kind: Pod\napiVersion: v1\n", "metadata.name"),
             (

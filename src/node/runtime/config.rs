@@ -66,15 +66,33 @@ impl Config {
         }
         let mut all = parse(DEFAULT)?;
         merge(&mut all, given, "")?;
-        let config = Config::from_toml(&all);
-        if !config.runtimes.contains_key(&config.default_runtime) {
-            return Err(format!(
-                "invalid plugin config: no corresponding runtime configured in \
-                 `containerd.runtimes` for `containerd` `default_runtime_name = {:?}",
-                config.default_runtime
+        let mut config = Config::from_toml(&all);
+        // containerd keeps running without a plugin that fails to load.
+        if let Some(reason) = config.plugin_error(&all) {
+            log::error(&format!(
+                "failed to load plugin {CRI}: invalid plugin config: {reason}"
             ));
+            config.cri_disabled = true;
         }
         Ok(config)
+    }
+
+    /// Follows containerd's `ValidateImageConfig` and `ValidateRuntimeConfig`.
+    fn plugin_error(&self, all: &Value) -> Option<String> {
+        let images = &all["plugins"][IMAGES];
+        let mirrors = get(images, &["registry", "mirrors"]).and_then(Value::as_table);
+        if mirrors.is_some_and(|all| !all.is_empty())
+            && !text(images, &["registry", "config_path"]).is_empty()
+        {
+            return Some("`mirrors` cannot be set when `config_path` is provided".into());
+        }
+        (!self.runtimes.contains_key(&self.default_runtime)).then(|| {
+            format!(
+                "no corresponding runtime configured in \
+                 `containerd.runtimes` for `containerd` `default_runtime_name = {:?}",
+                self.default_runtime
+            )
+        })
     }
 
     fn from_toml(all: &Value) -> Config {
@@ -189,4 +207,30 @@ fn texts(value: &Value, path: &[&str]) -> Vec<String> {
         .into_iter()
         .flatten();
     items.map(|item| text(item, &[])).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invalid_settings_turn_the_cri_off() {
+        for (settings, is_off) in [
+            ("registry = { config_path = '/a', mirrors = {} }", false),
+            (
+                "registry = { config_path = '', mirrors = { a = {} } }",
+                false,
+            ),
+            (
+                "registry = { config_path = '/a', mirrors = { a = {} } }",
+                true,
+            ),
+            ("containerd.default_runtime_name = 'missing'", true),
+        ] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, format!("version = 2\n[plugins.'{CRI}']\n{settings}")).unwrap();
+            let config = Config::load(file.path().to_str()).unwrap();
+            assert_eq!(config.cri_disabled, is_off, "{settings}");
+        }
+    }
 }

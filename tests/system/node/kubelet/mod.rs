@@ -36,8 +36,10 @@ fn manifest_edits_other_than_comments_replace_the_container() {
         echo "== edit"; crictl ps -a --name '^etcd$'
         until_ok 'kubectl -n kube-system get pod etcd-controlplane -o yaml | grep -e --snapshot-count=20000'
         until_ok 'kubectl -n kube-system get pod etcd-controlplane | grep 1/1'
-        echo "== copy"; cp etcd.yaml etcd.yaml.bak; rescan; crictl ps -q --name '^etcd$' | wc -l
-        rm etcd.yaml.bak
+        runs_with() { until_ok "pgrep -ax etcd | grep -e --snapshot-count=$1"; until_ok '[ "$(state etcd)" = CONTAINER_RUNNING ]'; }
+        sed s/count=20000/count=30000/ etcd.yaml >etcd.yaml.bak; runs_with 30000
+        echo "== copy"; rescan; crictl ps -q --name '^etcd$' | wc -l
+        echo "== removed"; rm etcd.yaml.bak; runs_with 20000
         echo "== away"; mv etcd.yaml /root/; until_ok '[ "$(state etcd)" = CONTAINER_EXITED ]'
         mv /root/etcd.yaml .; until_ok '[ "$(state etcd)" = CONTAINER_RUNNING ]'
         until_ok 'kubectl -n kube-system get pod etcd-controlplane | grep 1/1'
