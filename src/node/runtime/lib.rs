@@ -26,17 +26,7 @@ use go::pflag::Kind;
 
 use config::Config;
 
-const USAGE: &str = "\
-Usage: containerd [OPTION]...      serve the Container Runtime Interface
-       containerd config default   print the default configuration
-
-  --config, -c FILE    the configuration (default: /etc/containerd/config.toml)
-  --address, -a PATH   the socket to listen on
-  --root DIR           where to keep images and containers
-  --state DIR          where to keep what doesn't survive a reboot
-  --version, -v        print the version
-  --help, -h           print this text
-";
+const USAGE: &str = include_str!("help.txt");
 
 /// The `containerd` program.
 pub fn run(words: &[String]) -> posix::Outcome {

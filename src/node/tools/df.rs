@@ -7,20 +7,7 @@ use posix::Outcome;
 use posix::getopt::Parser;
 use sandbox::disk::{self, Amount, Mount, Space};
 
-const HELP: &str = "\
-Usage: df [OPTION]... [FILE]...
-Shows the size and use of this node's file systems, or of those with the FILEs.
-
-  -h, --human-readable      sizes in powers of 1024
-  -H, --si                  sizes in powers of 1000
-  -k, -m, -B K|M|G|1        sizes in this unit
-  -i, --inodes              inodes instead of bytes
-  -T, --print-type          also the type
-  -t, --type=TYPE           only this type
-  -x, --exclude-type=TYPE   not this type
-  -P, --portability         POSIX headings
-      --output[=FIELD,...]  source fstype itotal iused iavail ipcent size used avail pcent target
-";
+const HELP: &str = include_str!("df-help.txt");
 
 const ALL_FIELDS: &str = "source,fstype,itotal,iused,iavail,ipcent,size,used,avail,pcent,target";
 

@@ -26,28 +26,7 @@ const LABELS: &str = "beta.kubernetes.io/arch, beta.kubernetes.io/instance-type,
 
 pub(crate) const TAINT_EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
-const HELP: &str = "\
-The kubelet is the node agent. It runs the static Pods in its manifest directory
-and the Pods that are scheduled to its node. Flags override the files of
---config-dir, which override the file of --config.
-
-Usage:
-  kubelet [flags]
-
-Flags:
-      --bootstrap-kubeconfig string   Credentials to request a certificate with, if --kubeconfig has none
-      --cert-dir string               Where certificates are kept (default \"/var/lib/kubelet/pki\")
-      --config string                 The configuration file (kubeadm: /var/lib/kubelet/config.yaml)
-      --config-dir string             A directory of *.conf files that are merged into the configuration
-      --experimental-allocatable-ignore-eviction   Don't subtract hard thresholds from what is allocatable
-  -h, --help                          help for kubelet
-      --hostname-override string      The node's name, if it differs from the hostname
-      --kubeconfig string             How to reach the API server (kubeadm: /etc/kubernetes/kubelet.conf)
-      --node-ip string                The node's address
-      --node-labels string            Labels to register the node with, such as disk=ssd,zone=a
-      --root-dir string               Where Pods' volumes are kept (default \"/var/lib/kubelet\")
-      --version                       Print version information and quit
-";
+const HELP: &str = include_str!("help.txt");
 
 #[derive(Clone, Copy, PartialEq)]
 enum Target {

@@ -25,17 +25,7 @@ type Result<T = ()> = std::result::Result<T, String>;
 /// apt's exit status for any error.
 const FAILED: u8 = 100;
 
-const USAGE: &str = "\
-Usage: apt | apt-get | apt-cache | apt-mark [OPTION]... COMMAND [PACKAGE[=VERSION]]...
-
-  apt, apt-get   update, install, reinstall, remove, purge, autoremove, upgrade,
-                 dist-upgrade, download, clean
-  apt            list [--installed | --upgradable] [-a], search, show, policy
-  apt-cache      madison, policy, search, show, depends, pkgnames
-  apt-mark       hold, unhold, showhold, auto, manual, showauto, showmanual
-
-Nodes have no internet access. The lab serves Kubernetes' repositories, Docker's
-containerd.io, and a few of Debian's packages: `apt list` shows them.";
+const USAGE: &str = include_str!("help.txt").trim_ascii_end();
 
 /// Runs the program `name`, and returns its exit status.
 pub(crate) fn run(name: &str, args: &[String]) -> u8 {

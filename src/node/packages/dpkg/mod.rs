@@ -17,25 +17,7 @@ use crate::database::{self, Database, LockError, Record, Selection, State};
 use crate::version;
 pub(crate) use session::{Force, Session};
 
-const USAGE: &str = "\
-Usage: dpkg [OPTION]... COMMAND
-
-  -i, --install FILE...       unpack and configure packages
-  --unpack FILE...            only unpack them
-  --configure NAME... | -a    configure unpacked packages
-  -r, --remove NAME...        remove packages, but keep their conffiles
-  -P, --purge NAME...         remove everything
-  -l, --list [PATTERN]...     list packages
-  -L, --listfiles NAME...     list the files of packages
-  -S, --search PATTERN...     find the package that owns a file
-  -s, --status NAME...        show the state of packages
-  -W, --show [-f FORMAT]      list packages in a format (dpkg-query)
-  -V, --verify [NAME]...      list files that have changed
-  -C, --audit                 list partly installed packages
-  --get-selections [PATTERN]..., --set-selections
-  --print-architecture, --compare-versions A OPERATOR B
-
-Options: --force-confold, -confnew, -confdef, -confmiss, -depends, -overwrite, -all";
+const USAGE: &str = include_str!("help.txt").trim_ascii_end();
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Action {

@@ -39,30 +39,7 @@ pub(super) struct Options {
     pub(super) action: Option<Action>,
 }
 
-pub(super) const HELP: &str = "journalctl [OPTIONS...]\n\n\
-Query the journal of this node.\n\n\
-  -u --unit=UNIT          Show logs from the specified unit\n\
-  -t --identifier=STRING  Show entries with the specified syslog identifier\n\
-  -f --follow             Follow the journal\n\
-  -n --lines[=INTEGER]    Number of journal entries to show\n\
-  -e --pager-end          Immediately jump to the end in the pager\n\
-  -r --reverse            Show the newest entries first\n\
-  -b --boot[=OFFSET]      Show the current boot, or another one (-1: the previous one)\n\
-  -x --catalog            Ignored\n\
-  -p --priority=RANGE     Show entries within the specified priority range\n\
-  -g --grep=PATTERN       Show entries whose MESSAGE matches\n\
-  -k --dmesg              Show kernel messages (nodes have none)\n\
-  -F --field=FIELD        List all values that a field takes\n\
-  -q --quiet              Do not show info messages\n\
-  -S --since=DATE         Show entries not older than the specified date\n\
-  -U --until=DATE         Show entries not newer than the specified date\n\
-  -o --output=STRING      short, short-iso, short-full, short-unix, cat, json, json-pretty\n\
-     --no-pager           Do not pipe output into a pager\n\
-     --list-boots         Show terse information about recorded boots\n\
-     --disk-usage         Show total disk usage of the journal\n\
-     --vacuum-size=BYTES  Reduce disk usage below the specified size\n\
-     --vacuum-files=INT   Leave only the specified number of journal files\n\
-     --vacuum-time=TIME   Remove journal files older than the specified time";
+pub(super) const HELP: &str = include_str!("help.txt").trim_ascii_end();
 
 pub(super) fn parse(words: &[String]) -> Result<Options, String> {
     let mut options = Options {

@@ -49,37 +49,7 @@ impl Options {
     }
 }
 
-const HELP: &str = "systemctl [OPTIONS...] COMMAND ...\n\n\
-Query or send control commands to the system manager.\n\n\
-Unit Commands:\n\
-  list-units [PATTERN...]     List units currently in memory\n\
-  is-active PATTERN...        Check whether units are active\n\
-  is-failed [PATTERN...]      Check whether units are failed\n\
-  status [PATTERN...]         Show runtime status of one or more units\n\
-  show [PATTERN...]           Show properties of one or more units\n\
-  cat PATTERN...              Show files and drop-ins of specified units\n\
-  start UNIT...               Start (activate) one or more units\n\
-  stop UNIT...                Stop (deactivate) one or more units\n\
-  reload UNIT...              Reload one or more units\n\
-  restart UNIT...             Start or restart one or more units\n\
-  try-restart UNIT...         Restart one or more units if active\n\
-  reload-or-restart UNIT...   Reload one or more units if possible\n\
-  kill UNIT...                Send signal to processes of a unit\n\
-  reset-failed [PATTERN...]   Reset failed state for all, one, or more units\n\n\
-Unit File Commands:\n\
-  list-unit-files [PATTERN...] List installed unit files\n\
-  enable UNIT...              Enable one or more unit files\n\
-  disable UNIT...             Disable one or more unit files\n\
-  is-enabled UNIT...          Check whether unit files are enabled\n\
-  mask UNIT...                Mask one or more units\n\
-  unmask UNIT...              Unmask one or more units\n\
-  revert UNIT...              Remove the drop-ins and copies in /etc\n\
-  edit UNIT...                Edit one or more unit files\n\
-  list-timers [PATTERN...]    List timer units currently in memory\n\n\
-System Commands:\n\
-  daemon-reload               Reload systemd manager configuration\n\
-  is-system-running           Check whether system is fully running\n\
-  reboot, poweroff, halt      Shut down the node";
+const HELP: &str = include_str!("help.txt").trim_ascii_end();
 
 /// The entry point.
 pub fn run(words: &[String]) -> posix::Outcome {

@@ -7,18 +7,7 @@ use posix::{Outcome, strerror};
 
 use super::{missing_value, swap, unknown_option};
 
-const USAGE: &str = "
-Usage:
- free [options]
-
-Options:
- -b, -k, -m, -g      show bytes, KiB, MiB or GiB
- -h, --human         choose the unit for each number
-     --si            use powers of 1000
- -t, --total         add memory and swap
- -w, --wide          show buffers and cache separately
- -s, --seconds N     repeat every N seconds
- -c, --count N       repeat N times";
+const USAGE: &str = include_str!("free-help.txt").trim_ascii_end();
 
 struct Format {
     /// The unit is `base` to this power. `None` chooses one for each number.

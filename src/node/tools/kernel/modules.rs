@@ -44,17 +44,7 @@ const MODULES: [Module; 22] = [
     ("x_tables", 16, &[]),
 ];
 
-const MODPROBE_USAGE: &str = "Usage:
-\tmodprobe [options] modulename
-\tmodprobe [options] -a modulename [modulename...]
-\tmodprobe [options] -r modulename [modulename...]
-Options:
-\t-a, --all         Load all the named modules
-\t-r, --remove      Unload modules
-\t    --first-time  Fail if there is nothing to do
-\t-n, --dry-run     Change nothing
-\t-q, --quiet       Don't report unknown modules
-\t-v, --verbose     Show each step";
+const MODPROBE_USAGE: &str = include_str!("modprobe-help.txt").trim_ascii_end();
 
 fn find(name: &str) -> Option<&'static Module> {
     let name = name.replace('-', "_");

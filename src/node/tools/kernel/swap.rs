@@ -12,19 +12,7 @@ use super::{fstab, is_root, lock, missing_value, overwrite, state, unknown_optio
 const HEADER: &str = "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n";
 const COLUMNS: [&str; 5] = ["NAME", "TYPE", "SIZE", "USED", "PRIO"];
 
-const SWAPON_USAGE: &str = "
-Usage:
- swapon [options] [<file>...]
-
-Options:
- -a, --all                enable the swap files in /etc/fstab
- -e, --ifexists           skip those that don't exist
- -p, --priority <prio>    set the priority
- -s, --summary            show /proc/swaps
-     --show[=<columns>]   show a table of NAME, TYPE, SIZE, USED and PRIO
-     --noheadings, --raw, --bytes
-                          change that table's format
- -v, --verbose            say what is done";
+const SWAPON_USAGE: &str = include_str!("swapon-help.txt").trim_ascii_end();
 
 const SWAPOFF_USAGE: &str = "
 Usage:

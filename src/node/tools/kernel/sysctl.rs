@@ -12,23 +12,7 @@ use super::{
     unknown_option,
 };
 
-const USAGE: &str = "
-Usage:
- sysctl [options] [variable[=value] ...]
-
-Options:
-  -a, --all            show all settings
-  -b, --binary         show values without a line break
-  -e, --ignore         skip unknown settings
-  -N, --names          show only names
-  -n, --values         show only values
-  -p, --load[=<file>]  apply a file, by default /etc/sysctl.conf
-      --system         apply all configuration files
-  -r, --pattern <expression>
-                       only settings whose names match
-  -q, --quiet          don't show what was set
-  -w, --write          change settings
-      --dry-run        show what would be set";
+const USAGE: &str = include_str!("sysctl-help.txt").trim_ascii_end();
 
 const MAIN_FILE: &str = "/etc/sysctl.conf";
 
