@@ -1,6 +1,6 @@
 //! `unit-report`, which tells the grader how units run, and what the next boot will make of them.
 
-use std::{fs, path::Path};
+use std::{fs, os::unix::fs::MetadataExt, path::Path};
 
 use crate::invocation::{Invocation, read_text};
 use crate::manager::{Manager, enabled_units};
@@ -32,6 +32,11 @@ fn startable(name: &str, parents: &[&str]) -> Result<Unit, String> {
     }
     if let Some(path) = lost_file(&unit) {
         return Err(format!("{name} needs {path}, which is gone after a reboot"));
+    }
+    if let Some(program) = unit.start.first().and_then(|one| one.words.first())
+        && fs::metadata(program).is_ok_and(|found| found.mode() & 0o111 == 0)
+    {
+        return Err(format!("{name} needs {program}, which is not executable"));
     }
     let parents = [parents, &[name]].concat();
     for other in &unit.requires {
@@ -75,13 +80,15 @@ fn wanted_at_boot() -> Vec<String> {
     wanted
 }
 
-/// The command lines of the units that start at boot, each followed by the script that it runs.
+/// The commands of the units that start at boot, with their scripts, as a shell would need them.
+/// Each unit begins with the comment `# unit NAME`.
 pub(crate) fn boot_commands() -> Vec<String> {
     let mut lines = Vec::new();
     for unit in wanted_at_boot()
         .iter()
         .flat_map(|name| startable(name, &[]))
     {
+        lines.push(format!("\n# unit {}", unit.name));
         for command in [unit.start_pre, unit.start, unit.start_post]
             .iter()
             .flatten()
@@ -90,14 +97,12 @@ pub(crate) fn boot_commands() -> Vec<String> {
                 matches!(word.rsplit('/').next(), Some("sh" | "bash")) || word.starts_with('-')
             };
             let words = Vec::from_iter(command.words.iter().skip_while(is_shell).cloned());
-            lines.push(words.join(" "));
-            lines.extend(
-                words
-                    .first()
-                    .map(Path::new)
-                    .filter(|path| lasts(path))
-                    .and_then(read_text),
-            );
+            let file = words.first().map(Path::new).filter(|path| lasts(path));
+            if words.len() == command.words.len() && !command.ignore_failure {
+                lines.push("set -e".into());
+            }
+            lines.extend([words.join(" "), "set +e".into()]);
+            lines.extend(file.and_then(read_text));
         }
     }
     lines

@@ -72,7 +72,12 @@ impl Probe for KernelProbe {
         match self.difference(report, "boot") {
             Some((found, expected)) if self.period == Period::Permanent => {
                 let found = format!("after a reboot, {found}");
-                Err(Outcome::failed(location, found, expected + ", permanently"))
+                Err(Outcome::failed(
+                    location,
+                    found,
+                    expected
+                        + ", permanently: through a configuration file, or a plain command in a unit",
+                ))
             }
             _ => Ok(Outcome::passed("")),
         }

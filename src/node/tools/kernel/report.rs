@@ -36,11 +36,10 @@ pub fn run(names: &[String]) -> Outcome {
         swap: swap::paths_at_boot(),
         assignments: Vec::new(),
     };
-    boot.follow(&String::from_utf8_lossy(&commands.stdout));
-    let has_bridge = boot
-        .modules
-        .iter()
-        .any(|name| name == modules::BR_NETFILTER);
+    for unit in String::from_utf8_lossy(&commands.stdout).split("\n# unit ") {
+        boot.follow(unit);
+    }
+    let has_bridge = boot.has_bridge();
     let assignments = boot.assignments.join("\n");
     let at_boot = |path: &str| {
         let value = sysctl::value_in(&assignments, path).or_else(|| sysctl::configured_value(path));
@@ -61,42 +60,77 @@ struct NextBoot {
 }
 
 impl NextBoot {
-    /// Applies the plain commands of a shell script. Variables and conditions aren't evaluated.
+    /// Applies the plain commands and `for` loops of a shell script. Conditions count as true.
     fn follow(&mut self, script: &str) {
         let script = script
             .replace("\\\n", " ")
-            .replace(['"', '\''], "")
-            .replace('>', " > ");
+            .replace(['"', '\'', '{', '}'], "");
+        let script = script.replace("| tee", ">").replace('>', " > ");
         let lines = script.lines().filter_map(|line| line.split('#').next());
+        let (mut variable, mut values, mut stops_on_error) = (String::new(), Vec::new(), false);
         for command in lines.flat_map(|line| line.split([';', '&', '|'])) {
-            let (flags, words): (Vec<_>, Vec<_>) = command
-                .split_whitespace()
-                .partition(|word| word.starts_with('-'));
-            let [program, operands @ ..] = &words[..] else {
-                continue;
-            };
-            let has = |short, long| flags.contains(&short) || flags.contains(&long);
-            let named = operands.iter().map(|word| word.to_string());
-            let is_unnamed = |name: &String| !operands.contains(&name.as_str());
-            match (program.rsplit('/').next().unwrap_or_default(), operands) {
-                ("modprobe", _) if !has("-r", "--remove") => self.modules.extend(named),
-                ("modprobe" | "rmmod", _) => self.modules.retain(is_unnamed),
-                ("swapoff", _) if has("-a", "--all") => self.swap.clear(),
-                ("swapoff", _) => self.swap.retain(is_unnamed),
-                ("swapon", _) => self
-                    .swap
-                    .extend(named.filter(|path| fs::metadata(path).is_ok())),
-                ("sysctl", _) if has("-p", "--load") => {
-                    self.assignments.extend(named.flat_map(fs::read_to_string))
+            let is_keyword = |word: &&str| ["then", "do", "exec", "sudo"].contains(word);
+            let words = Vec::from_iter(command.split_whitespace().skip_while(is_keyword));
+            let has_succeeded = match &words[..] {
+                ["for", name, "in", items @ ..] => {
+                    (variable, values) = (format!("${name}"), items.to_vec());
+                    continue;
                 }
-                ("sysctl", _) => self.assignments.extend(named),
-                ("echo", [value, ">", file]) => self.assignments.extend(
-                    file.strip_prefix("/proc/sys/")
-                        .map(|path| format!("{path}={value}")),
-                ),
-                _ => {}
+                ["set", flags, ..] if flags.contains('e') => {
+                    stops_on_error = flags.starts_with('-');
+                    continue;
+                }
+                _ if values.is_empty() || !command.contains(&variable) => {
+                    self.apply(&words.join(" "))
+                }
+                _ => values
+                    .iter()
+                    .all(|value| self.apply(&words.join(" ").replace(&variable, value))),
+            };
+            if stops_on_error && !has_succeeded {
+                return;
             }
         }
+    }
+
+    /// Returns false if the command sets one of `br_netfilter`'s settings before they exist.
+    fn apply(&mut self, command: &str) -> bool {
+        let (flags, words): (Vec<_>, Vec<_>) =
+            command.split(' ').partition(|word| word.starts_with('-'));
+        let [program, operands @ ..] = &words[..] else {
+            return true;
+        };
+        let has = |short, long| flags.contains(&short) || flags.contains(&long);
+        let named = operands.iter().map(|word| word.to_string());
+        let is_unnamed = |name: &String| !operands.contains(&name.as_str());
+        let assignments = &mut self.assignments;
+        match (program.rsplit('/').next().unwrap_or_default(), operands) {
+            ("modprobe", _) if has("-r", "--remove") => self.modules.retain(is_unnamed),
+            ("modprobe", _) if has("-a", "--all") => self.modules.extend(named),
+            ("modprobe", _) => self.modules.extend(named.take(1)),
+            ("rmmod", _) => self.modules.retain(is_unnamed),
+            ("swapoff", _) if has("-a", "--all") => self.swap.clear(),
+            ("swapoff", _) => self.swap.retain(is_unnamed),
+            ("swapon", _) => self
+                .swap
+                .extend(named.filter(|path| fs::metadata(path).is_ok())),
+            ("sysctl", _) if has("-p", "--load") => {
+                assignments.extend(named.flat_map(fs::read_to_string))
+            }
+            ("sysctl", _) => assignments.extend(named),
+            ("echo", [value, ">", file, ..]) => assignments.extend(
+                file.strip_prefix("/proc/sys/")
+                    .map(|path| format!("{path}={value}")),
+            ),
+            _ => {}
+        }
+        !command.contains("bridge-nf-") || self.has_bridge()
+    }
+
+    fn has_bridge(&self) -> bool {
+        self.modules
+            .iter()
+            .any(|name| name == modules::BR_NETFILTER)
     }
 }
 
@@ -107,6 +141,13 @@ mod tests {
     #[test]
     fn commands_change_the_next_boot() {
         for (script, expected) in [
+            ("if ! x; then modprobe a b; fi", "old a /swap"),
+            ("for m in a b; do modprobe ${m}; done", "old a b /swap"),
+            (
+                "set -e; sysctl bridge-nf-a=1; modprobe b",
+                "old /swap bridge-nf-a=1",
+            ),
+            ("echo 0 | tee /proc/sys/a >/dev/null", "old /swap a=0"),
             ("# swapoff -a", "old /swap"),
             ("/sbin/modprobe -a a b && rmmod old", "a b /swap"),
             ("modprobe -r old; swapoff -a", ""),

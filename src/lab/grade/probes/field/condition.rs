@@ -411,7 +411,11 @@ impl Condition {
                 None => unmet("a required setting is missing"),
                 Some(value) if !self.is_assertion() => compare(value),
                 Some(Value::Bool(true)) => Ok(String::new()),
-                Some(_) => unmet("that is not the case"),
+                Some(Value::Bool(false)) => unmet("that is not the case"),
+                Some(_) => Err(Outcome::grader_error(
+                    location,
+                    "the lab's `cel` is neither true nor false",
+                )),
             },
         };
         match result {

@@ -112,7 +112,10 @@ fn reports_show_neither_expressions_nor_patterns() {
             json!({"cel": "size(self.a)", "label": "it", "value": "2"}),
             None,
         ),
-        (json!({"cel": "self.a"}), Some(("that is not the case", ""))),
+        (
+            json!({"cel": "self.a == []"}),
+            Some(("that is not the case", "")),
+        ),
         (json!({"cel": "false", "message": "no"}), Some(("no", ""))),
         (
             json!({"cel": "self.c", "label": "it", "value": ""}),
@@ -133,4 +136,11 @@ fn reports_show_neither_expressions_nor_patterns() {
         let failure = failure.map(|(found, expected)| Outcome::failed("here", found, expected));
         assert_eq!(outcome.err(), failure, "{keys}");
     }
+}
+
+#[test]
+fn an_assertion_that_is_no_boolean_is_the_labs_fault() {
+    let condition = Condition::deserialize(json!({"cel": "self.a"})).unwrap();
+    let expected = Outcome::grader_error("here", "the lab's `cel` is neither true nor false");
+    assert_eq!(condition.check("here", &json!({"a": [1]})), Err(expected));
 }

@@ -221,6 +221,8 @@ mod tests {
         may_extend: true  | containers: [{name: a}] | containers: [{name: a}] | containers: [{name: a, args: [x]}] | broken
         may_extend: true  | containers: [{name: a}] | containers: [{name: a}] | containers: [{name: a}, {name: b, args: [x]}] | kept
         may_extend: true  | a: 1       | a: 1       | b: 1       | broken
+        except: [a]       | env: [{name: b}] | env: [{name: b}] | env: [{name: b}, {name: a}] | broken
+                          | env: [{name: a}, {name: b, value: $(a)}] | env: [{name: a}, {name: b, value: $(a)}] | env: [{name: b, value: $(a)}, {name: a}] | broken
         repaired: true    | a: 1       | a: 2       | a: 2       | broken
                           | a: 1, b: 1 | a: 2, b: 2 | a: 1, b: 2 | kept
                           | a: 1, b: 1 | a: 2, b: 2 | a: 1, b: 3 | broken
