@@ -9,6 +9,7 @@
 pub mod apiserver;
 pub mod certificates;
 pub mod control_plane;
+pub mod desk;
 pub mod endpoint;
 pub mod etcd;
 pub mod etcdctl;

@@ -6,7 +6,6 @@
 #![forbid(unsafe_code)]
 
 mod access;
-pub mod client;
 mod files;
 mod protocol;
 mod runs;

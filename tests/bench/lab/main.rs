@@ -4,6 +4,8 @@
 
 mod class;
 mod control_plane;
+#[path = "../../support/desk.rs"]
+pub mod desk;
 mod exam;
 mod load;
 mod program;

@@ -8,10 +8,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use desk::client::{Tab, Target};
 use lab_format::Name;
 use serde_json::{Value, json};
 
+use crate::desk::{Tab, Target};
 use crate::{Kubedrill, Result, header, program::Running, row};
 
 const KEYSTROKES: usize = 200;

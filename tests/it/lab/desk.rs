@@ -7,10 +7,10 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, thread};
 
-use desk::client::{Page, SIZE, Tab, Target};
 use serde_json::{Value, json};
 use testkit::{eventually, free_port, wait_until};
 
+use crate::support::desk::{Page, SIZE, Tab, Target};
 use crate::support::{Home, Running, process::Process, run};
 
 const LAB: &str = r#"

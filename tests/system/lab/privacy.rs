@@ -13,11 +13,11 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use desk::client::Target;
 use nix::unistd::{AccessFlags, access};
 use sandbox::guest::send_fds;
 use testkit::{ensure, eventually};
 
+use crate::support::desk::Target;
 use crate::support::{Home, Running, copy_tree, is_root, process::after, program, run};
 
 /// User IDs without accounts, which no other test uses.

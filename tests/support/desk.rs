@@ -1,4 +1,4 @@
-//! A client that does what the page does, for the benchmark and for tests.
+//! A client that does what the desk's page does, for the benchmark and for tests.
 
 use std::{
     io,
