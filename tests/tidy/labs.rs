@@ -35,6 +35,7 @@ fn labs_teach_nothing_that_etcd_has_removed() {
     let is_taught = |name: &&String| {
         name.starts_with("labs/") && !name.contains("/wrong/") && *name != OLD_SOLUTION
             || *name == "src/lab/cli/verbs/new.rs"
+            || *name == "src/lab/cli/course/starter.toml"
     };
     let mut found = Vec::new();
     for name in files().iter().filter(is_taught) {

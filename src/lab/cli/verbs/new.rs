@@ -19,66 +19,7 @@ use crate::{
     find,
 };
 
-const LAB: &str = r#"[lab]
-id = "@ID@"
-title = "Keep a value in a ConfigMap"
-minutes = 5
-competencies = ["workloads/configmaps-secrets"]
-intro = """
-What students need to know before the first task. One paragraph is enough.
-"""
-review = """
-Shown once the lab is solved. Explain why the solution works.
-"""
-
-[cluster]
-control_planes = 1
-workers = 0
-
-# Random for each run, so that copied answers don't work. Strings in this file are
-# templates; solutions find the variables that the text shows in their environment.
-[vars]
-owner = { pick = ["ada", "grace", "barbara"] }
-
-# Runs before the lab opens. Leave it out if a fresh cluster is enough.
-[[setup]]
-run = "kubectl create namespace team"
-
-[[task]]
-id = "config"
-points = 2
-text = """
-Create a ConfigMap `owner` in the namespace `team`, with the key `name` set to
-`{{ owner }}`.
-"""
-docs = ["https://kubernetes.io/docs/concepts/configuration/configmap/"]
-hints = [
-  { cost = 0, text = "`kubectl create configmap --help` shows how to set values." },
-  { cost = 20, text = "Select the namespace with --namespace or -n." },
-  { cost = 50, text = "kubectl create configmap owner -n team --from-literal=name={{ owner }}" },
-]
-
-# All checks of a task must pass. `kubedrill schema reference` lists the probes.
-[[task.check]]
-object = "configmap/owner"
-namespace = "team"
-field = ".data.name"
-value = "{{ owner }}"
-
-[[solution]]
-script = "solutions/create.sh"
-title = "with kubectl create"
-
-[[wrong]]
-script = "wrong/other-namespace.sh"
-loses = ["config"]
-says = "does not exist"
-
-[[wrong]]
-script = "wrong/other-value.sh"
-loses = ["config"]
-says = "the value of name is someone"
-"#;
+const LAB: &str = include_str!("../course/starter.toml");
 
 const SOLUTION: &str = "# task: config
 # Students who type `solution` see these commands, and this comment as the reason.

@@ -29,24 +29,7 @@ exec tar --create --hard-dereference --no-unquote --directory "${path%/*}/" -- "
 "#;
 
 /// Unpacks the archive's `data` as `$1`, or as `$2` in that directory. Its last entry is `complete`.
-const RECEIVE: &str = r#"
-set -e
-fail() { echo "$1" >&2; exit 2; }
-to=$1
-[[ $to = /* ]] || to=$PWD/$to
-if [ -d "$to" ]; then to=$to/$2; fi
-if [ -d "$to" ]; then near=$to; else near=${to%/*}/; fi
-[ -d "$near" ] || fail "no such directory: $near"
-staging=$(mktemp -d "$near/.kubedrill-cp.XXXXXX")
-trap 'rm -rf "$staging"' EXIT
-tar --extract --no-same-owner --no-same-permissions --touch --directory "$staging"
-[ -e "$staging/complete" ] || fail "the copy was cut short"
-if [ -d "$to" ] && [ -d "$staging/data" ]; then
-  cp -dRlT --remove-destination "$staging/data" "$to"
-else
-  mv -fT "$staging/data" "$to"
-fi
-"#;
+const RECEIVE: &str = include_str!("receive.sh");
 
 /// How much of a node's error output is kept.
 const MAX_MESSAGE_BYTES: u64 = 4096;

@@ -59,42 +59,12 @@ pub(crate) fn enable(node: &mut NodeSpec, members: &[String], has_users: bool) {
 }
 
 fn unit(name: &str, address: Ipv4Addr, members: &[String], has_users: bool) -> String {
-    let user = if has_users { "User=etcd\n" } else { "" };
-    let cluster = members.join(",");
-    let pki = "/etc/kubernetes/pki/etcd";
     format!(
-        "[Unit]\n\
-         Description=etcd key-value store\n\
-         Documentation=https://etcd.io/docs/\n\
-         After=network-online.target\n\
-         Wants=network-online.target\n\
-         \n\
-         [Service]\n\
-         {user}\
-         Type=notify\n\
-         ExecStart=/usr/local/bin/etcd \\\n  \
-           --name={name} \\\n  \
-           --data-dir={DATA_DIR} \\\n  \
-           --listen-client-urls=https://127.0.0.1:2379,https://{address}:2379 \\\n  \
-           --advertise-client-urls=https://{address}:2379 \\\n  \
-           --listen-peer-urls=https://{address}:2380 \\\n  \
-           --initial-advertise-peer-urls=https://{address}:2380 \\\n  \
-           --initial-cluster={cluster} \\\n  \
-           --initial-cluster-state=new \\\n  \
-           --initial-cluster-token=etcd-cluster \\\n  \
-           --client-cert-auth \\\n  \
-           --trusted-ca-file={pki}/ca.crt \\\n  \
-           --cert-file={pki}/server.crt \\\n  \
-           --key-file={pki}/server.key \\\n  \
-           --peer-client-cert-auth \\\n  \
-           --peer-trusted-ca-file={pki}/ca.crt \\\n  \
-           --peer-cert-file={pki}/peer.crt \\\n  \
-           --peer-key-file={pki}/peer.key\n\
-         Restart=always\n\
-         RestartSec=5\n\
-         LimitNOFILE=65536\n\
-         \n\
-         [Install]\n\
-         WantedBy=multi-user.target\n"
+        include_str!("etcd.service"),
+        name = name,
+        address = address,
+        user = if has_users { "User=etcd\n" } else { "" },
+        cluster = members.join(","),
+        data_dir = DATA_DIR,
     )
 }
