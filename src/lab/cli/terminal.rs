@@ -45,6 +45,16 @@ impl Frontend for Terminal {
 }
 
 fn greet(running_lab: &RunningLab) -> Result<(), Error> {
+    if running_lab.lab.is_playground() {
+        let text = format!(
+            "Ready after {:.2} s. You are root on {}. `ssh NAME` leads to another machine, and \
+             `exit` switches them all off and keeps your work.",
+            running_lab.took.as_secs_f64(),
+            running_lab.sandbox.nodes().join(", ")
+        );
+        eprintln!("{}\n", Page::for_stderr().wrap_hanging("", "", &text));
+        return Ok(());
+    }
     eprintln!(
         "Ready after {:.2} s. You are root on {}. Seed {}.\n",
         running_lab.took.as_secs_f64(),

@@ -19,6 +19,7 @@ pub mod order;
 mod outside;
 pub mod pack;
 mod parse;
+pub mod playground;
 mod precheck;
 mod read;
 pub mod reference;

@@ -72,7 +72,7 @@ pub struct Lab {
     pub reuse_setup: bool,
     /// The faults of this run, injected after the setup.
     pub faults: Vec<Fault>,
-    /// Never empty.
+    /// Empty only in a playground.
     pub tasks: Vec<Task>,
     /// Scripts that must get full marks.
     pub solutions: Vec<Script>,
@@ -92,7 +92,16 @@ impl Lab {
 
     /// The first task's node, where the learner's shell opens.
     pub fn home_node(&self) -> &str {
-        self.tasks.first().map_or("controlplane", |task| &task.node)
+        match self.tasks.first() {
+            Some(task) => &task.node,
+            None if self.cluster.control_planes == 0 => "etcd1",
+            None => "controlplane",
+        }
+    }
+
+    /// Whether it is a cluster without tasks or a grade.
+    pub fn is_playground(&self) -> bool {
+        crate::playground::is_playground(&self.dir)
     }
 }
 

@@ -18,6 +18,7 @@ use crate::{
     fault::{Fault, FaultKind},
     free::Free,
     model::{Check, Cluster, Download, ImageArchive, Lab, Setup, Task, Tool},
+    playground,
     read::Document,
     schema::{self, Shape},
     scripts::{self, Solution, WrongTurn},
@@ -131,6 +132,7 @@ pub struct ProbeSyntax {
 
 /// The lab format, completed by a set of probes. The crate `grade` supplies them, so that each
 /// probe's keys are defined next to the code that checks them.
+#[derive(Clone)]
 pub struct Format {
     probes: Vec<ProbeSyntax>,
     schema: Value,
@@ -172,6 +174,14 @@ impl Format {
         seed: u64,
         given: &BTreeMap<String, String>,
     ) -> Result<Lab, LoadError> {
+        if playground::is_playground(dir) {
+            let mut format = self.clone();
+            format.schema["properties"]["task"]["minItems"] = 0.into();
+            let mut lab =
+                format.parse(dir, &playground::text(dir, given), seed, &BTreeMap::new())?;
+            lab.given.clone_from(given);
+            return Ok(lab);
+        }
         let path = dir.join("lab.toml");
         match standard::read(dir, &path) {
             Ok(text) => self.parse(dir, &text, seed, given),

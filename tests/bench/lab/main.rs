@@ -47,7 +47,7 @@ struct Args {
 
 #[derive(Subcommand)]
 enum Benchmark {
-    /// Starting a lab, and checking it
+    /// Starting a lab, and checking it; starting a playground
     Start,
     /// Checking a rule on 5,000 objects
     Changes,
@@ -90,15 +90,25 @@ fn run(args: Args) -> Result<()> {
 }
 
 fn start(kubedrill: &Kubedrill, lab: &Path, runs: usize) -> Result<()> {
-    let (mut start, mut check) = (Vec::new(), Vec::new());
+    let (mut start, mut check, mut playground) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..runs {
         let command = kubedrill.start(lab);
         let mut shell = timed(&mut start, || Shell::open(command))?;
         timed(&mut check, || shell.run("check || [ $? = 1 ]"))?;
+        drop(shell);
+        output(&mut kubedrill.command(["stop"]))?;
+        let command = kubedrill.command(["playground", "bench"]);
+        // An older build has no such command.
+        if timed(&mut playground, || Shell::open(command)).is_err() {
+            playground.pop();
+        }
     }
     header();
     row("start until a command has run", &mut start);
     row("check", &mut check);
+    if playground.len() == runs {
+        row("playground until a command has run", &mut playground);
+    }
     Ok(())
 }
 

@@ -478,3 +478,21 @@ fn a_terminal_prints_50_mb_without_growing_the_server() {
         "from {before_kib} to {peak_kib} KiB"
     );
 }
+
+#[test]
+fn a_playground_keeps_its_machines_when_it_begins_again() {
+    let home = home();
+    let line = "playground mine --control-planes=0 --etcd=1 --browser";
+    let (_desk, target) = serve(&mut command(&home, line));
+    let run = json!({"kind": "lab", "name": "mine"});
+    let mut page = watch(&target, &run);
+    assert_eq!(await_phase(&mut page, "running")["lab"]["tasks"], json!([]));
+    call(&mut page, json!({"type": "leave", "run": run}));
+    await_phase(&mut page, "saved");
+    call(
+        &mut page,
+        json!({"type": "start", "run": run, "again": true}),
+    );
+    assert_eq!(await_phase(&mut page, "running")["nodes"], json!(["etcd1"]));
+    call(&mut page, json!({"type": "stop", "run": run}));
+}

@@ -5,4 +5,5 @@ mod class;
 mod course;
 mod desk;
 mod mistakes;
+mod playground;
 mod solution;

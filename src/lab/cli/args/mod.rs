@@ -10,6 +10,7 @@ mod disk;
 mod exam;
 mod grade;
 mod job;
+mod playground;
 mod report;
 mod tools;
 mod verbs;
@@ -29,6 +30,7 @@ pub(crate) use self::disk::Disk;
 pub(crate) use self::exam::Exam;
 pub(crate) use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub(crate) use self::job::{Job, MAX_JOB_NAME_CHARS};
+pub(crate) use self::playground::{Playground, Shape};
 pub(crate) use self::report::{Report, ReportFormat};
 pub(crate) use self::tools::Tools;
 pub(crate) use self::verbs::{
@@ -236,8 +238,7 @@ pub(crate) struct StartMode {
     /// Format of the grade when standard input is not a terminal, or of the URL
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
-    /// When standard input is not a terminal: delete any earlier run first, and this run after
-    /// grading
+    /// When standard input is not a terminal: delete any earlier run first, and this run at its end
     #[arg(long)]
     pub discard: bool,
     #[command(flatten)]

@@ -4,7 +4,8 @@ use clap::{Command, CommandFactory as _, Subcommand};
 
 use super::{
     Args, Check, Codes, Desk, Disk, Drill, Exam, Grade, Hint, Image, LabSelector, Lint, List, New,
-    Play, Report, Schema, Shell, Solution, Start, Task, Tools, Verify, host_access, import,
+    Play, Playground, Report, Schema, Shell, Solution, Start, Task, Tools, Verify, host_access,
+    import,
 };
 
 #[derive(Debug, Subcommand)]
@@ -31,6 +32,8 @@ pub(crate) enum LearnerVerb {
     Drill(Drill),
     /// Take an exam: several labs against the clock, graded at the end
     Exam(Box<Exam>),
+    /// Start a cluster without tasks, or run a script in one
+    Playground(Box<Playground>),
     /// Do labs and exams in your browser
     Desk(Desk),
     /// Watch a solution run step by step

@@ -19,6 +19,7 @@ mod new;
 mod new_pack;
 mod overview;
 mod play;
+mod playground;
 mod schema;
 mod shell;
 mod start;
@@ -57,6 +58,7 @@ pub(crate) fn run(verb: Verb) -> Result<u8, Error> {
             LearnerVerb::Start(args) => start::run(*args),
             LearnerVerb::Drill(args) => drill::run(&args),
             LearnerVerb::Exam(args) => exam::run(&args),
+            LearnerVerb::Playground(args) => playground::run(*args),
             LearnerVerb::Desk(args) => desk::run(args),
             LearnerVerb::Play(args) => play::run(&args),
         },

@@ -22,7 +22,7 @@ use engine::{
     state::session::{self, Session},
 };
 use grade::Report;
-use lab_format::{Name, standard};
+use lab_format::{Name, playground::is_playground, standard};
 
 use super::desk::Opened;
 use crate::{
@@ -38,7 +38,7 @@ use crate::{
 };
 
 pub(crate) fn run(args: Start) -> Result<u8, Error> {
-    let request = LabRequest {
+    let mut request = LabRequest {
         dir: find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab)?.ok_or(error))?,
         seed: args.seed,
         text_seed: args.assignment.map(Code::text_seed),
@@ -46,6 +46,12 @@ pub(crate) fn run(args: Start) -> Result<u8, Error> {
         overrides: args.binaries.overrides(),
         ..LabRequest::default()
     };
+    if is_playground(&request.dir) {
+        let (home, name) = (host::home()?, Name::from_dir(&request.dir)?);
+        // Starting over keeps its machines, unless `--set` says otherwise.
+        let saved = Session::at(&home, &name).load()?.given;
+        request.given = saved.into_iter().chain(request.given).collect();
+    }
     start(request, args.mode)
 }
 
@@ -60,8 +66,12 @@ pub(super) fn start(request: LabRequest, mode: StartMode) -> Result<u8, Error> {
         session = session.temporary();
     }
     let watched = session.clone();
+    let is_throwaway = mode.discard && !interactive && is_playground(&request.dir);
+    if session.is_running() {
+        return Err(session::Error::Busy(session.name.clone()).into());
+    }
     interrupt::install_handlers(&session, move || {
-        let has_work = !matches!(recovery::saved_lab(&watched), Ok(None));
+        let has_work = !is_throwaway && !matches!(recovery::saved_lab(&watched), Ok(None));
         has_work.then(|| {
             format!(
                 "`kubedrill start {0}` resumes the lab, `kubedrill stop {0}` deletes it",
@@ -87,6 +97,11 @@ pub(super) fn start(request: LabRequest, mode: StartMode) -> Result<u8, Error> {
         limits: mode.limits.into(),
         discard: mode.discard,
     };
+    if running_lab.lab.is_playground() {
+        let streams = streams::for_script(None, Destination::Both);
+        let streams = streams.map_err(Error::io("read", "the script"))?;
+        return scripted::run_ungraded(&running_lab, streams, options);
+    }
     run_script(&running_lab, None, options, mode.format, |report| {
         let lab = LabView::with_grade(&running_lab.lab, report);
         match mode.format {
@@ -145,7 +160,10 @@ fn run_in_terminal(running_lab: RunningLab, request: LabRequest) -> Result<u8, E
         Ending::Deleted => {
             return super::stop::print_discarded(&running_lab).map(|()| status::DONE);
         }
-        Ending::Interrupted => return Ok(status::DONE),
+        Ending::Interrupted => {
+            eprintln!("\n{}", how_to_resume(&running_lab));
+            return Ok(status::DONE);
+        }
         Ending::Ungraded(error) => {
             interrupt::yield_to_signal();
             error::show(&error);

@@ -20,6 +20,7 @@ export function homeView({ root }) {
         h("h1.unseen", "Overview"),
         catalog.warnings.map((warning) => h("p.callout.warn", sentence(warning))),
         h("div.summary", side, levels(readiness)),
+        h("p", h("a.button", { href: "#/lab/playground/start" }, "Open a playground")),
         catalogSection(home, draw),
       ),
     );

@@ -36,20 +36,25 @@ export function labDesk(page, run) {
 
   const drawBar = () => {
     const seconds = state.lab.worked_seconds + (Date.now() - receivedAt) / 1000;
-    render(page.bar, place(state.lab.title), timer(seconds, state.lab), labMenu(state));
+    const time = state.lab.tasks.length > 0 && timer(seconds, state.lab);
+    render(page.bar, place(state.lab.title), time, labMenu(state));
   };
   const draw = () => {
     const { lab } = state;
     const context = { name: run.name, lab, solutions, draw };
     const review =
       lab.review.length > 0 && h("section.review", h("h2", "Review"), prose(lab.review));
+    const isPlayground = lab.tasks.length === 0;
+    const intro = isPlayground
+      ? h("p", `There are no tasks and no grade. Your machines: ${state.nodes.join(", ")}.`)
+      : prose(lab.intro);
     const body = [
-      h("div.intro", h("h1", lab.title), prose(lab.intro)),
+      h("div.intro", h("h1", lab.title), intro),
       lab.tasks.map((task, at) => taskSection(task, at, context)),
       review,
     ];
     const scroll = h("div.scroll", { tabindex: 0, role: "group", "aria-label": "Text" }, body);
-    render(bench.tasks, scroll, footer(state));
+    render(bench.tasks, scroll, !isPlayground && footer(state));
   };
   const ticker = setInterval(drawBar, 1000);
   return {

@@ -11,7 +11,7 @@ use engine::{
         request::{LabRequest, Plan},
     },
 };
-use lab_format::{Name, standard};
+use lab_format::{Name, playground, standard};
 
 use super::{POLL_INTERVAL, Run, RunEnd, Runs, state::steps, warn};
 use crate::protocol::{Kind, Phase, Solution, Start};
@@ -30,14 +30,19 @@ pub(crate) fn plan(run: &Run, dir: Option<PathBuf>, start: Start) -> Result<Plan
         return LabRequest::default().plan(&run.session, Some(saved));
     }
     let saved = run.session.load().ok();
+    let shape = saved
+        .clone()
+        .filter(|one| playground::is_playground(&one.lab_dir));
     // A lab that was started by its path is not on the search path.
     let dir = match dir.or(saved.map(|record| record.lab_dir)) {
         Some(dir) if dir.ends_with(&run.id.name) && standard::is_dir(&dir) => dir,
+        _ if shape.is_some() => playground::dir(&run.id.name),
         _ => run.source()?,
     };
     let request = LabRequest {
         dir,
         seed: start.seed,
+        given: shape.map(|record| record.given).unwrap_or_default(),
         ..LabRequest::default()
     };
     request.plan(&run.session, None)

@@ -28,7 +28,7 @@ use engine::{
     run::control::{DrillSeries, StopReason},
     state::session::Session,
 };
-use lab_format::{Name, model::Tool, standard};
+use lab_format::{Name, model::Tool, playground, standard};
 use parking_lot::Mutex;
 use sandbox::Sandbox;
 use tokio::sync::watch;
@@ -268,6 +268,7 @@ impl Run {
     fn source(&self) -> Result<PathBuf, Error> {
         let (search_path, name) = (SearchPath::from_env(), &self.id.name);
         let (found, what) = match self.id.kind {
+            Kind::Lab if name == playground::DEFAULT_NAME => return Ok(playground::dir(name)),
             Kind::Lab => (search_path.lab(name), "lab"),
             Kind::Exam => (search_path.pack(name), "exam"),
         };

@@ -27,7 +27,7 @@ pub struct LabView {
     pub minutes: u32,
     /// Whether `minutes` is a par time, and `next` and `skip` lead to another drill.
     pub is_drill: bool,
-    /// Never empty.
+    /// Empty only in a playground.
     pub tasks: Vec<TaskView>,
     /// Whether `solution` has something to show.
     pub has_solution: bool,

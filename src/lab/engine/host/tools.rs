@@ -156,19 +156,23 @@ pub fn require(lab: &Lab) -> Result<Vec<(String, PathBuf)>, ToolError> {
 }
 
 /// Gives every node the lab's tools, from where they are now, and `yq` if the host has it.
+/// A playground gets all tools that the host has.
 pub(crate) fn install(lab: &Lab, spec: &mut SandboxSpec) -> Result<(), ToolError> {
-    let yq = find_yq().map(|path| (YQ.to_owned(), path));
-    for node in &mut spec.nodes {
-        // A saved lab may name one that is gone.
-        node.binaries.retain(|(name, _)| name != YQ);
-        node.programs.retain(|name| name != YQ);
+    let mut optional = vec![(YQ, find_yq())];
+    if lab.is_playground() {
+        optional.extend(Tool::ALL.map(|tool| (tool.name(), find(tool))));
     }
-    for (name, path) in require(lab)?.into_iter().chain(yq) {
+    let required = require(lab)?;
+    let required = (required.iter()).map(|(name, path)| (name.as_str(), Some(path.clone())));
+    for (name, path) in required.chain(optional) {
         for node in &mut spec.nodes {
-            node.binaries.retain(|(other, _)| *other != name);
-            node.binaries.push((name.clone(), path.clone()));
-            node.programs.retain(|other| *other != name);
-            node.programs.push(name.clone());
+            // A saved lab may name one that is gone.
+            node.binaries.retain(|(other, _)| other != name);
+            node.programs.retain(|other| other != name);
+            if let Some(path) = &path {
+                node.binaries.push((name.into(), path.clone()));
+                node.programs.push(name.into());
+            }
         }
     }
     Ok(())

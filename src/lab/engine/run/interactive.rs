@@ -33,7 +33,7 @@ pub enum Activity {
 pub enum Ending {
     /// The lab was deleted without a grade.
     Deleted,
-    /// The front end is closing, so nothing was graded.
+    /// The front end is closing or the lab is a playground, so nothing was graded.
     Interrupted,
     /// The learner has left, but the grader could not run.
     Ungraded(Error),
@@ -77,6 +77,7 @@ pub fn run_interactive(
                 break Ending::Deleted;
             }
             StopReason::Interrupt => break Ending::Interrupted,
+            StopReason::Leave if lab.lab.is_playground() => break Ending::Interrupted,
             StopReason::Leave => None,
             StopReason::Next(next) => Some((next.dir, next.report)),
         };

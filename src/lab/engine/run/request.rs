@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use lab_format::{Lab, standard};
+use lab_format::{Lab, playground::is_playground, standard};
 use serde::{Deserialize, Serialize};
 
 use super::recovery::{self, SavedLab};
@@ -56,7 +56,8 @@ impl LabRequest {
     /// The lab is missing or invalid, or `given` names an unknown variable.
     pub fn load(&self) -> Result<Lab, Error> {
         let seed = seed_or_random(self.seed)?;
-        let is_assignment = self.seed.is_none() && !standard::is_builtin(&self.dir);
+        let is_assignment =
+            self.seed.is_none() && !standard::is_builtin(&self.dir) && !is_playground(&self.dir);
         let mut lab = match self.text_seed.or(is_assignment.then_some(COMMON_TEXT_SEED)) {
             Some(text_seed) => grade::load_assignment(&self.dir, text_seed, seed, &self.given)?,
             None => grade::load_with(&self.dir, seed, &self.given)?,

@@ -131,7 +131,7 @@ impl RunningLab {
         let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         lab.tasks
             .retain(|task| record.tasks.is_empty() || record.tasks.contains(&task.id));
-        if lab.tasks.is_empty() {
+        if lab.tasks.is_empty() && !lab.is_playground() {
             let message = format!("the tasks of `{}` have changed; use --again", lab.id);
             return Err(Error::Usage(message));
         }

@@ -1,6 +1,6 @@
 //! Runs a script in a lab, and decides its grade.
 
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 
 use grade::Report;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,9 @@ use super::{
     reboot,
     suspend::yield_to_signal,
 };
-use crate::{Error, Event, OnEvent, RunningLab, ScriptEnd, script::streams::Streams};
+use crate::{
+    Error, Event, OnEvent, RunningLab, ScriptEnd, error::status, script::streams::Streams,
+};
 
 /// How [`run_script`] treats the script and the lab.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -67,6 +69,45 @@ pub fn run_script<T>(
     Ok(published)
 }
 
+/// Like [`run_script`], for a playground. Returns the script's exit status.
+///
+/// # Errors
+/// The script exceeded a limit, or another terminal stopped the lab.
+pub fn run_ungraded(
+    lab: &RunningLab,
+    streams: Streams,
+    options: ScriptOptions,
+) -> Result<u8, Error> {
+    let node = lab.lab.home_node();
+    let mut shell = lab.sandbox.command(node, &lab.script_shell())?;
+    let guard = Guard::new(lab, options.limits, &mut shell)?;
+    let ended = guard.watch(|| run_shell(lab, shell, streams, &options.limits));
+    if options.discard || matches!(ended, Ok(Ok((_, Some(Exceeded::Stopped))))) {
+        lab.delete()?;
+    }
+    match ended? {
+        Ok((ended, None)) => Ok(ended.code().map_or(status::FAILED, |code| code as u8)),
+        Ok((_, Some(exceeded))) | Err(exceeded) => Err(Error::Failed(exceeded.to_string())),
+    }
+}
+
+/// Runs the script's shell, and answers the lab's sockets meanwhile.
+fn run_shell(
+    lab: &RunningLab,
+    shell: Command,
+    streams: Streams,
+    limits: &Limits,
+) -> Result<(ExitStatus, Option<Exceeded>), Error> {
+    let control = LabControl::script();
+    let is_stopped = || control.stop_reason().is_some();
+    let ended = serving(lab, &control, || {
+        limits::run(shell, streams, limits, &is_stopped)
+            .map_err(Error::io("run the script on", lab.lab.home_node()))
+    });
+    yield_to_signal();
+    ended
+}
+
 /// Runs the script's shell, then the checks. Returns `None` if another terminal stopped the lab.
 fn run_and_grade(
     lab: &RunningLab,
@@ -77,13 +118,7 @@ fn run_and_grade(
 ) -> Result<Option<Report>, Error> {
     let node = lab.lab.home_node();
     let boots = reboot::boots(&lab.sandbox)?;
-    let control = LabControl::script();
-    let is_stopped = || control.stop_reason().is_some();
-    let (status, exceeded) = serving(lab, &control, || {
-        limits::run(shell, streams, limits, &is_stopped)
-            .map_err(Error::io("run the script on", node))
-    })?;
-    yield_to_signal();
+    let (status, exceeded) = run_shell(lab, shell, streams, limits)?;
     match exceeded {
         Some(Exceeded::Stopped) => Ok(None),
         Some(exceeded) => {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use jiff::Timestamp;
 use lab_format::curriculum::COMPETENCIES;
+use lab_format::playground::is_playground;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -132,7 +133,7 @@ fn unfinished(catalog: &Catalog) -> Option<NextStep> {
         one.kind == Kind::Exam || one.state == State::Running || used_at >= latest
     };
     let begun = catalog.entries.iter().filter(|one| one.is_unfinished());
-    let begun = begun.filter(is_current);
+    let begun = begun.filter(|one| is_current(one) && !is_playground(&one.path));
     let entry = begun.max_by_key(|one| (one.kind == Kind::Exam, one.state, &one.started_at))?;
     let (kind, name) = (entry.kind, entry.name.clone());
     Some(match (entry.state, kind) {

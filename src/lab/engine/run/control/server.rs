@@ -178,33 +178,9 @@ fn respond(
         return refuse("this lab is being graded, so only `task` works");
     }
     match request {
-        Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
-        Request::Task(task) => tasks(task.as_deref(), running_lab),
-        Request::Hint(task) => hint(task.as_deref(), running_lab),
-        Request::Solution { task, can_ask } => {
-            let task = task.map(|task| find(&running_lab.lab, &task));
-            onward::solution(task.transpose()?, can_ask, running_lab)
-        }
         Request::Mode => Ok(Response::Mode { is_exam: false }),
         Request::State => {
             super::LabState::new(running_lab, control).map(|state| Response::State(state.into()))
-        }
-        Request::Leave {
-            command: LeaveCommand::Next,
-            can_ask,
-        } => onward::next(can_ask, running_lab, control, on_event),
-        Request::Leave {
-            command: LeaveCommand::Skip,
-            ..
-        } if layout::is_drill(&running_lab.lab.dir) => {
-            onward::next(false, running_lab, control, on_event)
-        }
-        Request::Leave {
-            command: LeaveCommand::Skip,
-            ..
-        } => refuse("`skip` works only in a drill; use `exit` to leave and grade this lab"),
-        Request::Leave { .. } | Request::Flag(_) | Request::Exam(_) => {
-            refuse("that works only in an exam; use `exit` to leave and grade this lab")
         }
         Request::Reset if control.is_script => {
             refuse("this lab is running a script and can't start over; `kubedrill stop` stops it")
@@ -224,6 +200,33 @@ fn respond(
         Request::Stop => {
             control.request_stop(StopReason::Delete);
             Ok(Response::Accepted)
+        }
+        _ if running_lab.lab.is_playground() => {
+            refuse("a playground has no tasks and no grade; `exit` leaves it")
+        }
+        Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
+        Request::Task(task) => tasks(task.as_deref(), running_lab),
+        Request::Hint(task) => hint(task.as_deref(), running_lab),
+        Request::Solution { task, can_ask } => {
+            let task = task.map(|task| find(&running_lab.lab, &task));
+            onward::solution(task.transpose()?, can_ask, running_lab)
+        }
+        Request::Leave {
+            command: LeaveCommand::Next,
+            can_ask,
+        } => onward::next(can_ask, running_lab, control, on_event),
+        Request::Leave {
+            command: LeaveCommand::Skip,
+            ..
+        } if layout::is_drill(&running_lab.lab.dir) => {
+            onward::next(false, running_lab, control, on_event)
+        }
+        Request::Leave {
+            command: LeaveCommand::Skip,
+            ..
+        } => refuse("`skip` works only in a drill; use `exit` to leave and grade this lab"),
+        Request::Leave { .. } | Request::Flag(_) | Request::Exam(_) => {
+            refuse("that works only in an exam; use `exit` to leave and grade this lab")
         }
     }
 }
