@@ -35,7 +35,7 @@ impl ProgressLine {
         let columns = sandbox::columns(&stderr).unwrap_or(DEFAULT_COLUMNS);
         let (sender, told) = mpsc::channel::<String>();
         let shown = thread::spawn(move || {
-            let begun = Instant::now();
+            let (begun, before_bytes) = (Instant::now(), download::received_bytes());
             let mut what = String::new();
             let mut width = 0_usize;
             loop {
@@ -45,6 +45,10 @@ impl ProgressLine {
                     Err(RecvTimeoutError::Disconnected) => break,
                 }
                 if begun.elapsed() >= INITIAL_DELAY {
+                    let what = match download::received_bytes() - before_bytes {
+                        0 => what.clone(),
+                        bytes => format!("({}) {what}", go::humanize::bytes(bytes)),
+                    };
                     let line = line(doing, &what, begun.elapsed().as_secs(), columns);
                     let length = line.width();
                     let blank = " ".repeat(width.saturating_sub(length));

@@ -97,9 +97,12 @@ impl<'a> Import<'a> {
             return Err(Error::other("mismatched image rootfs and manifest layers"));
         }
         for Descriptor { media_type, .. } in &manifest.layers {
-            if !media_type.ends_with("tar") && !media_type.ends_with("gzip") {
+            if !matches!(
+                media_type.rsplit(['.', '+']).next(),
+                Some("tar" | "gzip" | "zstd")
+            ) {
                 return Err(Error::other(format!(
-                    "kubedrill supports only gzip and uncompressed layers, not {media_type:?}"
+                    "kubedrill supports only gzip, zstd and uncompressed layers, not {media_type:?}"
                 )));
             }
         }

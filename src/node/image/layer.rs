@@ -74,15 +74,17 @@ pub(crate) fn too_large() -> io::Error {
     io::Error::other("the image exceeds the limit of 16 GiB or a million files")
 }
 
-/// Decompresses gzip, and passes anything else through.
+/// Decompresses gzip and zstd, and passes anything else through.
 pub(crate) fn decompress(file: File) -> io::Result<Box<dyn Read>> {
     let mut reader = BufReader::new(file);
-    Ok(
-        match reader.fill_buf()?.starts_with(crate::oci::GZIP_MAGIC) {
-            true => Box::new(flate2::bufread::MultiGzDecoder::new(reader)),
-            false => Box::new(reader),
-        },
-    )
+    let start = reader.fill_buf()?;
+    Ok(if start.starts_with(crate::oci::GZIP_MAGIC) {
+        Box::new(flate2::bufread::MultiGzDecoder::new(reader))
+    } else if start.starts_with(crate::zstd::MAGIC) {
+        Box::new(crate::zstd::Decoder(reader, Default::default()))
+    } else {
+        Box::new(reader)
+    })
 }
 
 /// A relative path without `.` and `..`. Going above the top stays at the top.

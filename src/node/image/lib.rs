@@ -18,6 +18,7 @@ mod reference;
 mod registry;
 mod store;
 mod trees;
+mod zstd;
 
 pub use archive::SizeBudget;
 pub use error::{Error, ErrorKind, Result};
@@ -25,7 +26,6 @@ pub use oci::{Config, Image};
 pub use pull::Sources;
 pub use recipe::{PROGRAM, recipes};
 pub use reference::{full_name, original_name};
-pub use registry::download;
 pub use store::Store;
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use image::{ErrorKind, Image, Sources, Store};
 
 use crate::error::{Error, status};
-use crate::{args, page::Page};
+use crate::{args, events::with_progress, page::Page};
 
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_PASSWORD_BYTES: u64 = 64 << 10;
@@ -66,7 +66,8 @@ fn pull(store: &Store, names: &[String], user: Option<String>) -> Result<(), Err
     };
     for name in names {
         eprintln!("Pulling {}...", name.escape_debug());
-        report("Pulled", &store.pull(name, &sources).map_err(failure)?);
+        let pulled = with_progress("downloading", |_| store.pull(name, &sources));
+        report("Pulled", &pulled.map_err(failure)?);
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ pub(crate) fn run(command: Option<Tools>) -> Result<u8, Error> {
 
 fn fetch(tool: Tool) -> Result<(), Error> {
     eprintln!("Downloading {}...", Release::of(tool).url);
-    tools::fetch(tool)?;
+    crate::events::with_progress("downloading", |_| tools::fetch(tool))?;
     Ok(())
 }
 

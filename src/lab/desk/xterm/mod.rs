@@ -131,7 +131,7 @@ impl Package {
             Some(Err(why)) => format!("{why}, and then "),
             None => String::new(),
         };
-        let archive = image::download(&self.url(), MAX_ARCHIVE_BYTES);
+        let archive = download::bytes(&self.url(), MAX_ARCHIVE_BYTES);
         let archive = archive.map_err(|error| error.to_string());
         let archive = archive.and_then(|archive| self.checked(archive));
         archive.map_err(|why| before + &why)

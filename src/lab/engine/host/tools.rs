@@ -206,7 +206,7 @@ fn download(release: &Release) -> Result<Vec<u8>, String> {
         .as_deref()
         .or(release.sha256)
         .ok_or_else(|| format!("the SHA-256 of {url} is unknown; set {CHECKSUM_VARIABLE} to it"))?;
-    let archive = image::download(url, MAX_ARCHIVE_BYTES).map_err(|error| error.to_string())?;
+    let archive = download::bytes(url, MAX_ARCHIVE_BYTES).map_err(|error| error.to_string())?;
     let found = standard::sha256(&archive);
     if !found.eq_ignore_ascii_case(expected) {
         return Err(format!("{url} has the SHA-256 {found}, not {expected}"));

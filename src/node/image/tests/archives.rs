@@ -38,13 +38,12 @@ fn skopeos_archives_are_loaded() {
         }
     });
     let path = |format| files.path().join(format!("{format}-{}", go::ARCH));
-    for format in ["docker", "oci"] {
+    for format in ["docker", "oci", "zstd"] {
         let (_dir, store) = new_store();
         let image = store.load(&path(format), None).unwrap().remove(0);
         assert_eq!(image.repo_tags, ["docker.io/library/web:1"]);
         assert_eq!(image.config.cmd, ["run"]);
         assert_eq!(listing(&store.unpack(&image).unwrap()), "b d/ d/y");
-        assert_fails(store.load(&path("zstd"), None), "tar+zstd");
     }
 }
 

@@ -1,41 +1,23 @@
 //! The pull side of the OCI distribution protocol, with basic and token authentication.
 
-mod transport;
-
 use std::cell::RefCell;
 use std::io::Read;
 
+use download::registry::{ACCEPT, parameter, token, unexpected};
+use download::{Client, Response, is_loopback, parse_url};
 use http::Method;
-use kube_api::request::escape;
 
-use self::transport::{Response, Transport, is_loopback, parse_url};
 use crate::error::{DENIED, Error, Result};
 use crate::import::Blobs;
 use crate::oci::{self, Descriptor, Digest};
 use crate::reference::Reference;
-
-/// Downloads any file, following redirects. Only `http` URLs and this machine are exempt from TLS.
-pub fn download(url: &str, max_bytes: u64) -> Result<Vec<u8>> {
-    let transport = Transport::new(&parse_url(url)?)?;
-    let response = transport.send(&Method::GET, url, None)?;
-    let status = response.inner.status();
-    if !status.is_success() {
-        return Err(Error::other(format!("{url}: {status}")));
-    }
-    let mut bytes = Vec::new();
-    (response.take(max_bytes.saturating_add(1))).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > max_bytes {
-        return Err(Error::other(format!("{url}: more than {max_bytes} bytes")));
-    }
-    Ok(bytes)
-}
 
 /// A client for one image.
 pub(crate) struct Registry<'a> {
     reference: &'a Reference,
     /// The scheme and host.
     base: String,
-    transport: Transport,
+    pub client: Client,
     /// The user's credentials, as a header value.
     basic: Option<String>,
     /// The answer to the last challenge.
@@ -58,7 +40,7 @@ impl<'a> Registry<'a> {
         });
         Ok(Self {
             reference,
-            transport: Transport::new(&parse_url(&base)?)?,
+            client: Client::for_url(&base)?,
             base,
             basic,
             authorization: RefCell::default(),
@@ -70,8 +52,8 @@ impl<'a> Registry<'a> {
         // Only a registry on this machine may do without TLS.
         if is_loopback(&parse_url(&self.base)?)
             && self
-                .transport
-                .send(&Method::HEAD, &format!("{}/v2/", self.base), None)
+                .client
+                .send(&Method::HEAD, &format!("{}/v2/", self.base), &[], &[])
                 .is_err()
         {
             self.base = self.base.replace("https://", "http://");
@@ -97,27 +79,27 @@ impl<'a> Registry<'a> {
     }
 
     /// Answers one challenge per request, since a token can expire during a pull.
-    fn request(&self, method: &Method, url: &str, what: &str) -> Result<Response<'_>> {
+    fn request(&self, method: &Method, url: &str, what: &str) -> Result<Response> {
         let send = || {
-            let sent = self
-                .transport
-                .send(method, url, self.authorization.borrow().as_deref());
-            sent.map_err(|error| error.context("failed to do request"))
+            let authorization = self.authorization.borrow().clone().unwrap_or_default();
+            let headers = [("accept", ACCEPT), ("authorization", &authorization)];
+            let sent = self.client.send(method, url, &headers, &[]);
+            sent.map_err(|error| Error::other(format!("failed to do request: {error}")))
         };
         let mut response = send()?;
-        if response.inner.status() == 401 && !response.is_foreign {
+        if response.head.status == 401 && !response.is_foreign {
             self.authorization
                 .replace(self.authorize(response.header("www-authenticate"))?);
             response = send()?;
         }
         match (
-            response.inner.status().as_u16(),
+            response.head.status.as_u16(),
             parameter(response.header("www-authenticate"), "error"),
         ) {
             (200, _) => Ok(response),
             (404, _) => Err(Error::not_found(what)),
             (401, Some(reason)) => Err(Error::denied(&format!("server message: {reason}"))),
-            _ => Err(unexpected(method, url, &response)),
+            _ => Err(Error::other(unexpected(method, url, &response))),
         }
     }
 
@@ -128,53 +110,17 @@ impl<'a> Registry<'a> {
                 Err(Error::other("authorization failed: no basic auth credentials").context(DENIED))
             }
             ("basic", basic) => Ok(basic.clone()),
-            ("bearer", basic) => self.token(challenge).map(Some).map_err(|error| {
-                let kind = if basic.is_some() {
-                    "oauth"
-                } else {
-                    "anonymous"
-                };
-                error.context(&format!(
-                    "failed to authorize: failed to fetch {kind} token"
-                ))
-            }),
+            ("bearer", basic) => {
+                let (kind, basic) = basic
+                    .as_deref()
+                    .map_or(("anonymous", ""), |it| ("oauth", it));
+                let token = token(&self.client, challenge, &self.reference.path, basic);
+                let context = format!("failed to authorize: failed to fetch {kind} token");
+                token
+                    .map(Some)
+                    .map_err(|error| Error::other(format!("{context}: {error}")))
+            }
             _ => Ok(None),
-        }
-    }
-
-    fn token(&self, challenge: &str) -> Result<String> {
-        let realm = parameter(challenge, "realm");
-        let realm =
-            realm.ok_or_else(|| Error::other("no realm specified for token auth challenge"))?;
-        if self.basic.is_some()
-            && !realm.starts_with("https://")
-            && !is_loopback(&parse_url(realm)?)
-        {
-            return Err(Error::other(format!(
-                "refusing to send a password to {realm} without TLS"
-            )));
-        }
-        let scope = escape(&format!("repository:{}:pull", self.reference.path));
-        let mut url = format!(
-            "{realm}{}scope={scope}",
-            if realm.contains('?') { '&' } else { '?' }
-        );
-        if let Some(service) = parameter(challenge, "service") {
-            url += &format!("&service={}", escape(service));
-        }
-        let mut response = self
-            .transport
-            .send(&Method::GET, &url, self.basic.as_deref())?;
-        if response.inner.status() != 200 {
-            return Err(unexpected(&Method::GET, &url, &response));
-        }
-        let answer = oci::read_json(&mut response)?;
-        let tokens = ["access_token", "token"].map(|key| oci::text(&answer[key]));
-        match tokens.iter().find(|token| !token.is_empty()) {
-            Some(token) => Ok(format!("Bearer {token}")),
-            None => Err(Error::other(
-                "authorization server did not include a token in the response",
-            )),
         }
     }
 }
@@ -194,26 +140,4 @@ impl Blobs for Registry<'_> {
             Err(error) => Err(error.context("failed to copy: httpReadSeeker: failed open")),
         }
     }
-}
-
-fn unexpected(method: &Method, url: &str, response: &Response<'_>) -> Error {
-    let status = response.inner.status();
-    Error::other(format!(
-        "unexpected status from {method} request to {url}: {status}"
-    ))
-}
-
-/// A parameter of a challenge such as `Bearer realm="…",scope="a:b:pull,push"`.
-fn parameter<'a>(challenge: &'a str, name: &str) -> Option<&'a str> {
-    let mut is_quoted = false;
-    let parameters = challenge.split_once(' ')?.1.split(|c| {
-        is_quoted ^= c == '"';
-        c == ',' && !is_quoted
-    });
-    parameters
-        .filter_map(|parameter| parameter.trim().split_once('='))
-        .find_map(|(key, value)| {
-            key.eq_ignore_ascii_case(name)
-                .then(|| value.trim_matches('"'))
-        })
 }
