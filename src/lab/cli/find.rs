@@ -1,10 +1,11 @@
 //! Finds labs and exam packs by name or path.
 
 use std::{
-    env, fs,
+    env,
     path::{Path, PathBuf},
 };
 
+pub(crate) use engine::course::catalog::absolute;
 use engine::{
     class::Target,
     course::catalog::{Catalog, Entry, Filter, Kind, LABS, SearchPath},
@@ -69,14 +70,6 @@ pub(crate) fn path(typed: &str) -> PathBuf {
         (Ok(below), Some(labs_dir)) if !Path::new(LABS).is_dir() => labs_dir.join(below),
         _ => typed.into(),
     }
-}
-
-/// Canonicalizes `path`, unless it is built in.
-pub(crate) fn absolute(path: &Path) -> Result<PathBuf, Error> {
-    if standard::is_builtin(path) {
-        return Ok(path.components().collect());
-    }
-    fs::canonicalize(path).map_err(Error::io("open", path))
 }
 
 /// The labs directly in a directory, sorted by name.

@@ -13,7 +13,7 @@ use std::{
     path::Path,
     process,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -37,6 +37,7 @@ use nix::{
     },
     unistd::getppid,
 };
+use parking_lot::Mutex;
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGTERM},
     iterator::Signals,
@@ -63,10 +64,6 @@ type Watched = (Session, Box<dyn Fn() -> Option<String> + Send>);
 /// The session that a signal ends; `None` until the handlers are installed.
 static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 
-fn watched() -> MutexGuard<'static, Option<Watched>> {
-    WATCHED.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Installs handlers that exit cleanly on SIGHUP, SIGINT and SIGTERM. `kept` returns instructions
 /// for resuming the session, or `None` to have it deleted. A later call makes the handlers watch
 /// another session.
@@ -77,7 +74,8 @@ pub(crate) fn install_handlers(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
-    if watched()
+    if WATCHED
+        .lock()
         .replace((session.clone(), Box::new(kept)))
         .is_some()
     {
@@ -91,7 +89,7 @@ pub(crate) fn install_handlers(
     thread::spawn(move || {
         // The lock is never released, so no other session starts meanwhile.
         if let Some(signal) = signals.forever().next()
-            && let Some((session, kept)) = &*watched()
+            && let Some((session, kept)) = &*WATCHED.lock()
         {
             suspend::INTERRUPTED.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
@@ -180,7 +178,7 @@ pub(crate) fn restore_screen() {
 /// Blocks if the handlers are ending the program, so that errors caused by the shutdown aren't
 /// reported. The desk doesn't install them: it waits for a signal, and then returns.
 pub(crate) fn yield_to_signal() {
-    while suspend::is_interrupted() && watched().is_some() {
+    while suspend::is_interrupted() && WATCHED.lock().is_some() {
         thread::sleep(Duration::from_millis(100));
     }
 }

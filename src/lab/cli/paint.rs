@@ -23,12 +23,8 @@ impl Paint {
 
     fn on_terminal(is_terminal: bool) -> Self {
         Self {
-            on: is_terminal && !Self::is_disabled(),
+            on: is_terminal && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()),
         }
-    }
-
-    fn is_disabled() -> bool {
-        env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
     }
 
     fn with(self, style: Style, text: &str) -> String {

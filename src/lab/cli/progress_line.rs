@@ -17,20 +17,14 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 const DEFAULT_COLUMNS: usize = 80;
 
 /// Shows the progress line after half a second, until dropped.
-pub(crate) struct ProgressLine {
-    sender: Option<Sender<String>>,
-    shown: Option<JoinHandle<()>>,
-}
+pub(crate) struct ProgressLine(Option<(Sender<String>, JoinHandle<()>)>);
 
 impl ProgressLine {
     /// On standard error, if that is a terminal. `doing` is the line's first word.
     pub(crate) fn on_stderr(doing: &'static str) -> Self {
         let stderr = io::stderr();
         if !stderr.is_terminal() {
-            return Self {
-                sender: None,
-                shown: None,
-            };
+            return Self(None);
         }
         let columns = sandbox::columns(&stderr).unwrap_or(DEFAULT_COLUMNS);
         let (sender, told) = mpsc::channel::<String>();
@@ -61,15 +55,12 @@ impl ProgressLine {
             }
             let _ = io::stderr().flush();
         });
-        Self {
-            sender: Some(sender),
-            shown: Some(shown),
-        }
+        Self(Some((sender, shown)))
     }
 
     /// Sets the name of the current step.
     pub(crate) fn set_step(&self, what: &str) {
-        if let Some(sender) = &self.sender {
+        if let Some((sender, _)) = &self.0 {
             // The receiving thread outlives the sender.
             let _ = sender.send(escape_controls(what));
         }
@@ -78,8 +69,8 @@ impl ProgressLine {
 
 impl Drop for ProgressLine {
     fn drop(&mut self) {
-        self.sender = None;
-        if let Some(shown) = self.shown.take() {
+        if let Some((sender, shown)) = self.0.take() {
+            drop(sender);
             let _ = shown.join();
         }
     }

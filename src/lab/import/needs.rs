@@ -3,12 +3,11 @@
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
-use glob::Pattern;
 use regex_lite::Regex;
 
 use crate::{
     note::Kind,
-    text::{matches, programs, regex},
+    text::{programs, regex},
 };
 
 /// Programs that scenarios expect, and that kubedrill doesn't bring.
@@ -86,12 +85,6 @@ pub(crate) fn missing(code: &str) -> BTreeSet<(Kind, String)> {
 
 /// `address` is a URL without its scheme.
 fn is_reachable(host: &str, address: &str) -> bool {
-    let manifests = mirror::addons::MANIFESTS.iter();
-    let served = manifests.flat_map(|manifest| manifest.urls.iter().copied());
-    let mut served = served.chain([
-        "github.com/etcd-io/etcd/releases/download/*/*",
-        "storage.googleapis.com/etcd/*/*",
-    ]);
     // Without a path, `web.shop` is more likely a Service than a site.
     let has_path = address
         .split_once('/')
@@ -104,9 +97,10 @@ fn is_reachable(host: &str, address: &str) -> bool {
     let tags = format!("https://{}/tags/list", address.replacen('/', "/v2/", 1));
     let is_found = |url: &String| matches!(mirror::download(url), mirror::Lookup::Found(_));
     !is_site
-        || [index, tags].iter().any(is_found)
+        || [address.into(), index, tags].iter().any(is_found)
+        // Scripts often compute the version.
+        || address.contains("/etcd-io/etcd/releases/download/") || address.starts_with("storage.googleapis.com/etcd/")
         || LOCAL_DOMAINS.iter().any(|end| host.ends_with(end))
-        || served.any(|url| Pattern::new(url).is_ok_and(|url| matches(&url, address)))
 }
 
 /// Whether an image probably exists, but isn't built in. Scenarios name wrong ones on purpose.

@@ -30,7 +30,7 @@ const MAX_DEPTH: usize = 128;
 pub(crate) type Entry<'a, 'b> = tar::Entry<'a, LimitedReader<'b>>;
 
 /// A reader with an allowance in bytes that can be changed from outside.
-pub(crate) struct LimitedReader<'a>(&'a mut dyn Read, &'a Cell<u64>);
+pub struct LimitedReader<'a>(pub &'a mut dyn Read, pub &'a Cell<u64>);
 
 impl Read for LimitedReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {

@@ -22,6 +22,7 @@ mod zstd;
 
 pub use archive::SizeBudget;
 pub use error::{Error, ErrorKind, Result};
+pub use layer::LimitedReader;
 pub use oci::{Config, Image};
 pub use pull::Sources;
 pub use recipe::{PROGRAM, recipes};

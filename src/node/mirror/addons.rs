@@ -8,7 +8,7 @@ pub struct Manifest {
     /// Where its project publishes it, without `https://`. `*` stands for the rest of a path
     /// segment, such as a version. Empty if it can't be downloaded.
     pub urls: &'static [&'static str],
-    /// YAML, or a script. Without URLs, it may use the placeholders that [`Manifest::render`] fills in.
+    /// YAML, or a script. kubeadm's two add-ons use the placeholders that [`Manifest::render`] fills in.
     pub text: &'static str,
     /// A shell condition that holds once the add-on works; empty if a finished rollout is enough.
     /// It runs on a control plane, with the nodes' addresses in `$NODE_IPS`.

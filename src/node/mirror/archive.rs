@@ -21,46 +21,26 @@ pub(crate) fn release(name: &str, programs: &[&str]) -> Vec<u8> {
          lab's own programs; `etcd --version` shows their version.\n",
         programs.join(", ")
     );
-    let mut written = add(
-        &mut tar,
-        EntryType::Directory,
-        &format!("{name}/"),
-        0o755,
-        b"",
-    );
     // 3.4 gets the programs of 3.5.
     let minor =
         etcd_version::Minor::from_version(name.trim_start_matches("etcd-")).unwrap_or_default();
-    for program_name in programs {
-        written = written.and_then(|()| {
+    let pack = || {
+        let dir = format!("{name}/");
+        add(&mut tar, EntryType::Directory, &dir, 0o755, b"")?;
+        for program_name in programs {
             let mut header = header(EntryType::Symlink, 0o777, 0);
-            let path = format!("{name}/{program_name}");
+            let path = format!("{dir}{program_name}");
             match launcher(program_name, minor) {
-                Some(script) => add(
-                    &mut tar,
-                    EntryType::Regular,
-                    &path,
-                    0o755,
-                    script.as_bytes(),
-                ),
-                None => tar.append_link(&mut header, path, program(program_name)),
+                Some(script) => add(&mut tar, EntryType::Regular, &path, 0o755, script.as_ref())?,
+                None => tar.append_link(&mut header, path, program(program_name))?,
             }
-        });
-    }
-    let path = format!("{name}/README.md");
-    let packed = written
-        .and_then(|()| {
-            add(
-                &mut tar,
-                EntryType::Regular,
-                &path,
-                0o644,
-                readme.as_bytes(),
-            )
-        })
-        .and_then(|()| compress(tar));
+        }
+        let path = dir + "README.md";
+        add(&mut tar, EntryType::Regular, &path, 0o644, readme.as_ref())?;
+        compress(tar)
+    };
     // This can't fail: it writes to memory, and all names fit the format.
-    packed.unwrap_or_default()
+    pack().unwrap_or_default()
 }
 
 /// Packs text files, given by path.

@@ -19,18 +19,11 @@ const COMMANDS: &str =
 
 /// The opening screen. `missing_tools` counts the labs that were replaced or left out.
 pub(crate) fn welcome(view: &ExamView, missing_tools: usize, page: Page) -> String {
-    let noun = if view.tasks.len() == 1 {
-        "task"
-    } else {
-        "tasks"
-    };
+    let count = view.tasks.len();
+    let noun = if count == 1 { "task" } else { "tasks" };
     let heading = format!(
-        "{}: {} {noun}, {} minutes, {} % to pass. Seed {}.",
-        view.title,
-        view.tasks.len(),
-        view.minutes,
-        view.pass_percent,
-        view.seed
+        "{}: {count} {noun}, {} minutes, {} % to pass. Seed {}.",
+        view.title, view.minutes, view.pass_percent, view.seed
     );
     let mut parts = vec![heading, view.intro.clone(), HOW.into()];
     parts.extend((!view.has_users).then(|| ONLY_ROOT.into()));
@@ -95,7 +88,11 @@ fn task(task: &TaskView, page: Page) -> String {
 
 /// A task's text, and its links. Each has a line of its own, so that it can be opened.
 pub(super) fn text_and_docs(text: &str, docs: &[String], page: Page) -> String {
-    let mut text = page.text("   ", text) + "\n";
+    page.text("   ", text) + "\n" + &links(docs, page)
+}
+
+pub(super) fn links(docs: &[String], page: Page) -> String {
+    let mut text = String::new();
     if !docs.is_empty() {
         let _ = writeln!(text, "\n   {}", page.paint.dim("Documentation:"));
     }

@@ -75,14 +75,7 @@ impl LabScreen<'_> {
 
     /// One task in full, with its links. Each has a line of its own, so that it can be opened.
     pub(crate) fn task_with_docs(&self, task: &TaskView) -> String {
-        let mut text = self.task(task);
-        if !task.docs.is_empty() {
-            let _ = writeln!(text, "\n   {}", self.page.paint.dim("Documentation:"));
-        }
-        for url in &task.docs {
-            let _ = writeln!(text, "   {url}");
-        }
-        text
+        self.task(task) + &super::exam::links(&task.docs, self.page)
     }
 
     /// One task's heading and text.

@@ -1,7 +1,6 @@
 //! `exam`: takes an exam in this terminal, shows its report, or retries one of its tasks.
 
 use std::{
-    collections::BTreeMap,
     io::{self, IsTerminal},
     path::{self, Path, PathBuf},
     sync::mpsc,
@@ -16,7 +15,7 @@ use engine::{
     run::recovery,
     state::session::{Session, seed_or_random},
 };
-use lab_format::{Name, Pack, pack::Overrides};
+use lab_format::Name;
 
 use super::{
     desk::Opened,
@@ -156,7 +155,7 @@ fn open(args: &Exam) -> Result<exam::Exam, Error> {
     }
     let pack = grade::load_pack(&pack_file(&args.pack)?)?;
     let options = Options {
-        given: variable_overrides(args, &pack)?,
+        given: engine::class::pack_variables(&pack, &args.given.iter().cloned().collect())?,
         seed: seed_or_random(args.assignment.map(Code::text_seed).or(args.seed))?,
         overrides: args.binaries.overrides(),
         // An assignment must have the labs that `grade` uses.
@@ -200,24 +199,6 @@ fn unfinished_exam(args: &Exam, session: &Session) -> Result<Option<ExamState>, 
     let situation = format!("You started {what} {}{rest}.", ago(&state.started_at));
     let resumes = args.resume || ask_to_resume(&situation)?;
     Ok(resumes.then_some(state))
-}
-
-/// The values of `--set LAB.NAME=VALUE`.
-fn variable_overrides(args: &Exam, pack: &Pack) -> Result<Overrides, Error> {
-    let mut given: Overrides = BTreeMap::new();
-    for (name, value) in &args.given {
-        let place = name.split_once('.').and_then(|(lab, name)| {
-            Some((&pack.items.iter().find(|item| item.lab == lab)?.lab, name))
-        });
-        let Some((lab, name)) = place else {
-            let message =
-                format!("--set {name}: expected LAB.NAME=VALUE, where LAB is in the exam");
-            return Err(Error::Usage(message));
-        };
-        let values = given.entry(lab.to_owned()).or_default();
-        values.insert(name.to_owned(), value.clone());
-    }
-    Ok(given)
 }
 
 /// Runs the exam on another thread, and the candidate's shell on this one.

@@ -12,7 +12,7 @@ use std::{
     collections::BTreeMap,
     io::{self, Write as _},
     panic::{AssertUnwindSafe, catch_unwind},
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -23,12 +23,12 @@ use std::{
 
 use engine::{
     Error,
-    course::catalog::SearchPath,
+    course::catalog::{SearchPath, absolute},
     host::tools,
     run::control::{DrillSeries, StopReason},
     state::session::Session,
 };
-use lab_format::{Name, model::Tool, playground, standard};
+use lab_format::{Name, model::Tool, playground};
 use parking_lot::Mutex;
 use sandbox::Sandbox;
 use tokio::sync::watch;
@@ -313,14 +313,6 @@ fn warn(text: &str) {
     let text = grade::verdict::escape_controls(text);
     // That terminal may be closed.
     let _ = writeln!(io::stderr(), "kubedrill: {text}");
-}
-
-/// `path` as sessions and results name it.
-fn absolute(path: &Path) -> Result<PathBuf, Error> {
-    match standard::is_builtin(path) {
-        true => Ok(path.components().collect()),
-        false => path.canonicalize().map_err(Error::io("open", path)),
-    }
 }
 
 /// The message of `error`, with the way to the details of a lab's mistakes.

@@ -5,7 +5,7 @@
 use std::{
     collections::BTreeMap,
     env, fs,
-    io::{self, Read as _, Write as _},
+    io::{self, Read as _},
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
@@ -188,23 +188,16 @@ pub fn advice() -> String {
 /// # Errors
 /// Neither works, or an archive doesn't match its checksum. Such an archive is not kept.
 pub fn fetch() -> Result<Xterm, Error> {
-    let dir = cache().ok_or_else(|| {
-        Error::Usage("neither XDG_CACHE_HOME nor HOME is set; set one of them".into())
-    })?;
+    let dir = cache().ok_or(tools::ToolError::NoCache)?;
     let mut xterm = Xterm::default();
     for package in packages() {
         let archive = package
             .obtain()
             .map_err(|why| Error::Failed(format!("could not get xterm.js: {why}. {}", advice())))?;
-        let path = dir.join(package.file());
-        let mut keep = || {
-            package.unpack(&archive, &mut xterm)?;
-            engine::state::private::create_dirs(&dir)?;
-            let mut file = tempfile::NamedTempFile::new_in(&dir)?;
-            file.write_all(&archive)?;
-            file.persist(&path).map_err(|error| error.error)
-        };
-        keep().map_err(Error::io("write", &path))?;
+        let unpacked = package.unpack(&archive, &mut xterm);
+        unpacked.map_err(Error::io("unpack", &package.file()))?;
+        engine::state::private::create_dirs(&dir).map_err(Error::io("create", &dir))?;
+        engine::state::write(&dir.join(package.file()), &archive, 0o600)?;
     }
     Ok(xterm)
 }

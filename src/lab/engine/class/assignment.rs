@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use lab_format::{Lab, Pack, standard};
+use lab_format::{Lab, Pack, pack::Overrides, standard};
 
 use super::{Assignment, AssignmentKind, Values};
 use crate::{Error, run::request::COMMON_TEXT_SEED};
@@ -163,18 +163,16 @@ fn about_pack(pack: &Pack) -> Assignment {
 }
 
 /// Sorts the values of `LAB.NAME` by lab.
-fn pack_variables<'a>(
-    pack: &Pack,
-    given: &'a BTreeMap<String, String>,
-) -> Result<BTreeMap<&'a str, BTreeMap<String, String>>, Error> {
-    let mut by_lab = BTreeMap::<_, BTreeMap<_, _>>::new();
+pub fn pack_variables(pack: &Pack, given: &BTreeMap<String, String>) -> Result<Overrides, Error> {
+    let mut by_lab = Overrides::new();
     for (key, value) in given {
-        let is_known = |(lab, _): &(&str, &str)| pack.items.iter().any(|item| item.lab == **lab);
-        let Some((lab, name)) = key.split_once('.').filter(is_known) else {
+        let mut labs = pack.items.iter().map(|item| &item.lab);
+        let found = labs.find_map(|lab| Some((lab, key.strip_prefix(&format!("{lab}."))?)));
+        let Some((lab, name)) = found else {
             let message = format!("--set {key}: expected LAB.NAME=VALUE, where LAB is in the pack");
             return Err(Error::Usage(message));
         };
-        let values = by_lab.entry(lab).or_default();
+        let values = by_lab.entry(lab.clone()).or_default();
         values.insert(name.to_owned(), value.clone());
     }
     Ok(by_lab)

@@ -21,7 +21,7 @@ use crate::{
     run::limits::Limits,
 };
 
-pub use assignment::{LoadedAssignment, Part, Target};
+pub use assignment::{LoadedAssignment, Part, Target, pack_variables};
 pub use batch::{BatchEvent, BatchRequest, BatchResult, run};
 pub use exported::import_manifest;
 pub use manifest::{Assignment, AssignmentKind, Class, LabEntry, Manifest, Shard, StudentEntry};

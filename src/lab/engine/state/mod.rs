@@ -147,7 +147,7 @@ fn encode(path: &Path, value: &impl Serialize) -> Result<Vec<u8>, Error> {
 }
 
 /// Writes a file so that it has its old or its new contents, even after a power cut.
-pub(crate) fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Error> {
+pub fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Error> {
     write_with(Durability::Synced, path, bytes, mode)
 }
 

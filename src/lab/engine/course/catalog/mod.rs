@@ -18,7 +18,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::entry::{Entry, Kind, State, Status};
-pub use self::search_path::{LABS, SearchPath};
+pub use self::search_path::{LABS, SearchPath, absolute};
 use crate::{
     Error,
     course::progress,

@@ -16,6 +16,14 @@ use lab_format::{
 /// The directory of labs that the current directory may have.
 pub const LABS: &str = "labs";
 
+/// `path` as sessions and results name it.
+pub fn absolute(path: &Path) -> Result<PathBuf, crate::Error> {
+    match standard::is_builtin(path) {
+        true => Ok(path.components().collect()),
+        false => path.canonicalize().map_err(crate::Error::io("open", path)),
+    }
+}
+
 /// Directories of labs, in order of precedence. Links that lead out of them are ignored.
 #[derive(Debug, Default)]
 pub struct SearchPath {

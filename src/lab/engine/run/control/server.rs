@@ -7,11 +7,11 @@ use std::{
         net::{UnixListener, UnixStream},
     },
     path::Path,
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use grade::Report;
 use lab_format::{Lab, layout, model::Task};
+use parking_lot::Mutex;
 
 use super::{
     DrillSeries, LeaveCommand, Message, NextLab, Reply, Request, Response, Selection, onward,
@@ -87,25 +87,19 @@ impl LabControl {
     /// Whether `report` has nothing new compared with the last `check`.
     pub(crate) fn was_shown(&self, report: &Report) -> bool {
         let told = self.told.lock();
-        told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.is_equivalent(report)))
+        told.as_ref().is_some_and(|told| told.is_equivalent(report))
     }
 
     /// What a lab command has asked for; `None` while the work may go on.
     pub fn stop_reason(&self) -> Option<StopReason> {
-        self.lock_stop_reason().clone()
+        self.stop_reason.lock().clone()
     }
 
     /// Adds a reason to stop, and returns the one that counts now.
     pub(crate) fn request_stop(&self, reason: StopReason) -> StopReason {
-        let mut current = self.lock_stop_reason();
+        let mut current = self.stop_reason.lock();
         current.take_if(|earlier| earlier.priority() < reason.priority());
         current.get_or_insert(reason).clone()
-    }
-
-    fn lock_stop_reason(&self) -> MutexGuard<'_, Option<StopReason>> {
-        self.stop_reason
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -243,12 +237,10 @@ fn check(
     let report = running_lab.check(on_event)?;
     // Show the grade even if it can't be saved.
     let progress = running_lab.save_grade(&report, on_event);
-    if let (None, Ok(mut told)) = (task, control.told.lock()) {
-        *told = Some(report.clone());
+    if task.is_none() {
+        *control.told.lock() = Some(report.clone());
     }
-    if let Ok(mut last) = control.last.lock() {
-        *last = Some(report.clone());
-    }
+    *control.last.lock() = Some(report.clone());
     Ok(Response::Grade {
         lab: LabView::with_grade(&running_lab.lab, &report),
         report: Box::new(report),

@@ -29,7 +29,7 @@ pub struct LabState {
 impl LabState {
     pub(super) fn new(running_lab: &RunningLab, control: &LabControl) -> Result<Self, Error> {
         let (lab, record) = (&running_lab.lab, running_lab.session.load()?);
-        let report = control.last.lock().ok().and_then(|last| last.clone());
+        let report = control.last.lock().clone();
         let mut view = match &report {
             Some(report) => LabView::with_grade(lab, report),
             None => LabView::new(lab),

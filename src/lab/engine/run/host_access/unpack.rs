@@ -51,10 +51,7 @@ impl Staged {
     /// Reads an archive of one file or directory, whatever its name. Returns what was left out.
     pub(crate) fn unpack(&mut self, mut from: impl Read) -> io::Result<Vec<String>> {
         let allowed_bytes = &Cell::new(MAX_HEADER_BYTES);
-        let mut archive = tar::Archive::new(Limited {
-            from: &mut from,
-            allowed_bytes,
-        });
+        let mut archive = tar::Archive::new(image::LimitedReader(&mut from, allowed_bytes));
         let (mut left_out, mut total_bytes) = (Vec::new(), 0_u64);
         for (at, entry) in archive.entries()?.enumerate() {
             let mut entry = entry?;
@@ -148,22 +145,6 @@ fn plan(from: PathBuf, to: PathBuf, moves: &mut Vec<(PathBuf, PathBuf)>) -> io::
     Ok(())
 }
 
-/// Fails when more is read than is allowed at the moment.
-struct Limited<'a, R> {
-    from: R,
-    allowed_bytes: &'a Cell<u64>,
-}
-
-impl<R: Read> Read for Limited<'_, R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.from.read(buffer)?;
-        let left = self.allowed_bytes.get().checked_sub(count as u64);
-        let left = left.ok_or_else(|| io::Error::other("the node sent an oversized header"))?;
-        self.allowed_bytes.set(left);
-        Ok(count)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -216,7 +197,10 @@ mod tests {
                 archive(&[(Regular, "a", 1), (Regular, ".bashrc", 1)]),
                 "exists",
             ),
-            (archive(&[(GNULongName, "a", 1 << 20), top]), "oversized"),
+            (
+                archive(&[(GNULongName, "a", 1 << 20), top]),
+                "header too long",
+            ),
             (
                 archive(&[(Regular, "a", 2000)])[..1024].to_vec(),
                 "cut short",

@@ -47,12 +47,6 @@ pub(crate) fn install(cluster: Cluster, config: &Config) -> Result<Vec<Step>, St
             input: list([proxy?, dns?].concat()),
         });
     }
-    let settings = Settings {
-        version: &config.cluster.kubernetes_version,
-        coredns_version: config.kubeadm.release.coredns,
-        api_server: &config.cluster_url(),
-        pod_subnet: &config.cluster.networking.pod_subnet,
-    };
     for manifest in MANIFESTS
         .iter()
         .filter(|manifest| is_chosen(manifest, cluster))
@@ -60,7 +54,7 @@ pub(crate) fn install(cluster: Cluster, config: &Config) -> Result<Vec<Step>, St
         steps.push(Step {
             name: format!("installing {}", manifest.addon),
             script: "submit apply",
-            input: manifest.render(&settings),
+            input: manifest.text.into(),
         });
     }
     Ok(steps)

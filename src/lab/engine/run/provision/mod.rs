@@ -193,10 +193,14 @@ fn plain_node(session: &Session, overrides: &BinaryOverrides, machine: &Machine)
 }
 
 fn socket_bind(session: &Session) -> HostBind {
+    // Using the socket needs no write access, and this way nobody can replace it.
+    read_only(session.lab_dir(), LAB_DIR)
+}
+
+fn read_only(host: std::path::PathBuf, node: &str) -> HostBind {
     HostBind {
-        host: session.lab_dir(),
-        node: LAB_DIR.into(),
-        // Using the socket needs no write access, and this way nobody can replace it.
+        host,
+        node: node.into(),
         read_only: true,
     }
 }
@@ -236,18 +240,9 @@ fn profile(lab: &Lab) -> File {
     let ids: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
     // In single quotes bash takes every letter but the quote itself for what it is.
     let ids = ids.join(" ").replace('\'', "");
-    let text = format!("{}TASKS='{ids}'\n{COMPLETE}", include_str!("profile.sh"));
+    let text = format!("TASKS='{ids}'\n{}", include_str!("profile.sh"));
     File::new("/etc/profile.d/kubedrill.sh", text)
 }
-
-/// The lab's commands take no file names.
-const COMPLETE: &str = r#"if [ -n "$BASH_VERSION" ] && [ -n "$PS1" ]; then
-  complete -W "$TASKS" hint solution check
-  complete -W "$TASKS all" task
-  complete -W '' next skip finish
-fi
-unset TASKS
-"#;
 
 /// Writes the CA certificates and client key pairs for etcd and the API to the session, out of
 /// reach of root on the nodes.

@@ -13,20 +13,12 @@ use crate::state::session::Session;
 
 /// The user's image store, as nodes see it.
 pub(super) fn images_bind(session: &Session) -> HostBind {
-    HostBind {
-        host: session.images_dir(),
-        node: "/run/kubedrill/images".into(),
-        read_only: true,
-    }
+    super::read_only(session.images_dir(), "/run/kubedrill/images")
 }
 
 /// The store with the lab's own images, as nodes see it.
 pub(super) fn lab_images_bind(session: &Session) -> HostBind {
-    HostBind {
-        host: session.lab_images_dir(),
-        node: "/run/kubedrill/lab-images".into(),
-        read_only: true,
-    }
+    super::read_only(session.lab_images_dir(), "/run/kubedrill/lab-images")
 }
 
 /// Gives a machine apt and dpkg, with the distribution's repository.

@@ -3,10 +3,11 @@
 use std::{
     collections::VecDeque,
     io::{self, PipeReader, PipeWriter, Write},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
     thread,
 };
 
+use parking_lot::Mutex;
 use sandbox::{OutputPipe, pipe_for_node};
 
 /// A pipe from which `bytes` can be read.
@@ -30,9 +31,8 @@ impl Output {
         let wanted = Arc::downgrade(&tail);
         let (pipe, writer) = OutputPipe::new(move |chunk| {
             // A background process that outlives the step must neither block nor get SIGPIPE.
-            if let Some(tail) = wanted.upgrade()
-                && let Ok(mut tail) = tail.lock()
-            {
+            if let Some(tail) = wanted.upgrade() {
+                let mut tail = tail.lock();
                 tail.extend(chunk);
                 let excess = tail.len().saturating_sub(max_bytes);
                 tail.drain(..excess);
@@ -49,8 +49,7 @@ impl Output {
     /// What has been written so far. Doesn't wait for background processes that keep the pipe open.
     pub(crate) fn finish(self) -> String {
         self.pipe.drain();
-        let mut tail = self.tail.lock().unwrap_or_else(PoisonError::into_inner);
-        String::from_utf8_lossy(tail.make_contiguous()).into_owned()
+        String::from_utf8_lossy(self.tail.lock().make_contiguous()).into_owned()
     }
 }
 
