@@ -19,10 +19,11 @@ const MAX_ADDRESSES: usize = 16;
 /// A name's addresses, all public. As a resolver it gives only these, so that no second answer from
 /// DNS can replace them.
 #[derive(Debug)]
-pub(crate) struct PublicAddresses(Vec<SocketAddr>);
+pub struct PublicAddresses(Vec<SocketAddr>);
 
 impl PublicAddresses {
-    pub(crate) fn of(host: &str, port: u16) -> io::Result<Self> {
+    /// Looks `host` up, and fails if any of its addresses is not public.
+    pub fn of(host: &str, port: u16) -> io::Result<Self> {
         let found = Vec::from_iter((host.trim_matches(['[', ']']), port).to_socket_addrs()?);
         let reserved = RESERVED.split(' ').filter_map(|range| range.parse().ok());
         // This machine and its neighbours may have public addresses, as is usual with IPv6.

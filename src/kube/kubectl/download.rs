@@ -90,6 +90,9 @@ async fn get(uri: &Uri) -> Outcome<Response<Incoming>> {
     let pool = Pool::new(Dialer::tcp(&address, tls));
     pool.send(request).await.map_err(|error| match error.kind {
         net::ErrorKind::Refused => Error::Refused(address),
+        _ if error.to_string().ends_with("no such host") => Error::Connect(format!(
+            "{error}\nNote: a lab reaches the internet only if kubedrill is given --online."
+        )),
         _ => Error::Connect(error.to_string()),
     })
 }

@@ -129,6 +129,9 @@ pub enum Error {
     /// A program in a lab's `tools` is missing, or can't be downloaded.
     #[error(transparent)]
     Tool(#[from] ToolError),
+    /// The cache lacks something that the lab in this directory has pinned.
+    #[error("the lab's pinned downloads are missing: run `kubedrill downloads fetch {}`", .0.display())]
+    NoDownloads(PathBuf),
     /// A lab's tool is missing in an exam that must have the labs that `grade` uses.
     #[error(
         "the lab {lab} requires {tool}, and an assignment is graded with all its labs: put the \
@@ -184,6 +187,7 @@ impl Error {
             Self::Session(session::Error::Missing(_) | session::Error::Busy(_)) => status::USAGE,
             Self::Sandbox(sandbox::Error::Preflight(_))
             | Self::NoUsers(_)
+            | Self::NoDownloads(_)
             | Self::Host(_)
             | Self::Session(session::Error::Closed { .. })
             | Self::Tool(ToolError::Missing { .. })

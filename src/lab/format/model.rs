@@ -51,6 +51,8 @@ pub struct Lab {
     pub tools: Vec<Tool>,
     /// The files that its nodes can download.
     pub downloads: Vec<Download>,
+    /// The text of `downloads.lock`, with the real files that they can download; empty without one.
+    pub pins: String,
     /// The archives whose images its nodes can pull.
     pub images: Vec<ImageArchive>,
     /// The seed that `vars` were drawn from.

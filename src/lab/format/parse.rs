@@ -230,6 +230,7 @@ impl Format {
             etcd: (file.lab.etcd).map_or_else(|| file.cluster.kubernetes.etcd(), Into::into),
             tools: file.lab.tools,
             downloads: file.download,
+            pins: String::new(),
             images: file.image,
             seed,
             vars,

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::{Lab, scripts, setup, standard, table::Table, template::Templates};
 
+const PINS: &str = "downloads.lock";
 /// For all downloads together.
 const MAX_DOWNLOADS_BYTES: usize = 8 << 20;
 
@@ -52,6 +53,12 @@ pub(crate) fn load_downloads(lab: &mut Lab, root: &Table<'_>, written: &Value) {
         }
         download.contents = contents;
         hashes += &hash;
+    }
+    if standard::is_file(&lab.dir.join(PINS)) {
+        lab.pins = scripts::read_with(root, "lab", "file", PINS, || {
+            standard::read(&lab.dir, &lab.dir.join(PINS)).map_err(|error| error.to_string())
+        });
+        hashes += &lab.pins;
     }
     setup::add_hashes(lab, &hashes);
 }

@@ -16,6 +16,8 @@ pub struct Sources {
     pub recipes: bool,
     /// The registry in the image's name.
     pub registries: bool,
+    /// Whether that comes before the built-in images, apart from those of the cluster itself.
+    pub prefers_registries: bool,
     /// A URL such as `http://127.0.0.1:5000` that stands in for every registry.
     pub mirror: Option<String>,
     /// The user and password for the registry.
@@ -38,7 +40,8 @@ impl Store {
             Ok(None) if is_missing() => Err(catalog::not_found_error(&name)),
             Ok(None) => {
                 let cause = "the image is not built into kubedrill, and this node has no registry; \
-                             get it on the host with `kubedrill image pull`";
+                             get it on the host with `kubedrill image pull`, or start the lab \
+                             with --online";
                 Err(Error::other(cause).resolving(&name).pulling(&name))
             }
             Err(error) => Err(error.pulling(&name)),
@@ -51,7 +54,10 @@ impl Store {
                 return Ok(Some(image));
             }
         }
+        let recipe = recipe::for_repository(&reference.original());
+        let is_essential = recipe.is_some_and(|it| it.get("essential").is_some());
         if sources.recipes
+            && (is_essential || !sources.prefers_registries)
             && let Some(recipe) = Recipe::find(reference)
         {
             let layer = self.put_bytes(oci::LAYER, &recipe.layer()?)?;
@@ -71,6 +77,10 @@ impl Store {
             sources.mirror.as_deref(),
             sources.credentials.as_ref(),
         )?;
+        if sources.recipes {
+            // This is a node, and the lab's mirror answers only once it has the whole layer.
+            registry.client.timeout = download::cache::TIME_LIMIT;
+        }
         let resolved = registry.resolve();
         let (top, bytes) = resolved.map_err(|error| error.resolving(&reference.to_string()))?;
         self.put(&top, &mut bytes.as_slice())?;

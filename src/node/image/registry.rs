@@ -92,11 +92,14 @@ impl<'a> Registry<'a> {
                 .replace(self.authorize(response.header("www-authenticate"))?);
             response = send()?;
         }
+        let note = response.header("kubedrill-note");
         match (
             response.head.status.as_u16(),
             parameter(response.header("www-authenticate"), "error"),
         ) {
             (200, _) => Ok(response),
+            // The lab's mirror says why.
+            (502, _) if !note.is_empty() => Err(Error::other(note)),
             (404, _) => Err(Error::not_found(what)),
             (401, Some(reason)) => Err(Error::denied(&format!("server message: {reason}"))),
             _ => Err(Error::other(unexpected(method, url, &response))),

@@ -1,4 +1,4 @@
-//! Well-known downloads that kubedrill can't stand in for.
+//! Other downloads of projects whose programs must be kubedrill's own to run on a node.
 
 /// What to tell the user, and the prefixes of URLs without their scheme.
 const LACKING: &[(&str, &[&str])] = &[
@@ -23,38 +23,8 @@ const LACKING: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "kubedrill lacks Argo CD. Its chart argo-cd installs only CRDs and a placeholder",
-        &[
-            "raw.githubusercontent.com/argoproj/argo-cd/",
-            "github.com/argoproj/argo-cd/",
-        ],
-    ),
-    (
-        "kubedrill lacks Helm's archives. Labs that declare Helm already have it",
-        &["get.helm.sh/"],
-    ),
-    (
         "kubedrill has only the .deb files of cri-dockerd's releases",
         &["github.com/Mirantis/cri-dockerd/"],
-    ),
-    (
-        "kubedrill lacks Istio",
-        &[
-            "istio.io/",
-            "github.com/istio/",
-            "raw.githubusercontent.com/istio/",
-        ],
-    ),
-    (
-        "kubedrill lacks kube-bench and Trivy",
-        &[
-            "github.com/aquasecurity/",
-            "raw.githubusercontent.com/aquasecurity/",
-        ],
-    ),
-    (
-        "kubedrill lacks Falco",
-        &["falco.org/", "download.falco.org/"],
     ),
 ];
 
@@ -87,7 +57,6 @@ mod tests {
             (raw("metallb/metallb/v0.14.9/config/manifests/metallb-native.yaml"), "kind: IPAddressPool"),
             (raw("metallb/metallb/v0.14.9/config/manifests/metallb-frr.yaml"), "kubedrill has only"),
             (raw("helm/helm/main/scripts/get-helm-3"), "#!/bin/sh"),
-            (raw("argoproj/argo-cd/stable/manifests/install.yaml"), "kubedrill lacks Argo CD"),
             ("helm.nginx.com/stable/index.yaml".into(), "kubedrill lacks this chart"),
             ("pkgs.k8s.io/core:/stable:/v1.37/rpm/repodata/repomd.xml".into(), "the lab has only"),
         ];

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 pub use archive::sha256;
+pub use charts::is_stand_in;
 pub use lookup::{Asset, Lookup};
 pub use program_file::{ProgramFile, RUN_PROGRAM_FILE};
 

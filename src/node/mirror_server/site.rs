@@ -11,8 +11,10 @@ const GITHUB: &str = "github.com";
 /// Where GitHub redirects the downloads of releases.
 pub(crate) const GITHUB_ASSETS: &str = "release-assets.githubusercontent.com";
 /// A remark that the nodes' `curl` and `wget` show.
-const NOTE: &str = "kubedrill-note";
-const NOT_FOUND: &str = "the lab has no internet access, and serves only some files of this site";
+pub(crate) const NOTE: &str = "kubedrill-note";
+pub(crate) const REDIRECTS: &str = "this URL redirects; use -L to follow it";
+pub(crate) const NOT_FOUND: &str = "the lab has no internet access, and serves only some files of this site; \
+    `kubedrill start` and `playground` get the others with --online";
 
 pub(crate) fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<Vec<u8>> {
     let (head, mut body) = match request.method {
@@ -26,6 +28,10 @@ pub(crate) fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<
     if request.method == Method::HEAD {
         body.clear();
     }
+    finish(head, body)
+}
+
+pub(crate) fn finish<B: Default>(head: Builder, body: B) -> Response<B> {
     head.body(body).unwrap_or_else(|_| {
         let mut response = Response::default();
         *response.status_mut() = StatusCode::BAD_REQUEST;
@@ -33,13 +39,25 @@ pub(crate) fn respond(files: &Files, request: &Parts, is_tls: bool) -> Response<
     })
 }
 
-fn get(files: &Files, request: &Parts, is_tls: bool) -> (Builder, Vec<u8>) {
+pub(crate) fn host(request: &Parts) -> String {
     let header = request
         .headers
         .get(HOST)
         .and_then(|host| host.to_str().ok());
     let host = request.uri.host().or(header).unwrap_or_default();
-    let host = host.split(':').next().unwrap_or(host).to_lowercase();
+    host.split(':').next().unwrap_or(host).to_lowercase()
+}
+
+/// Whether [`respond`] answers even if real downloads are available.
+pub(crate) fn is_ours(files: &Files, request: &Parts, prefers_real: bool) -> bool {
+    let address = host(request).replace(GITHUB_ASSETS, GITHUB) + request.uri.path();
+    let is_replaced = prefers_real && mirror::is_stand_in(&address);
+    files.contains_key(&address)
+        || !is_replaced && mirror::download(&address) != Lookup::NotMirrored
+}
+
+fn get(files: &Files, request: &Parts, is_tls: bool) -> (Builder, Vec<u8>) {
+    let host = host(request);
     let (path, head) = (request.uri.path(), Response::builder());
     if let Some(bytes) = files.get(&format!("{host}{path}")) {
         let head = head.header(CONTENT_TYPE, "application/octet-stream");
@@ -55,7 +73,7 @@ fn get(files: &Files, request: &Parts, is_tls: bool) -> (Builder, Vec<u8>) {
         Lookup::Found(asset) if asset.redirected && host == GITHUB => {
             let head = head
                 .header(LOCATION, format!("https://{GITHUB_ASSETS}{path}"))
-                .header(NOTE, "this URL redirects; use -L to follow it");
+                .header(NOTE, REDIRECTS);
             (head.status(StatusCode::FOUND), Vec::new())
         }
         // A repository never changes.
@@ -79,7 +97,7 @@ fn get(files: &Files, request: &Parts, is_tls: bool) -> (Builder, Vec<u8>) {
     }
 }
 
-fn refusal(status: StatusCode, reason: &str) -> (Builder, Vec<u8>) {
+pub(crate) fn refusal(status: StatusCode, reason: &str) -> (Builder, Vec<u8>) {
     let head = Response::builder()
         .status(status)
         .header(CONTENT_TYPE, "text/plain; charset=utf-8")
@@ -106,6 +124,31 @@ mod tests {
             response.status().as_u16(),
             String::from_utf8_lossy(rest)
         )
+    }
+
+    #[test]
+    fn only_stand_ins_give_way_to_real_downloads() {
+        for (url, expected) in [
+            (
+                "https://charts.bitnami.com/bitnami/index.yaml",
+                [true, false],
+            ),
+            (
+                "https://registry-1.docker.io/v2/bitnamicharts/nginx/tags/list",
+                [true, false],
+            ),
+            ("https://charts.jetstack.io/index.yaml", [true, true]),
+            ("https://dl.k8s.io/release/stable.txt", [true, true]),
+            (
+                "https://registry-1.docker.io/v2/library/mongo/manifests/8",
+                [false, false],
+            ),
+            ("https://github.com/a/b", [false, false]),
+        ] {
+            let request = http::Request::get(url).body(()).unwrap().into_parts().0;
+            let found = [false, true].map(|real| is_ours(&Files::new(), &request, real));
+            assert_eq!(found, expected, "{url}");
+        }
     }
 
     #[test]

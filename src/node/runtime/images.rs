@@ -6,7 +6,7 @@ use std::path::Path;
 use cri::v1::*;
 use cri::{Code, Result, Status};
 use image::{ErrorKind, Image, Sources, Store};
-use sandbox::container::ImageRoot;
+use sandbox::{Sites, container::ImageRoot};
 use serde_json::json;
 
 use crate::log::Context as _;
@@ -37,8 +37,9 @@ fn sources(runtime: &Runtime, credentials: Option<(String, String)>) -> Sources 
             .collect(),
         // A mirror has the real images.
         recipes: runtime.config.mirror.is_none(),
-        // Nodes have no way out.
-        registries: false,
+        // Nodes have no other way out than the lab's mirror.
+        registries: Path::new(Sites::DIR).join(Sites::SOCKET).exists(),
+        prefers_registries: Path::new(Sites::DIR).join(Sites::PREFER_REAL).exists(),
         mirror: runtime.config.mirror.clone(),
         credentials,
     }

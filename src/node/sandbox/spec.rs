@@ -98,9 +98,19 @@ pub struct Sites {
     pub hosts: Vec<String>,
     /// A CA certificate in PEM, which the nodes trust.
     pub ca: String,
-    /// The server is `kubedrill mirror-server FILE`, and this is the text of the file. It starts at
+    /// The server is `kubedrill mirror-server FILE DIR`, and this is the text of the file. It starts at
     /// the first connection. Its standard input listens on port 443, and its standard output on 80.
     pub settings: String,
+}
+
+impl Sites {
+    /// Where nodes may have a directory of the host with the next two files. The server gets it too.
+    pub const DIR: &str = "/run/kubedrill-lab";
+    /// The host's socket for real downloads, if there are any. It answers a name, as a line of JSON,
+    /// with `true` if that should resolve to the server.
+    pub const SOCKET: &str = "downloads.sock";
+    /// Exists if real downloads replace the stand-ins.
+    pub const PREFER_REAL: &str = "prefer-real";
 }
 
 /// More than any lab needs even with many cores, and half of the kernel's default `pid_max`.

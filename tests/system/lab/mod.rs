@@ -18,6 +18,7 @@ mod limits;
 mod machines;
 mod many;
 mod mutation;
+mod online;
 mod outside;
 mod pipelines;
 mod preflight;

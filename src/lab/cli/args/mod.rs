@@ -32,7 +32,7 @@ pub(crate) use self::grade::{GRADE_LIMITS, Grade, GradeFormat};
 pub(crate) use self::job::{Job, MAX_JOB_NAME_CHARS};
 pub(crate) use self::playground::{Playground, Shape};
 pub(crate) use self::report::{Report, ReportFormat};
-pub(crate) use self::tools::Tools;
+pub(crate) use self::tools::{Downloads, Tools};
 pub(crate) use self::verbs::{
     AuthorVerb, GraderVerb, LabVerb, LearnerVerb, MachineVerb, Verb, command,
 };
@@ -232,6 +232,9 @@ pub(crate) struct StartMode {
     /// Delete an earlier run of this lab and start over
     #[arg(long)]
     pub again: bool,
+    /// Let the nodes download files, charts and images from the internet
+    #[arg(long)]
+    pub online: bool,
     /// Open the lab in your browser, as `kubedrill desk` does
     #[arg(long, conflicts_with_all = ["discard", "Limits"])]
     pub browser: bool,

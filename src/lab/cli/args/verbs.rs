@@ -101,6 +101,9 @@ pub(crate) enum MachineVerb {
     /// Manage real container images, which replace built-in ones
     #[command(subcommand)]
     Image(Image),
+    /// List, clear or pin what labs have downloaded with --online
+    #[command(subcommand)]
+    Downloads(super::Downloads),
     /// List or download the programs that some labs need, such as Helm
     Tools {
         #[command(subcommand)]

@@ -6,6 +6,7 @@ mod completion;
 mod desk;
 mod disk;
 mod doctor;
+mod downloads;
 mod drill;
 mod exam;
 mod gradebook;
@@ -93,6 +94,7 @@ pub(crate) fn run(verb: Verb) -> Result<u8, Error> {
             } => Ok(doctor::print_apparmor_profile()),
             MachineVerb::Doctor { format, .. } => doctor::run(format),
             MachineVerb::Image(command) => images::run(command),
+            MachineVerb::Downloads(command) => downloads::run(command),
             MachineVerb::Tools { command } => tools::run(command),
             MachineVerb::Completion { shell } => completion::run(shell),
         },

@@ -58,6 +58,7 @@ pub(crate) fn run(args: Start) -> Result<u8, Error> {
 /// Runs the lab in the browser, in this terminal, or with the script on standard input.
 pub(super) fn start(request: LabRequest, mode: StartMode) -> Result<u8, Error> {
     let mut session = Session::at(&host::home()?, &Name::from_dir(&request.dir)?);
+    session.is_online = mode.online;
     let interactive = io::stdin().is_terminal();
     if mode.browser {
         return run_in_browser(&request, mode, &session);
@@ -132,7 +133,7 @@ pub(super) fn plan_new(request: &LabRequest, session: &Session) -> Result<Plan, 
 fn run_in_browser(request: &LabRequest, mode: StartMode, session: &Session) -> Result<u8, Error> {
     let name = session.name.clone();
     let wants_new = mode.again || request.seed.is_some() || !request.given.is_empty();
-    let plan = if session.is_running() && !wants_new {
+    let plan = if session.is_running() && !wants_new && !mode.online {
         require_same_lab(session, &session.load()?.lab_dir, &request.dir)?;
         None
     } else {

@@ -148,6 +148,7 @@ pub fn run(request: &BatchRequest, on_event: OnBatchEvent<'_>) -> Result<BatchRe
     };
     let mut programs = request.overrides.binaries.clone();
     for part in &request.assignment.parts {
+        crate::run::downloads::require(&part.lab)?;
         programs.extend(tools::require(&part.lab)?);
     }
     for (name, path) in &programs {

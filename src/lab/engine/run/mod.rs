@@ -9,6 +9,7 @@
 pub(crate) mod boot;
 pub mod control;
 pub mod disk;
+pub mod downloads;
 mod faults;
 mod guard;
 pub mod host_access;

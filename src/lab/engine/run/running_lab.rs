@@ -20,7 +20,7 @@ use crate::{
     host::{self, Home, PARENT},
     run::{
         boot::{boot, can_run, in_empty_session, start_cluster, topology},
-        disk, faults, provision,
+        disk, downloads, faults, provision,
         recovery::{self, SavedLab},
         setup::{environment, run_setup_steps},
         suspend::Nodes,
@@ -50,6 +50,7 @@ pub struct RunningLab {
     pub(crate) topology: Topology,
     /// What the next `reset` copies. The first one starts preparing it.
     template: Option<Template>,
+    _downloads: Option<std::io::PipeWriter>,
     _lock: Lock,
 }
 
@@ -78,6 +79,7 @@ impl RunningLab {
                 tracing::debug!(lab = %lab.id, lab.seed, ?step, elapsed = ?begun.elapsed(), "starting");
                 on_event(Event::Starting(step));
             };
+            let _downloads = downloads::serve(&lab, &session)?;
             let (sandbox, topology) =
                 start_cluster(&lab, &session, &spec, template.is_some(), &reach)?;
             if template.is_none() {
@@ -107,6 +109,7 @@ impl RunningLab {
                 baseline,
                 topology,
                 template: None,
+                _downloads,
                 _lock: lock,
             })
         })
@@ -143,6 +146,8 @@ impl RunningLab {
         let topology = topology(&spec, &lab);
         session.stop_leftover_nodes()?;
         session.create_lab_dir()?;
+        downloads::require(&lab)?;
+        let _downloads = downloads::serve(&lab, &session)?;
         let booted_at = SystemTime::now();
         let sandbox = boot(&lab, &spec, &session)?;
         let nodes = Nodes {
@@ -161,6 +166,7 @@ impl RunningLab {
             baseline,
             topology,
             template: None,
+            _downloads,
             _lock: lock,
         })
     }

@@ -148,6 +148,7 @@ pub fn make(lab: &Lab, session: &Session, overrides: BinaryOverrides) -> Result<
     in_empty_session(session, lab.cluster, |_lock| {
         session.create(&Record::new(lab, overrides.clone()))?;
         let spec = provision::nodes(lab, session, &overrides, OffsetDateTime::now_utc())?;
+        let _downloads = super::downloads::serve(lab, session)?;
         let (sandbox, topology) = start_cluster(lab, session, &spec, false, &|_| ())?;
         if !sandbox.keeps_usr() {
             return Ok(false);

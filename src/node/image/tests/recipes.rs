@@ -45,7 +45,7 @@ fn every_recipe_contains_its_command() {
 
 #[test]
 fn recipes_have_no_unknown_keys() {
-    let known = "names from versions limitation entrypoint cmd user working_dir stop_signal env ports \
+    let known = "names from versions limitation essential entrypoint cmd user working_dir stop_signal env ports \
         volumes users groups directories programs busybox from_host unavailable installers commands files links";
     for (name, recipe) in crate::recipe::RECIPES.iter() {
         for key in recipe.as_table().unwrap().keys() {

@@ -334,6 +334,8 @@ impl Transfer<'_> {
             eprintln!("curl: ({status}) {message}");
             if *status == 60 {
                 eprintln!("More details here: https://curl.se/docs/sslcerts.html");
+            } else if *status == 6 {
+                eprint!("{}", super::offline_note(url));
             }
         }
     }

@@ -47,6 +47,18 @@ fn note(response: &Response) -> Option<String> {
     (!note.is_empty()).then(|| format!("Note: {note}.\n"))
 }
 
+/// A note for a URL whose host is unknown, if it looks like a download and not like a Service.
+fn offline_note(url: &str) -> &'static str {
+    let (host, path) = url
+        .trim_start_matches("https://")
+        .split_once('/')
+        .unwrap_or_default();
+    match host.contains('.') && url.starts_with("https://") && !path.is_empty() {
+        true => "Note: a lab reaches the internet only if kubedrill is given --online.\n",
+        false => "",
+    }
+}
+
 fn scheme(url: &str) -> Option<&str> {
     let scheme = go::url::split_scheme(url).0?;
     scheme.chars().all(char::is_alphanumeric).then_some(scheme)

@@ -222,6 +222,7 @@ impl Wget<'_> {
                     error_reason(&error)
                 )),
                 Err(Failure::UnknownHost | Failure::ResolveTimeout) => {
+                    self.log(super::offline_note(&request.url.to_string()));
                     return Err(self.fail(
                         NETWORK,
                         &format!("wget: unable to resolve host address '{host}'"),

@@ -2,7 +2,7 @@
 
 use super::{Chart, Repository};
 
-const DESCRIPTION: &str =
+pub(super) const DESCRIPTION: &str =
     "kubedrill's stand-in for this chart. It installs kubedrill's own add-on.";
 const NAMESPACE: &str = "namespace: {{ .Release.Namespace }}";
 const TAG: &str = ":{{ .Chart.AppVersion }}";

@@ -160,6 +160,15 @@ pub(crate) fn addresses() -> impl Iterator<Item = &'static str> {
         .flatten()
 }
 
+/// Whether a URL without its scheme is in a repository whose real charts can run on a node. Those of
+/// add-ons can't.
+pub fn is_stand_in(url: &str) -> bool {
+    let (all, url) = (REPOSITORIES.iter(), url.replacen("/v2/", "/", 1));
+    all.filter(|one| one.charts[0].description != addons::DESCRIPTION)
+        .flat_map(|one| [one.classic, one.oci])
+        .any(|base| base.is_some_and(|base| url.starts_with(base)))
+}
+
 /// One version of a chart.
 struct Package {
     chart: &'static Chart,

@@ -1,5 +1,5 @@
 //! The name server at the nodes' gateway, which stands in for a site's resolver. It knows the nodes,
-//! the sandbox's sites and a few other public names, and never asks anyone else.
+//! the sandbox's sites and a few other public names, and asks only kubedrill about the rest.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
@@ -43,7 +43,7 @@ pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
         .map(|node| (node.name.as_str(), node.address));
     let served = spec.sites.iter().flat_map(|sites| &sites.hosts);
     let served = served.map(|host| (host.as_str(), sites::ADDRESS));
-    let mut hosts: Vec<_> = nodes.chain(served).chain(PUBLIC_HOSTS).collect();
+    let mut hosts: Vec<_> = nodes.chain(served).collect();
     let balancer = spec.balancer.as_ref();
     hosts.extend(balancer.map(|balancer| (balancer.name.as_str(), balancer.address)));
     loop {
@@ -57,32 +57,40 @@ pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
         }
         let mut buffer = [0; 1500];
         if let Ok((size, client)) = socket.recv_from(&mut buffer)
-            && let Some(reply) = respond(&hosts, &buffer[..size])
+            && let Some(reply) = respond(&hosts, launcher.as_ref(), &buffer[..size])
         {
             let _ = socket.send_to(&reply, client);
         }
-        let _ = serve_connection(&hosts, &listener);
+        let _ = serve_connection(&hosts, launcher.as_ref(), &listener);
     }
 }
 
 /// Answers one query.
-fn serve_connection(hosts: &[(&str, Ipv4Addr)], listener: &TcpListener) -> io::Result<()> {
+fn serve_connection(
+    hosts: &[(&str, Ipv4Addr)],
+    sites: Option<&Launcher>,
+    listener: &TcpListener,
+) -> io::Result<()> {
     let (mut stream, mut length) = (listener.accept()?.0, [0; 2]);
     stream.set_read_timeout(Some(TCP_TIMEOUT))?;
     stream.read_exact(&mut length)?;
     let mut query = vec![0; u16::from_be_bytes(length).into()];
     stream.read_exact(&mut query)?;
-    let reply = respond(hosts, &query).ok_or(io::ErrorKind::InvalidData)?;
+    let reply = respond(hosts, sites, &query).ok_or(io::ErrorKind::InvalidData)?;
     stream.write_all(&[&(reply.len() as u16).to_be_bytes(), &reply[..]].concat())
 }
 
-fn respond(hosts: &[(&str, Ipv4Addr)], bytes: &[u8]) -> Option<Vec<u8>> {
+fn respond(hosts: &[(&str, Ipv4Addr)], sites: Option<&Launcher>, bytes: &[u8]) -> Option<Vec<u8>> {
     let query = Packet::parse(bytes)
         .ok()
         .filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;
     let question = query.questions.first()?;
     let name = question.qname.to_string().to_ascii_lowercase();
-    let data = hosts.iter().find_map(|&(host, ip)| {
+    let is_real = hosts.iter().all(|(host, _)| *host != name)
+        && sites.is_some_and(|sites| sites.serves(&name).unwrap_or(false));
+    let real = is_real.then_some((name.as_str(), sites::ADDRESS));
+    let mut all = hosts.iter().chain(&real).chain(&PUBLIC_HOSTS);
+    let data = all.find_map(|&(host, ip)| {
         let reversed = Ipv4Addr::from(ip.to_bits().swap_bytes());
         match name == format!("{reversed}.in-addr.arpa") {
             true => Some(RData::PTR(Name::new_unchecked(host).into())),

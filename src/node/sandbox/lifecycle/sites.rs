@@ -3,9 +3,10 @@
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::{fs, io};
+use std::{fs, io, io::Write as _, time::Duration};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
@@ -20,6 +21,8 @@ pub(super) struct Launcher {
     listeners: [TcpListener; 2],
     program: PathBuf,
     settings: PathBuf,
+    /// [`Sites::DIR`], as this process sees it.
+    shared: PathBuf,
     server: Option<Child>,
 }
 
@@ -34,12 +37,26 @@ impl Launcher {
         let stage = Path::new(STAGING_DIR);
         let settings = stage.join("sites");
         fs::write(&settings, &sites.settings)?;
+        let binds = node.binds.iter();
+        let index = binds
+            .take_while(|it| it.node != Path::new(Sites::DIR))
+            .count();
         Ok(Self {
             listeners: [listen(443)?, listen(80)?],
             program: stage.join(format!("library-{}/kubedrill", node.name)),
             settings,
+            shared: stage.join(format!("bind-{}-{index}", node.name)),
             server: None,
         })
+    }
+
+    /// Whether the host has downloads from the site `name`.
+    pub(super) fn serves(&self, name: &str) -> io::Result<bool> {
+        let mut host = UnixStream::connect(self.shared.join(Sites::SOCKET))?;
+        // Other queries wait meanwhile.
+        host.set_read_timeout(Some(Duration::from_secs(3)))?;
+        writeln!(host, "{}", serde_json::json!(name))?;
+        Ok(serde_json::from_reader(host)?)
     }
 
     /// What [`Self::advance`] waits for: the end of the server, or else a client.
@@ -73,7 +90,7 @@ impl Launcher {
         let [https, http] = &self.listeners;
         Command::new(&self.program)
             .arg("mirror-server")
-            .arg(&self.settings)
+            .args([&self.settings, &self.shared])
             .stdin(OwnedFd::from(https.try_clone()?))
             .stdout(OwnedFd::from(http.try_clone()?))
             .stderr(Stdio::piped())

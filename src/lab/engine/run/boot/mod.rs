@@ -33,6 +33,7 @@ pub(crate) fn can_run(lab: &Lab) -> Result<(), Error> {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
     tools::require(lab)?;
+    super::downloads::require(lab)?;
     let missing = prerequisites::missing_for(prerequisites::scripts(lab));
     if !missing.programs.is_empty() {
         let what = format!("the lab {}", lab.id);

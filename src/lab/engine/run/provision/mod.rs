@@ -29,7 +29,7 @@ use layout::{Layout, Machine};
 pub use network::POD_CIDR_FILE;
 
 /// The directory on a node with the socket for `check`, `task` and `hint`.
-pub const LAB_DIR: &str = "/run/kubedrill-lab";
+pub const LAB_DIR: &str = sandbox::Sites::DIR;
 
 /// The name of the machine on which an exam's candidate sits.
 pub(crate) const BASE: &str = "base";

@@ -50,6 +50,8 @@ pub struct Session {
     /// kubedrill's home directory, which contains `dir`.
     home: PathBuf,
     durability: Durability,
+    /// Whether the user has allowed real downloads. It is never saved, or passed to another process.
+    pub is_online: bool,
 }
 
 /// Held by the process that runs the session, and released when it exits.
@@ -123,6 +125,7 @@ impl Session {
             dir: parent.join(SESSIONS).join(name),
             home: home.to_owned(),
             durability: Durability::Synced,
+            is_online: false,
         }
     }
 
@@ -253,6 +256,11 @@ impl Session {
     /// The socket for requests that only the host may make.
     pub(crate) fn host_socket(&self) -> PathBuf {
         self.grader_dir().join("host.sock")
+    }
+
+    /// The real downloads that the lab has got, in the format of `downloads.lock`.
+    pub fn downloads_path(&self) -> PathBuf {
+        self.grader_dir().join("downloads")
     }
 
     /// The saved specification of the nodes.
