@@ -5,6 +5,7 @@
 //! feature are refused. Source: the programs' `--help` and option packages.
 
 pub mod gates;
+mod usage;
 
 use go::pflag::{self, Flag, FlagSet};
 
@@ -120,27 +121,6 @@ impl Table {
         used.filter(is_ignored)
             .filter_map(|name| crate::ignored::flag_warning(program, name))
             .collect()
-    }
-
-    /// The usage text, which lists all flags.
-    pub fn usage(&self, release: &Release, program: &str) -> String {
-        let mut text = format!("Usage:\n  {program} [flags]\n\nFlags:\n");
-        for (name, kind) in self.own {
-            text += &match kind {
-                Kind::Refused(why) => format!("      --{name} (not supported: {why})\n"),
-                Kind::Accepted(why) | Kind::AcceptedSwitch(why) => {
-                    format!("      --{name} (accepted: {why})\n")
-                }
-                _ => format!("      --{name}\n"),
-            };
-        }
-        text += "  -h, --help\n  -v, --v\n      --version\n\nAccepted or refused by name:\n";
-        for [name, _, rule] in self.lines(release) {
-            if !self.own.iter().any(|flag| flag.0 == name) {
-                text += &format!("      --{name} ({rule})\n");
-            }
-        }
-        text
     }
 }
 
