@@ -6,6 +6,14 @@ use go::flag;
 use go::pflag::Kind;
 use regex_lite::Regex;
 
+/// The lines that `help.txt` has for `key`.
+pub(crate) fn help_text(key: &str) -> Option<String> {
+    let rows = include_str!("help.txt").lines();
+    let own = rows.filter_map(|row| row.strip_prefix(key)?.strip_prefix(" |"));
+    let lines = Vec::from_iter(own.map(|line| line.strip_prefix(' ').unwrap_or(line)));
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
 /// A flag of a command.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Flag {
@@ -42,17 +50,16 @@ impl Flag {
         }
     }
 
-    /// The flag's line in the help text.
-    pub(crate) fn line(&self) -> String {
-        let value = if self.kind == Kind::Bool {
-            ""
-        } else {
-            " value"
+    /// The flag's line in the help text of `command`.
+    pub(crate) fn line(&self, command: &str) -> String {
+        let (name, is_switch) = (format!("--{}", self.name), self.kind == Kind::Bool);
+        let value = if is_switch { "" } else { " value" };
+        let names = match self.short {
+            ' ' => format!("{name}{value}"),
+            short => format!("{name}{value}, -{short}{value}"),
         };
-        match self.short {
-            ' ' => format!("   --{}{value}\n", self.name),
-            short => format!("   --{}{value}, -{short}{value}\n", self.name),
-        }
+        let about = help_text(&format!("{command} {name}")).or_else(|| help_text(&name));
+        format!("   {names:27}  {}\n", about.unwrap_or_default())
     }
 }
 

@@ -1,6 +1,6 @@
 //! The table of commands, with their flags and help.
 
-use crate::args::Flag;
+use crate::args::{Flag, help_text};
 use crate::context::Cx;
 use crate::output::Result;
 use crate::{containers, images, logs, pods, stats, status, streams};
@@ -114,20 +114,6 @@ pub(crate) static COMMANDS: &[Command] = &[
         flags: &[] },
 ];
 
-/// For a command that only the real crictl has, what to do instead.
-pub(crate) fn unsupported(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "create" | "run" | "runp" | "update" | "update-runtime-config" => {
-            "write a static Pod manifest, or use kubectl"
-        }
-        "checkpoint" => "the runtime can't checkpoint containers",
-        "completion" => "crictl --help lists the commands",
-        "events" => "use kubectl events",
-        "metricdescs" | "metricsp" => "use crictl statsp",
-        _ => return None,
-    })
-}
-
 impl Command {
     pub(crate) fn max_arguments(&self) -> usize {
         if self.usage.contains("...") {
@@ -139,14 +125,17 @@ impl Command {
 
     pub(crate) fn help(&self) -> String {
         let name = self.names.split(',').next().unwrap_or_default();
-        let mut options: Vec<String> = self.flags.concat().iter().map(Flag::line).collect();
+        let mut options = Vec::from_iter(self.flags.concat().iter().map(|flag| flag.line(name)));
         options.sort();
         format!(
-            "NAME:\n   crictl {name} - {}\n\nUSAGE:\n   crictl {name} [command options] {}\n\nOPTIONS:\n{}{}",
+            "NAME:\n   crictl {name} - {}\n\nUSAGE:\n   crictl {name} [command options] {}\n\nOPTIONS:\n{}{}{}",
             self.about,
             self.usage,
             options.concat(),
-            HELP.line()
+            HELP.line(name),
+            help_text(name)
+                .map(|notes| notes + "\n")
+                .unwrap_or_default()
         )
     }
 }
@@ -156,7 +145,7 @@ pub(crate) fn help() -> String {
         .iter()
         .map(|command| format!("   {:20}{}\n", command.names, command.about))
         .collect();
-    let options: String = GLOBAL.iter().map(Flag::line).collect();
+    let options: String = GLOBAL.iter().map(|flag| flag.line("")).collect();
     format!(
         "NAME:\n   crictl - client for CRI\n\nUSAGE:\n   crictl [global options] command [command \
          options]\n\nCOMMANDS:\n{commands}\nGLOBAL OPTIONS:\n{options}"

@@ -54,7 +54,7 @@ fn dispatch(words: Vec<String>) -> Result {
         }
         _ => return print(&commands::help()),
     };
-    if let Some(advice) = commands::unsupported(name) {
+    if let Some(advice) = args::help_text(&format!("instead of {name}")) {
         return Err(format!("crictl {name} is not part of kubedrill: {advice}").into());
     }
     let Some(command) = COMMANDS

@@ -4,6 +4,7 @@ mod apiserver;
 mod autoscaling;
 mod control_plane;
 mod flags;
+mod help;
 mod kubectl;
 mod scheduler;
 mod workloads;

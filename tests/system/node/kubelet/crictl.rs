@@ -72,8 +72,8 @@ const CRICTL: [(&str, &[&str]); 44] = [
         "crictl ps --help",
         &[
             "crictl ps - List containers",
-            "   --state value, -s value\n",
-            "   --all, -a\n",
+            "   --state value, -s value      Only containers in this state: created, running, exited or unknown\n",
+            "   --all, -a                    Include containers that aren't running\n",
         ],
     ),
     ("crictl pods -q | wc -l", &["4"]),
