@@ -19,6 +19,7 @@ pub(crate) mod components;
 pub(crate) mod create;
 pub(crate) mod delete;
 pub(crate) mod discovery;
+mod enums;
 pub(crate) mod escalation;
 pub(crate) mod eviction;
 pub(crate) mod extension;

@@ -7,7 +7,7 @@ use kube_api::resources::Registry;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{HandlerResult, body, json_response};
+use super::{HandlerResult, body, enums, json_response};
 use crate::protobuf::{message, string};
 
 /// Answers a path below `/openapi/`.
@@ -17,7 +17,8 @@ pub(crate) fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> H
             .get("accept")
             .and_then(|v| v.to_str().ok())
             .unwrap_or("");
-        let document = kube_api::openapi::v2(registry);
+        let mut document = kube_api::openapi::v2(registry);
+        enums::add(&mut document["definitions"]);
         if accept.contains("proto-openapi.spec.v2") && !accept.contains("json") {
             let mut response = http::Response::new(body(encode(&document)));
             let media = http::HeaderValue::from_static(
@@ -45,7 +46,10 @@ pub(crate) fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> H
     let document =
         found.and_then(|(_, group, version)| kube_api::openapi::v3(registry, group, version));
     Ok(match document {
-        Some(document) => json_response(200, &document),
+        Some(mut document) => {
+            enums::add(&mut document["components"]["schemas"]);
+            json_response(200, &document)
+        }
         None => json_response(404, &Value::Null).map(|_| body("")),
     })
 }

@@ -12,6 +12,7 @@
 mod clients;
 mod coverage;
 mod describe;
+mod explain;
 mod masks;
 mod proxy;
 
