@@ -205,11 +205,18 @@ fn print_help(found: &Found<'_, Command>) {
         flags: &found.flags,
         help_flag: go::pflag::HELP.help,
     };
-    let usage = usage.render(&found.path);
-    host::print(&format!(
-        "{}{}\n\n{usage}",
-        command.summary, command.details
-    ));
+    let mut usage = usage.render(&found.path);
+    let heading = format!("{}\n", cobra::command_path(&found.path));
+    let mut sections = include_str!("help.txt").split("\n== ");
+    let text = sections
+        .find_map(|section| section.strip_prefix(&heading))
+        .unwrap_or_default();
+    let (about, examples) = text.split_at(text.find("Examples:\n").unwrap_or(text.len()));
+    if !examples.is_empty() {
+        usage = usage.replacen("\n\n", &format!("\n\n{examples}\n"), 1);
+    }
+    let about = format!("{}{}\n\n{about}", command.summary, command.details);
+    host::print(&format!("{}\n\n{usage}", about.trim_end()));
 }
 
 /// Runs the command that `words` name.
@@ -282,5 +289,37 @@ fn complete(root: &Command, words: &[String]) -> Answer {
             Answer::new(completion::subcommands(command, last), Directive::NoFiles)
         }
         _ => Answer::new(Vec::new(), Directive::Default),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_help_names_commands_and_has_valid_examples() {
+        let root = crate::commands::root();
+        let parse = |line: &str| {
+            let words = Vec::from_iter(line.split_whitespace().map(str::to_owned));
+            let mut found = find(&root, &words);
+            found.flags.parse(&found.rest).expect(line);
+            assert!(found.flags.args.len() <= found.command().max_args, "{line}");
+            found
+        };
+        let mut count = 0;
+        for section in include_str!("help.txt").split("\n== kubeadm ").skip(1) {
+            let (path, text) = section.split_once('\n').unwrap();
+            assert!(parse(path).rest.is_empty(), "{path}");
+            let examples = text.lines().filter(|line| line.starts_with("  "));
+            for line in examples.filter(|line| !line.starts_with("  #")) {
+                let (_, line) = line.split_once("kubeadm ").expect(line);
+                let found = parse(line.split(['>', ')']).next().unwrap());
+                assert!(line.starts_with(path), "{line}");
+                assert!(found.command().run.is_some(), "{line}");
+                cobra::check_required(&found.flags).expect(line);
+                count += 1;
+            }
+        }
+        assert!(count > 20, "{count}");
     }
 }
