@@ -23,9 +23,7 @@ fn overview(root: &Command) -> String {
 
 /// The help of a group of commands.
 fn group(command: &Command) -> String {
-    let mut out = format!("{}.\n", command.about);
-    aliases(command, &mut out);
-    examples(command, &mut out);
+    let mut out = introduction(command);
     out.push_str("\nAvailable Commands:\n");
     listing(command, &mut out);
     // Writing to a String cannot fail.
@@ -47,9 +45,7 @@ pub(crate) fn for_command(command: &Command) -> String {
 }
 
 fn leaf_help(command: &Command) -> String {
-    let mut out = format!("{}.\n", command.about);
-    aliases(command, &mut out);
-    examples(command, &mut out);
+    let mut out = introduction(command);
     if command.listed_subcommands().next().is_some() {
         out.push_str("\nAvailable Commands:\n");
         listing(command, &mut out);
@@ -95,12 +91,23 @@ fn aliases(command: &Command, out: &mut String) {
     let _ = writeln!(out, "\nAliases:\n{name}, {}", command.aliases.join(", "));
 }
 
-fn examples(command: &Command, out: &mut String) {
-    for (at, (about, line)) in command.examples.iter().enumerate() {
-        out.push_str(if at == 0 { "\nExamples:\n" } else { "\n" });
-        // Writing to a String cannot fail.
-        let _ = writeln!(out, "  # {about}\n  kubectl {line}");
+/// The summary, the long description, the aliases and the examples.
+fn introduction(command: &Command) -> String {
+    let heading = format!("{}\n", command.path);
+    let mut sections = include_str!("help.txt").split("\n== ");
+    let text = sections
+        .find_map(|section| section.strip_prefix(&heading))
+        .unwrap_or_default();
+    let (details, examples) = text.split_at(text.find("Examples:\n").unwrap_or(text.len()));
+    let mut out = format!("{}.\n", command.about);
+    if !details.is_empty() {
+        out += &format!("\n{}\n", details.trim_end());
     }
+    aliases(command, &mut out);
+    if !examples.is_empty() {
+        out += &format!("\n{examples}");
+    }
+    out
 }
 
 /// Each flag with its default, and below what it means.

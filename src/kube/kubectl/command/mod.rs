@@ -1,5 +1,5 @@
 //! The definition of a command. Each file in `verbs/` defines its own; parsing, help and shell
-//! completion all follow from it.
+//! completion all follow from it. Long descriptions and examples are in `help.txt`.
 
 pub(crate) mod help;
 
@@ -23,8 +23,6 @@ pub(crate) struct Command {
     pub usage: &'static str,
     /// Its own flags, in groups so that commands can share them.
     pub flags: &'static [&'static [Flag]],
-    /// Pairs of a description and a command line without `kubectl`.
-    pub examples: &'static [(&'static str, &'static str)],
     /// What shell completion offers as arguments.
     pub arguments: Arguments,
     /// Its subcommands, in the order of the help.
@@ -76,7 +74,6 @@ impl Command {
         about: "",
         usage: "",
         flags: &[],
-        examples: &[],
         arguments: Arguments::Files,
         children: &[],
         action: Action::Group,

@@ -151,18 +151,32 @@ fn every_command_is_reachable_and_has_valid_flags() {
 fn every_command_has_valid_examples() {
     for command in descendants(&KUBECTL) {
         let path = command.path;
-        let is_trivial = ["completion", "options", "config "]
-            .iter()
-            .any(|start| path.starts_with(start));
-        assert!(is_trivial || !command.examples.is_empty(), "{path}");
-        for (about, line) in command.examples {
-            let (found, flags) = parse(&words(line)).expect(line);
-            // A group shows examples of its subcommands.
+        let text = help::for_command(command);
+        assert!(
+            path == "options" || text.contains("\nExamples:\n  # "),
+            "{path}"
+        );
+        for example in text.split("\n  # ").skip(1) {
+            let mut lines = example.lines();
+            let (about, line) = (lines.next().unwrap(), lines.next().unwrap());
+            let paths = Vec::from_iter(line.split("kubectl ").skip(1).map(|call| {
+                let mut call = words(call.split(';').next().unwrap().trim_end_matches(')'));
+                let end = call
+                    .iter()
+                    .position(|word| word.starts_with(['|', '<', '>']));
+                call.truncate(end.unwrap_or(call.len()));
+                let (found, flags) = parse(&call).expect(line);
+                cobra::check_required(&flags).expect(line);
+                found.path
+            }));
+            // A group shows examples of its subcommands, and `cp` shows how to do without it.
             assert!(
-                words(found.path).starts_with(&words(path)),
+                paths
+                    .iter()
+                    .any(|found| words(found).starts_with(&words(path)))
+                    || (path == "cp" && paths == ["exec"]),
                 "{path}: {line}"
             );
-            cobra::check_required(&flags).expect(line);
             assert!(about.len() <= 94 && !about.ends_with('.'), "{about}");
         }
     }

@@ -33,10 +33,6 @@ pub(crate) static ATTACH: Command = Command {
         flags::CONTAINER, DETACH_KEYS, flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::TTY,
         Flag::new("stdin", Kind::Bool, "false", "Pass standard input to the container's main process.").short('i'),
     ]],
-    examples: &[
-        ("Watch a container's output from now on", "attach web -c nginx"),
-        ("Return to a shell that was started with 'run -it'", "attach -it toolbox"),
-    ],
     arguments: Arguments::Pod,
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -19,9 +19,6 @@ use serde_json::{Value, json};
 pub(crate) static AUTH: Command = Command {
     path: "auth",
     about: "Inspect authorization",
-    examples: &[
-        ("List your permissions in the current namespace", "auth can-i --list"),
-    ],
     children: &[
         &CAN_I,
         &super::reconcile::RECONCILE,
@@ -42,11 +39,6 @@ pub(crate) static CAN_I: Command = Command {
         Flag::new("quiet", Kind::Bool, "false", "Print nothing; the exit status is the answer.").short('q'),
         Flag::new("subresource", Kind::Text, "", "The subresource to check, e.g. log or scale."),
     ]],
-    examples: &[
-        ("Check whether you can create Pods", "auth can-i create pods"),
-        ("Check whether a service account can read Secrets in kube-system", "auth can-i get secrets -n kube-system --as=system:serviceaccount:default:robot"),
-        ("List another user's permissions", "auth can-i --list --as=jane"),
-    ],
     action: Action::Run(|cx| Box::pin(can_i(cx))),
     ..Command::EMPTY
 };
@@ -59,9 +51,6 @@ pub(crate) static WHOAMI: Command = Command {
         flags::ALLOW_MISSING_TEMPLATE_KEYS, flags::OUTPUT, flags::SHOW_MANAGED_FIELDS,
         flags::TEMPLATE,
     ]],
-    examples: &[
-        ("Show who you are authenticated as", "auth whoami"),
-    ],
     action: Action::Run(|cx| Box::pin(whoami(cx))),
     ..Command::EMPTY
 };

@@ -30,10 +30,6 @@ pub(crate) static AUTOSCALE: Command = Command {
         Flag::new("min", Kind::Int, "-1", "The minimum number of replicas. A negative value uses the server's default."),
         Flag::new("name", Kind::Text, "", "The autoscaler's name. Defaults to the scaled object's name."),
     ]],
-    examples: &[
-        ("Scale between two and five replicas based on CPU usage", "autoscale deployment web --min=2 --max=5 --cpu=80%"),
-        ("Only print the manifest", "autoscale deployment web --max=5 --dry-run=client -o yaml"),
-    ],
     arguments: Arguments::Objects(&["deployment", "replicaset", "replicationcontroller", "statefulset"]),
     action: Action::Run(|cx| Box::pin(autoscale(cx))),
     ..Command::EMPTY

@@ -17,9 +17,6 @@ use serde_json::json;
 pub(crate) static CERTIFICATE: Command = Command {
     path: "certificate",
     about: "Modify certificate resources",
-    examples: &[
-        ("Approve a request", "certificate approve jane"),
-    ],
     children: &[
         &APPROVE,
         &DENY,
@@ -35,9 +32,6 @@ pub(crate) static APPROVE: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         Flag::new("force", Kind::Bool, "false", "Update the request even if it is already approved."),
     ]],
-    examples: &[
-        ("Approve the request named jane", "certificate approve jane"),
-    ],
     action: Action::Run(|cx| Box::pin(certificate(cx))),
     ..Command::EMPTY
 };
@@ -50,9 +44,6 @@ pub(crate) static DENY: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         Flag::new("force", Kind::Bool, "false", "Update the request even if it is already denied."),
     ]],
-    examples: &[
-        ("Deny the request named jane", "certificate deny jane"),
-    ],
     action: Action::Run(|cx| Box::pin(certificate(cx))),
     ..Command::EMPTY
 };

@@ -33,10 +33,6 @@ pub(crate) static API_RESOURCES: Command = Command {
         Flag::new("sort-by", Kind::Text, "", "Sort the list by name or kind."),
         Flag::new("verbs", Kind::List, "", "Only show resources that support all of these comma-separated verbs."),
     ]],
-    examples: &[
-        ("List the namespaced resources and their verbs", "api-resources --namespaced=true -o wide"),
-        ("List the resources in one API group", "api-resources --api-group=rbac.authorization.k8s.io"),
-    ],
     action: Action::Run(|cx| Box::pin(api_resources(cx))),
     ..Command::EMPTY
 };
@@ -45,9 +41,6 @@ pub(crate) static API_RESOURCES: Command = Command {
 pub(crate) static API_VERSIONS: Command = Command {
     path: "api-versions",
     about: "Print the supported API versions on the server, in the form of \"group/version\"",
-    examples: &[
-        ("List the API groups and versions that the server supports", "api-versions"),
-    ],
     action: Action::Run(|cx| Box::pin(api_versions(cx))),
     ..Command::EMPTY
 };
@@ -57,9 +50,6 @@ pub(crate) static CLUSTER_INFO: Command = Command {
     path: "cluster-info",
     about: "Display cluster information",
     usage: "[flags]",
-    examples: &[
-        ("Show the API server's address", "cluster-info"),
-    ],
     children: &[
         &super::dump::DUMP,
     ],

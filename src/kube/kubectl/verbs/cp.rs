@@ -26,10 +26,6 @@ pub(crate) static CP: Command = Command {
         Flag::new("no-preserve", Kind::Bool, "false", "Don't keep the files' owners and permissions in the container."),
         Flag::new("retries", Kind::Int, "0", flags::NO_EFFECT),
     ]],
-    examples: &[
-        ("Copy a file into a Pod, whose image must contain tar", "cp index.html web:/usr/share/nginx/html/"),
-        ("Copy a directory out of a Pod in another namespace", "cp shop/web:/etc/nginx ./nginx"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

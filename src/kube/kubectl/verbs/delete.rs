@@ -28,12 +28,6 @@ pub(crate) static DELETE: Command = Command {
         Flag::new("now", Kind::Bool, "false", "Use a grace period of one second."),
         Flag::new("output", Kind::Text, "", "Use 'name' to print only the type and name.").short('o'),
     ]],
-    examples: &[
-        ("Delete Pods by name", "delete pod web cart"),
-        ("Delete the objects in a file", "delete -f web.yaml"),
-        ("Delete all Pods with a label", "delete pods -l app=web"),
-        ("Delete a Pod immediately, without waiting for the node", "delete pod web --force --grace-period=0"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -26,9 +26,6 @@ pub(crate) static DIFF: Command = Command {
         Flag::new("show-secrets", Kind::Bool, "false", "Don't mask the values of Secrets."),
         Flag::new("prune-allowlist", Kind::Array, "", "A type to prune instead of the default ones, as GROUP/VERSION/KIND. Can be repeated."),
     ]],
-    examples: &[
-        ("Show what 'kubectl apply' would change", "diff -f web.yaml"),
-    ],
     action: Action::Run(|cx| Box::pin(async { run(cx).await.map_err(as_diff_failure) })),
     ..Command::EMPTY
 };

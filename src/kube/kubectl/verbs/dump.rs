@@ -24,9 +24,6 @@ pub(crate) static DUMP: Command = Command {
         Flag::new("namespaces", Kind::List, "", "The namespaces to include, instead of kube-system and the current one."),
         Flag::new("output-directory", Kind::Text, "", "Write files to this directory instead of standard output."),
     ]],
-    examples: &[
-        ("Save the nodes, workloads, events and logs", "cluster-info dump -A --output-directory=state"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

@@ -29,10 +29,6 @@ pub(crate) static EDIT: Command = Command {
         flags::SUBRESOURCE, flags::VALIDATE, flags::WINDOWS_LINE_ENDINGS,
         Flag::new("output-patch", Kind::Bool, "false", "Print the patch that is sent to the server."),
     ]],
-    examples: &[
-        ("Edit a Deployment", "edit deployment web"),
-        ("Edit a Service (prefix the command with EDITOR=nano to choose the editor)", "edit service/web -n shop"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -28,10 +28,6 @@ pub(crate) static EVENTS: Command = Command {
         Flag::new("output", Kind::Text, "", "Output format: json, yaml, name or jsonpath='{PATH}'.").short('o'),
         Flag::new("types", Kind::List, "", "Only show events of this type: Normal or Warning."),
     ]],
-    examples: &[
-        ("List the events in all namespaces", "events -A"),
-        ("List the warnings for one Pod", "events --for=pod/web --types=Warning"),
-    ],
     action: Action::Run(|cx| Box::pin(events(cx))),
     ..Command::EMPTY
 };

@@ -23,10 +23,6 @@ pub(crate) static EXEC: Command = Command {
         flags::CONTAINER, flags::FILENAME, flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::TTY,
         Flag::new("stdin", Kind::Bool, "false", "Pass standard input to the command.").short('i'),
     ]],
-    examples: &[
-        ("Run a command in a control plane Pod", "exec -n kube-system etcd-controlplane -- etcdctl version"),
-        ("Open a shell in a specific container", "exec -it web -c nginx -- sh"),
-    ],
     arguments: Arguments::Pod,
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -24,11 +24,6 @@ pub(crate) static EXPLAIN: Command = Command {
         Flag::new("recursive", Kind::Bool, "false", "Show the names and types of all nested fields, without descriptions.").short('R'),
         Flag::new("max-depth", Kind::Int, "0", "With --recursive, the number of levels to show. 0 means all."),
     ]],
-    examples: &[
-        ("Show the fields of a Pod", "explain pods"),
-        ("Show one field and its subfields", "explain deployment.spec.strategy"),
-        ("Show the names and types of all nested fields", "explain pod.spec.containers --recursive"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

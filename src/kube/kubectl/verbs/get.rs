@@ -36,13 +36,6 @@ pub(crate) static GET: Command = Command {
         Flag::new("sort-by", Kind::Text, "", "Sort the list by this field, e.g. .metadata.creationTimestamp."),
         Flag::new("watch-only", Kind::Bool, "false", "Watch for changes without listing the objects first."),
     ]],
-    examples: &[
-        ("List the Pods in all namespaces, with their nodes and IP addresses", "get pods -A -o wide"),
-        ("Print a Deployment as YAML", "get deployment web -o yaml"),
-        ("List the Pods with a label, sorted by age", "get pods -l app=web --sort-by=.metadata.creationTimestamp"),
-        ("Print one field of each node", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'"),
-        ("Print custom columns", "get pods -o custom-columns=NAME:.metadata.name,IMAGE:.spec.containers[0].image"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

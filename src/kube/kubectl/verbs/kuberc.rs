@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 pub(crate) static KUBERC: Command = Command {
     path: "kuberc",
     about: "Manage kuberc configuration files",
-    examples: VIEW.examples,
     children: &[&SET, &VIEW],
     ..Command::EMPTY
 };
@@ -38,10 +37,6 @@ static SET: Command = Command {
         Flag::new("prependarg", Kind::Array, "", "An argument that the alias adds before yours. Can be repeated."),
         Flag::new("section", Kind::Text, "", "What to set: defaults or aliases.").required(),
     ]],
-    examples: &[
-        ("Always ask before deleting", "kuberc set --section defaults --command delete --option interactive=true"),
-        ("Make 'kubectl pods' list the Pods", "kuberc set --section aliases --name pods --command get --prependarg pods"),
-    ],
     action: Action::Local(set),
     ..Command::EMPTY
 };
@@ -53,7 +48,6 @@ static VIEW: Command = Command {
     flags: &[&[
         flags::ALLOW_MISSING_TEMPLATE_KEYS, flags::OUTPUT.default("yaml"), flags::SHOW_MANAGED_FIELDS, flags::TEMPLATE,
     ]],
-    examples: &[("Show your aliases and default flags", "kuberc view")],
     action: Action::Local(view),
     ..Command::EMPTY
 };

@@ -34,10 +34,6 @@ pub(crate) static KUSTOMIZE: Command = Command {
         Flag::new("load-restrictor", Kind::Text, "LoadRestrictionsRootOnly", "With LoadRestrictionsNone, a kustomization may read files outside its directory."),
         Flag::new("output", Kind::Text, "", "Write to this file, or one file per object if it is a directory.").short('o'),
     ]],
-    examples: &[
-        ("Print the manifests of the kustomization in the current directory", "kustomize"),
-        ("Print those of an overlay; 'kubectl apply -k' applies them", "kustomize overlays/production"),
-    ],
     action: Action::Local(run),
     ..Command::EMPTY
 };

@@ -27,10 +27,6 @@ pub(crate) static ANNOTATE: Command = Command {
         flags::OVERWRITE, flags::RECORD, flags::RESOURCE_VERSION, flags::SELECTOR,
         Flag::new("list", Kind::Bool, "false", "Print the resulting annotations."),
     ]],
-    examples: &[
-        ("Record who owns a Deployment", "annotate deployment web owner='the shop team'"),
-        ("Remove the annotation", "annotate deployment web owner-"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
@@ -47,11 +43,6 @@ pub(crate) static LABEL: Command = Command {
         flags::OVERWRITE, flags::RECORD, flags::RESOURCE_VERSION, flags::SELECTOR,
         Flag::new("list", Kind::Bool, "false", "Print the resulting labels."),
     ]],
-    examples: &[
-        ("Add a label to a node", "label node node01 disk=ssd"),
-        ("Change an existing label", "label pod web tier=front --overwrite"),
-        ("Remove a label", "label node node01 disk-"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

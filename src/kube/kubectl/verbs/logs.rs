@@ -36,12 +36,6 @@ pub(crate) static LOGS: Command = Command {
         Flag::new("tail", Kind::Int, "-1", "The number of recent lines to print. -1 prints all lines, or 10 with a selector."),
         Flag::new("timestamps", Kind::Bool, "false", "Prefix each line with a timestamp."),
     ]],
-    examples: &[
-        ("Print a Pod's logs", "logs -n kube-system etcd-controlplane"),
-        ("Print the last 20 lines and follow the log", "logs -n kube-system kube-apiserver-controlplane --tail=20 -f"),
-        ("Print the logs of a container's previous run", "logs web -c nginx --previous"),
-        ("Print the logs of all Pods with a label", "logs -l app=web --all-containers"),
-    ],
     arguments: Arguments::PodAndContainer,
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -24,9 +24,6 @@ pub(crate) static CORDON: Command = Command {
     flags: &[&[
         flags::DRY_RUN, flags::SELECTOR,
     ]],
-    examples: &[
-        ("Stop scheduling new Pods on a node", "cordon node01"),
-    ],
     arguments: Arguments::Name("nodes"),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
@@ -46,10 +43,6 @@ pub(crate) static DRAIN: Command = Command {
         Flag::new("pod-selector", Kind::Text, "", "Only evict Pods that match this label selector."),
         Flag::new("skip-wait-for-delete-timeout", Kind::Int, "0", flags::NO_EFFECT),
     ]],
-    examples: &[
-        ("Evict all Pods except DaemonSet Pods", "drain node01 --ignore-daemonsets"),
-        ("Also evict Pods that use emptyDir volumes or have no controller", "drain node01 --ignore-daemonsets --delete-emptydir-data --force"),
-    ],
     arguments: Arguments::Name("nodes"),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
@@ -63,9 +56,6 @@ pub(crate) static UNCORDON: Command = Command {
     flags: &[&[
         flags::DRY_RUN, flags::SELECTOR,
     ]],
-    examples: &[
-        ("Allow new Pods on a node again", "uncordon node01"),
-    ],
     arguments: Arguments::Name("nodes"),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -26,10 +26,6 @@ pub(crate) static PATCH: Command = Command {
         Flag::new("patch-file", Kind::Text, "", "A file that contains the patch."),
         Flag::new("type", Kind::Text, "strategic", "The patch type: strategic, merge or json."),
     ]],
-    examples: &[
-        ("Change one field", "patch deployment web -p '{\"spec\":{\"replicas\":4}}'"),
-        ("Change a list item by index", "patch pod web --type=json -p '[{\"op\":\"replace\",\"path\":\"/spec/containers/0/image\",\"value\":\"nginx:1.28\"}]'"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 pub(crate) static PLUGIN: Command = Command {
     path: "plugin",
     about: "Provides utilities for interacting with plugins",
-    examples: LIST.examples,
     children: &[&LIST],
     ..Command::EMPTY
 };
@@ -23,7 +22,6 @@ static LIST: Command = Command {
     about: "List all visible plugin executables on a user's PATH",
     usage: "[flags]",
     flags: &[&[Flag::new("name-only", Kind::Bool, "false", "Omit the directories.")]],
-    examples: &[("Show the installed plugins", "plugin list")],
     action: Action::Local(list),
     ..Command::EMPTY
 };

@@ -21,10 +21,6 @@ pub(crate) static PORT_FORWARD: Command = Command {
         flags::POD_RUNNING_TIMEOUT,
         Flag::new("address", Kind::List, "localhost", "Comma-separated IP addresses to listen on, or localhost."),
     ]],
-    examples: &[
-        ("Reach a Pod's port 80 at localhost:8080", "port-forward web 8080:80"),
-        ("Reach one Pod behind a Service's named port, on a free local port", "port-forward svc/web :http"),
-    ],
     arguments: Arguments::Pod,
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -36,9 +36,6 @@ pub(crate) static PROXY: Command = Command {
         Flag::new("www", Kind::Text, "", "Not supported: this kubectl doesn't serve files.").short('w'),
         Flag::new("www-prefix", Kind::Text, "/static/", flags::NO_EFFECT).short('P'),
     ]],
-    examples: &[
-        ("Let curl use the API with your credentials at http://localhost:8080", "proxy --port=8080"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

@@ -24,7 +24,6 @@ pub(crate) static RECONCILE: Command = Command {
         Flag::new("remove-extra-permissions", Kind::Bool, "false", "Also remove the rules that the files don't have."),
         Flag::new("remove-extra-subjects", Kind::Bool, "false", "Also remove the subjects that the files don't have."),
     ]],
-    examples: &[("Add the missing roles, rules, bindings and subjects", "auth reconcile -f rbac.yaml")],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

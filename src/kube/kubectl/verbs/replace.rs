@@ -27,10 +27,6 @@ pub(crate) static REPLACE: Command = Command {
         flags::TIMEOUT, flags::VALIDATE, flags::WAIT,
         Flag::new("force", Kind::Bool, "false", "Delete and recreate the object instead of updating it."),
     ]],
-    examples: &[
-        ("Replace an object with the one in a file", "replace -f web.yaml"),
-        ("Delete and recreate an object, to change immutable fields", "replace --force -f pod.yaml"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

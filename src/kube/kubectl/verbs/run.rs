@@ -51,11 +51,6 @@ pub(crate) static EXPOSE: Command = Command {
         Flag::new("target-port", Kind::Text, "", "The number or name of the port that the Pods listen on. Defaults to the Service's port."),
         Flag::new("type", Kind::Text, "", "The Service's type: ClusterIP, NodePort, LoadBalancer or ExternalName."),
     ]],
-    examples: &[
-        ("Create a Service for a Deployment", "expose deployment web --port=80 --target-port=8080"),
-        ("Create a NodePort Service with a different name", "expose deployment web --name=web-public --type=NodePort --port=80"),
-        ("Create a Service for one Pod", "expose pod cart --port=8080"),
-    ],
     arguments: Arguments::Objects(&["pod", "service", "replicationcontroller", "deployment", "replicaset"]),
     action: Action::Run(|cx| Box::pin(expose(cx))),
     ..Command::EMPTY
@@ -85,12 +80,6 @@ pub(crate) static RUN: Command = Command {
         Flag::new("rm", Kind::Bool, "false", "Delete the Pod when its container exits. Requires --attach or -i."),
         Flag::new("stdin", Kind::Bool, "false", "Keep the container's standard input open and attach to it.").short('i'),
     ]],
-    examples: &[
-        ("Run an image in a Pod", "run web --image=nginx"),
-        ("Set a port and labels, and create a Service", "run web --image=nginx --port=80 --labels=app=web,tier=front --expose"),
-        ("Run a custom command", "run idle --image=busybox --restart=Never --command -- sleep 3600"),
-        ("Print a manifest to use as a starting point", "run web --image=nginx --env=COLOR=blue --dry-run=client -o yaml"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

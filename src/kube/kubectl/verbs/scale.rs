@@ -26,10 +26,6 @@ pub(crate) static SCALE: Command = Command {
         Flag::new("current-replicas", Kind::Int, "-1", "Only scale if this is the current number of replicas. -1 skips the check."),
         Flag::new("replicas", Kind::Int, "0", "The desired number of replicas.").required(),
     ]],
-    examples: &[
-        ("Scale to three replicas", "scale deployment web --replicas=3"),
-        ("Scale two Deployments, but only if they currently have two replicas", "scale --current-replicas=2 --replicas=4 deployment/web deployment/cart"),
-    ],
     arguments: Arguments::Objects(&["deployment", "replicaset", "replicationcontroller", "statefulset"]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

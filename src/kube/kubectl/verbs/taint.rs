@@ -25,11 +25,6 @@ pub(crate) static TAINT: Command = Command {
         flags::SELECTOR, flags::VALIDATE,
         Flag::new("all", Kind::Bool, "false", "Select all nodes."),
     ]],
-    examples: &[
-        ("Stop scheduling Pods that don't tolerate the taint", "taint node node01 key=value:NoSchedule"),
-        ("Also evict the ones that are already running", "taint node node01 broken=yes:NoExecute"),
-        ("Remove a taint", "taint node node01 key=value:NoSchedule-"),
-    ],
     arguments: Arguments::Objects(&["node"]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

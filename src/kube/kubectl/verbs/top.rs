@@ -40,9 +40,6 @@ const USE_PROTOCOL_BUFFERS_FLAG: Flag =
 pub(crate) static TOP: Command = Command {
     path: "top",
     about: "Display resource (CPU/memory) usage",
-    examples: &[
-        ("Show the nodes' resource usage (requires a metrics server)", "top node"),
-    ],
     children: &[
         &NODE,
         &POD,
@@ -61,9 +58,6 @@ pub(crate) static NODE: Command = Command {
         SHOW_SWAP_FLAG,
         Flag::new("show-capacity", Kind::Bool, "false", "Show percentages of the capacity, not of what is allocatable."),
     ]],
-    examples: &[
-        ("Sort the nodes by CPU usage (requires a metrics server)", "top node --sort-by=cpu"),
-    ],
     arguments: Arguments::Name("nodes"),
     action: Action::Run(|cx| Box::pin(top_nodes(cx))),
     ..Command::EMPTY
@@ -82,9 +76,6 @@ pub(crate) static POD: Command = Command {
         Flag::new("containers", Kind::Bool, "false", "Show each container on a separate line."),
         Flag::new("sum", Kind::Bool, "false", "Add a line with the total."),
     ]],
-    examples: &[
-        ("Sort all Pods by memory usage (requires a metrics server)", "top pod -A --sort-by=memory"),
-    ],
     arguments: Arguments::Name("pods"),
     action: Action::Run(|cx| Box::pin(top_pods(cx))),
     ..Command::EMPTY

@@ -17,10 +17,6 @@ pub(crate) static VERSION: Command = Command {
         flags::OUTPUT,
         Flag::new("client", Kind::Bool, "false", "Show only the client version, without contacting the server."),
     ]],
-    examples: &[
-        ("Show the client and server versions", "version"),
-        ("Show only the client version", "version --client"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

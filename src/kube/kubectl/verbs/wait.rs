@@ -26,12 +26,6 @@ pub(crate) static WAIT: Command = Command {
         Flag::new("for", Kind::Array, "", "What to wait for: create, delete, condition=NAME[=value] or jsonpath='{PATH}'[=value]. Can be repeated."),
         Flag::new("timeout", Kind::Duration, "30s", "How long to wait, e.g. 60s. 0s checks once; a negative value waits for a week."),
     ]],
-    examples: &[
-        ("Wait until a Pod is ready", "wait --for=condition=Ready pod/web --timeout=60s"),
-        ("Wait until a Deployment is available", "wait --for=condition=Available deployment/web"),
-        ("Wait until a field has a given value", "wait --for=jsonpath='{.status.phase}'=Running pod/web"),
-        ("Wait until a Pod is deleted", "wait --for=delete pod/web --timeout=30s"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

@@ -71,6 +71,58 @@ fn every_verb_and_format_has_a_row() {
     assert!(untested.is_empty(), "no row for {untested:?}");
 }
 
+/// How many of upstream's examples have no counterpart, and why.
+const OMITTED_EXAMPLES: [(&str, usize); 4] = [
+    // Homebrew, and further ways to install the same scripts.
+    ("completion", 6),
+    // These are refused: `--proxy-url`, `--section credentialplugin` and `--www`.
+    ("config set-cluster", 1),
+    ("kuberc set", 1),
+    ("proxy", 2),
+];
+
+/// The description at the start of a command's help, and the number of its examples.
+fn help_of(side: Side, command: &str) -> (String, usize) {
+    let text = output(side, &format!("{command} --help"));
+    let lines = Vec::from_iter(text.lines().map(str::trim));
+    let headings = ["Aliases:", "Examples:", "Available Commands:", "Usage:"];
+    let end = lines.iter().position(|line| headings.contains(line));
+    let examples = lines.windows(2).filter(|pair| {
+        pair[0].starts_with('#') && !pair[1].starts_with('#') && !pair[1].is_empty()
+    });
+    (lines[..end.expect(command)].join("\n"), examples.count())
+}
+
+#[test]
+fn help_has_as_many_examples_and_descriptions() {
+    /// From this many words on, upstream's description says more than its summary.
+    const LONG: usize = 30;
+    const COLUMNS: &str = "command, words of description, examples";
+    let counts = testkit::recorded("kubectl/help", || {
+        let inventory = inventory();
+        let rows = inventory.answer("commands").lines().map(|command| {
+            let (about, examples) = help_of(Side::Theirs, command);
+            format!(
+                "{command}, {}, {examples}",
+                about.split_whitespace().count()
+            )
+        });
+        Transcript::of(COLUMNS, Vec::from_iter(rows).join("\n"))
+    });
+    let rows = Vec::from_iter(counts.answer(COLUMNS).lines());
+    assert!(rows.len() > 90, "{rows:?}");
+    for row in rows {
+        let cells = Vec::from_iter(row.split(", "));
+        let theirs = |column: usize| cells[column].parse::<usize>().expect(row);
+        let (about, examples) = help_of(Side::Ours, cells[0]);
+        assert!(theirs(1) < LONG || about.trim().contains("\n\n"), "{row}");
+        match OMITTED_EXAMPLES.iter().find(|entry| entry.0 == cells[0]) {
+            Some((_, omitted)) => assert_eq!(examples + omitted, theirs(2), "{row}"),
+            None => assert!(examples >= theirs(2), "{row}: we have {examples}"),
+        }
+    }
+}
+
 #[test]
 fn every_kind_has_a_row() {
     let (registry, rows) = (Registry::builtin(), read("describe/kinds.rows"));

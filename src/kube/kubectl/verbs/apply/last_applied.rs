@@ -25,9 +25,6 @@ pub(crate) static EDIT_LAST_APPLIED: Command = Command {
         flags::FIELD_MANAGER.default("kubectl-client-side-apply"), flags::RECORD, flags::VALIDATE,
         flags::WINDOWS_LINE_ENDINGS,
     ]],
-    examples: &[
-        ("Edit a Deployment's last applied configuration", "apply edit-last-applied deployment/web"),
-    ],
     action: Action::Run(|cx| Box::pin(edit(cx))),
     ..Command::EMPTY
 };
@@ -41,10 +38,6 @@ pub(crate) static SET_LAST_APPLIED: Command = Command {
         flags::DRY_RUN, flags::FILENAME,
         Flag::new("create-annotation", Kind::Bool, "false", "Create the annotation if the object doesn't have it."),
     ]],
-    examples: &[
-        ("Record a file as the last applied configuration", "apply set-last-applied -f web.yaml"),
-        ("Do the same for an object that wasn't created by 'apply'", "apply set-last-applied -f web.yaml --create-annotation=true"),
-    ],
     action: Action::Run(|cx| Box::pin(set(cx))),
     ..Command::EMPTY
 };
@@ -57,9 +50,6 @@ pub(crate) static VIEW_LAST_APPLIED: Command = Command {
     flags: &[flags::FILES, &[
         flags::ALL, flags::OUTPUT.default("yaml"), flags::SELECTOR,
     ]],
-    examples: &[
-        ("Show a Deployment's last applied configuration", "apply view-last-applied deployment/web"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(view(cx))),
     ..Command::EMPTY

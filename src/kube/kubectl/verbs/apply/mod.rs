@@ -36,12 +36,6 @@ pub(crate) static APPLY: Command = Command {
         Flag::new("prune", Kind::Bool, "false", "Delete previously applied objects that are no longer in the files. Requires --selector or --all."),
         Flag::new("prune-allowlist", Kind::Array, "", "A type to prune instead of the default ones, as GROUP/VERSION/KIND, e.g. core/v1/Pod. Can be repeated."),
     ]],
-    examples: &[
-        ("Create or update the objects in a file", "apply -f web.yaml"),
-        ("Validate a directory of manifests on the server", "apply -f manifests/ --dry-run=server"),
-        ("Read the manifest from standard input", "apply -f -"),
-        ("Also delete objects that have been removed from the files", "apply --prune -f manifests/ -l app=web"),
-    ],
     children: &[
         &last_applied::EDIT_LAST_APPLIED,
         &last_applied::SET_LAST_APPLIED,

@@ -58,9 +58,6 @@ pub(crate) static USE_CONTEXT: Command = Command {
     aliases: &["use"],
     about: "Set the current-context in a kubeconfig file",
     usage: "CONTEXT_NAME",
-    examples: &[
-        ("Switch to another context", "config use-context kubernetes-admin@kubernetes"),
-    ],
     arguments: Arguments::Entry(Section::Contexts),
     action: Action::Local(|cx| use_context(cx, &super::load(cx)?)),
     ..Command::EMPTY

@@ -32,9 +32,6 @@ pub(crate) static SET_CLUSTER: Command = Command {
         Flag::new("server", Kind::Text, "", "The address of the API server, as https://HOST:PORT."),
         Flag::new("tls-server-name", Kind::Text, "", "The name to expect in the server's certificate. Defaults to the server's host name."),
     ]],
-    examples: &[
-        ("Change a cluster's address and embed its CA certificate", "config set-cluster kubernetes --server=https://10.0.0.1:6443 --certificate-authority=/etc/kubernetes/pki/ca.crt --embed-certs"),
-    ],
     action: Action::Local(|cx| cluster(cx, &super::load(cx)?)),
     ..Command::EMPTY
 };
@@ -50,10 +47,6 @@ pub(crate) static SET_CONTEXT: Command = Command {
         Flag::new("namespace", Kind::Text, "", "The context's default namespace.").short('n'),
         Flag::new("user", Kind::Text, "", "The kubeconfig user that the context refers to."),
     ]],
-    examples: &[
-        ("Change the current context's namespace", "config set-context --current --namespace=shop"),
-        ("Create a context from an existing cluster and user", "config set-context jane@kubernetes --cluster=kubernetes --user=jane"),
-    ],
     arguments: Arguments::Entry(Section::Contexts),
     action: Action::Local(|cx| context(cx, &super::load(cx)?)),
     ..Command::EMPTY
@@ -80,10 +73,6 @@ pub(crate) static SET_CREDENTIALS: Command = Command {
         Flag::new("token", Kind::Text, "", "The bearer token to authenticate with."),
         Flag::new("username", Kind::Text, "", "The user name for basic authentication, which the API server no longer supports."),
     ]],
-    examples: &[
-        ("Add a user with an embedded certificate and key", "config set-credentials jane --client-certificate=jane.crt --client-key=jane.key --embed-certs"),
-        ("Add a user with a token to a separate kubeconfig", "config set-credentials robot --token=TOKEN --kubeconfig=robot.conf"),
-    ],
     action: Action::Local(|cx| user(cx, &super::load(cx)?)),
     ..Command::EMPTY
 };

@@ -22,10 +22,6 @@ use serde_json::{Map, Value};
 pub(crate) static CONFIG: Command = Command {
     path: "config",
     about: "Modify kubeconfig files",
-    examples: &[
-        ("List the contexts and mark the current one", "config get-contexts"),
-        ("Change the default namespace", "config set-context --current --namespace=kube-system"),
-    ],
     children: &[
         &CURRENT_CONTEXT,
         &edit::DELETE_CLUSTER,
@@ -50,9 +46,6 @@ pub(crate) static CONFIG: Command = Command {
 pub(crate) static CURRENT_CONTEXT: Command = Command {
     path: "config current-context",
     about: "Display the current-context",
-    examples: &[
-        ("Show the current context", "config current-context"),
-    ],
     action: Action::Local(|cx| current_context(&load(cx)?)),
     ..Command::EMPTY
 };
@@ -74,9 +67,6 @@ pub(crate) static GET_CONTEXTS: Command = Command {
         flags::NO_HEADERS,
         Flag::new("output", Kind::Text, "", "Use 'name' to print only the names.").short('o'),
     ]],
-    examples: &[
-        ("List only the names", "config get-contexts -o name"),
-    ],
     action: Action::Local(|cx| get_contexts(cx, &load(cx)?)),
     ..Command::EMPTY
 };
@@ -100,10 +90,6 @@ pub(crate) static VIEW: Command = Command {
         Flag::new("minify", Kind::Bool, "false", "Show only the entries that the current context uses."),
         Flag::new("raw", Kind::Bool, "false", "Show keys and certificates instead of redacting them."),
     ]],
-    examples: &[
-        ("Show only the entries that the current context uses", "config view --minify"),
-        ("Print one field of the unredacted configuration", "config view --raw -o jsonpath='{.users[0].name}'"),
-    ],
     action: Action::Local(|cx| view(cx, &load(cx)?)),
     ..Command::EMPTY
 };

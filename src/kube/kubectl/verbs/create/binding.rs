@@ -26,10 +26,6 @@ pub(crate) static CLUSTERROLEBINDING: Command = Command {
     flags: &[flags::PRINTING, flags::CREATING, &[
         CLUSTERROLE_FLAG.required(), flags::GROUP, flags::SERVICEACCOUNT, USER_FLAG,
     ]],
-    examples: &[
-        ("Grant a user a role across the cluster", "create clusterrolebinding jane-reads --clusterrole=view --user=jane"),
-        ("Grant it to a group and a service account", "create clusterrolebinding readers --clusterrole=view --group=dev --serviceaccount=default:robot"),
-    ],
     action: Action::Run(|cx| Box::pin(binding(cx))),
     ..Command::EMPTY
 };
@@ -43,10 +39,6 @@ pub(crate) static ROLEBINDING: Command = Command {
         CLUSTERROLE_FLAG, flags::GROUP, flags::SERVICEACCOUNT, USER_FLAG,
         Flag::new("role", Kind::Text, "", "The Role to grant, which must be in the same namespace."),
     ]],
-    examples: &[
-        ("Grant a Role to a user", "create rolebinding jane-reads --role=pod-reader --user=jane -n shop"),
-        ("Grant a ClusterRole to a service account, in one namespace only", "create rolebinding robot-edits --clusterrole=edit --serviceaccount=shop:robot -n shop"),
-    ],
     action: Action::Run(|cx| Box::pin(binding(cx))),
     ..Command::EMPTY
 };

@@ -44,11 +44,6 @@ pub(crate) static CONFIGMAP: Command = Command {
     flags: &[flags::PRINTING, flags::CREATING, &[
         APPEND_HASH_FLAG, FROM_ENV_FILE_FLAG, FROM_FILE_FLAG, FROM_LITERAL_FLAG,
     ]],
-    examples: &[
-        ("Use literal keys and values", "create configmap app --from-literal=color=blue --from-literal=size=10"),
-        ("Store a file under its own name and under another key", "create configmap app --from-file=app.conf --from-file=main=app.conf"),
-        ("Create a key for each line of a file", "create configmap app --from-env-file=app.env"),
-    ],
     action: Action::Run(|cx| Box::pin(configmap(cx))),
     ..Command::EMPTY
 };
@@ -57,9 +52,6 @@ pub(crate) static CONFIGMAP: Command = Command {
 pub(crate) static SECRET: Command = Command {
     path: "create secret",
     about: "Create a secret using a specified subcommand",
-    examples: &[
-        ("Create a Secret from literal keys and values", "create secret generic db --from-literal=user=admin --from-literal=password=S3cret"),
-    ],
     children: &[
         &SECRET_DOCKER_REGISTRY,
         &SECRET_GENERIC,
@@ -81,9 +73,6 @@ pub(crate) static SECRET_DOCKER_REGISTRY: Command = Command {
         Flag::new("docker-username", Kind::Text, "", "The user name of the registry account."),
         Flag::new("from-file", Kind::List, "", "Read the credentials from a .dockerconfigjson file (or KEY=PATH) instead of the --docker flags."),
     ]],
-    examples: &[
-        ("Store credentials for pulling images", "create secret docker-registry pull --docker-server=registry.example.com --docker-username=me --docker-password=S3cret"),
-    ],
     action: Action::Run(|cx| Box::pin(registry(cx))),
     ..Command::EMPTY
 };
@@ -97,11 +86,6 @@ pub(crate) static SECRET_GENERIC: Command = Command {
         APPEND_HASH_FLAG, FROM_ENV_FILE_FLAG, FROM_FILE_FLAG, FROM_LITERAL_FLAG,
         Flag::new("type", Kind::Text, "", "The Secret's type. Defaults to Opaque."),
     ]],
-    examples: &[
-        ("Use literal keys and values", "create secret generic db --from-literal=user=admin --from-literal=password=S3cret"),
-        ("Store two files, one under a different key", "create secret generic ssh --from-file=id_rsa --from-file=public=id_rsa.pub"),
-        ("Set the Secret's type", "create secret generic basic --type=kubernetes.io/basic-auth --from-literal=username=me --from-literal=password=S3cret"),
-    ],
     action: Action::Run(|cx| Box::pin(generic(cx))),
     ..Command::EMPTY
 };
@@ -116,9 +100,6 @@ pub(crate) static SECRET_TLS: Command = Command {
         Flag::new("cert", Kind::Text, "", "Path to the PEM certificate."),
         Flag::new("key", Kind::Text, "", "Path to the certificate's PEM private key."),
     ]],
-    examples: &[
-        ("Store a certificate and its key", "create secret tls shop-cert --cert=tls.crt --key=tls.key"),
-    ],
     action: Action::Run(|cx| Box::pin(tls(cx))),
     ..Command::EMPTY
 };

@@ -36,10 +36,6 @@ pub(crate) static CREATE: Command = Command {
         Flag::new("edit", Kind::Bool, "false", "Not supported. Edit the file first, then create from it."),
         Flag::new("selector", Kind::Text, "", "Only create the objects that match this label selector.").short('l'),
     ]],
-    examples: &[
-        ("Create the objects in a file", "create -f pod.yaml"),
-        ("Create a Deployment without a file", "create deployment web --image=nginx"),
-    ],
     children: &[
         &policy::CLUSTERROLE,
         &binding::CLUSTERROLEBINDING,
@@ -70,10 +66,6 @@ pub(crate) static NAMESPACE: Command = Command {
     about: "Create a namespace with the specified name",
     usage: "NAME",
     flags: &[flags::PRINTING, flags::CREATING],
-    examples: &[
-        ("Create a namespace", "create namespace shop"),
-        ("Only print the manifest", "create namespace shop --dry-run=client -o yaml"),
-    ],
     action: Action::Run(|cx| Box::pin(namespace(cx))),
     ..Command::EMPTY
 };
@@ -85,10 +77,6 @@ pub(crate) static SERVICEACCOUNT: Command = Command {
     about: "Create a service account with the specified name",
     usage: "NAME",
     flags: &[flags::PRINTING, flags::CREATING],
-    examples: &[
-        ("Create a service account", "create serviceaccount robot"),
-        ("Create it in another namespace", "create serviceaccount robot -n shop"),
-    ],
     action: Action::Run(|cx| Box::pin(service_account(cx))),
     ..Command::EMPTY
 };
@@ -105,10 +93,6 @@ pub(crate) static TOKEN: Command = Command {
         Flag::new("bound-object-uid", Kind::Text, "", "The UID of the object that the token is bound to. Defaults to the named object's UID."),
         Flag::new("duration", Kind::Duration, "0s", "The token's lifetime, e.g. 2h. 0s uses the server's default."),
     ]],
-    examples: &[
-        ("Request a token for a service account", "create token robot"),
-        ("Request a token that is valid for a day", "create token robot --duration=24h"),
-    ],
     action: Action::Run(|cx| Box::pin(token(cx))),
     ..Command::EMPTY
 };

@@ -28,11 +28,6 @@ pub(crate) static INGRESS: Command = Command {
         Flag::new("default-backend", Kind::Text, "", "The service:port for requests that match no rule."),
         Flag::new("rule", Kind::Array, "", "A rule, as host/path=service:port[,tls[=secret]]. A path ending in * matches by prefix. Can be repeated."),
     ]],
-    examples: &[
-        ("Route all paths of a host to port 80 of a Service", "create ingress web --class=nginx --rule='shop.example.com/*=web:80'"),
-        ("Route one path, with a TLS certificate from a Secret", "create ingress web --rule='shop.example.com/cart=cart:8080,tls=shop-cert'"),
-        ("Route all requests that match no rule", "create ingress rest --default-backend=web:80"),
-    ],
     action: Action::Run(|cx| Box::pin(ingress(cx))),
     ..Command::EMPTY
 };
@@ -42,9 +37,6 @@ pub(crate) static SERVICE: Command = Command {
     path: "create service",
     aliases: &["svc"],
     about: "Create a service using a specified subcommand",
-    examples: &[
-        ("Create a Service for Pods labelled app=web", "create service clusterip web --tcp=80:8080"),
-    ],
     children: &[
         &SERVICE_CLUSTERIP,
         &SERVICE_EXTERNALNAME,
@@ -63,10 +55,6 @@ pub(crate) static SERVICE_CLUSTERIP: Command = Command {
         TCP_FLAG,
         Flag::new("clusterip", Kind::Text, "", "The Service's cluster IP, or 'None' for a headless Service. Allocated automatically if empty."),
     ]],
-    examples: &[
-        ("Forward port 80 to port 8080 of Pods labelled app=web", "create service clusterip web --tcp=80:8080"),
-        ("Create a headless Service", "create service clusterip db --clusterip=None"),
-    ],
     action: Action::Run(|cx| Box::pin(service(cx))),
     ..Command::EMPTY
 };
@@ -80,9 +68,6 @@ pub(crate) static SERVICE_EXTERNALNAME: Command = Command {
         TCP_FLAG,
         Flag::new("external-name", Kind::Text, "", "The external DNS name that the Service is an alias for.").required(),
     ]],
-    examples: &[
-        ("Create an alias for an external host", "create service externalname db --external-name=db.example.com"),
-    ],
     action: Action::Run(|cx| Box::pin(service(cx))),
     ..Command::EMPTY
 };
@@ -95,9 +80,6 @@ pub(crate) static SERVICE_LOADBALANCER: Command = Command {
     flags: &[flags::PRINTING, flags::CREATING, &[
         TCP_FLAG,
     ]],
-    examples: &[
-        ("Request a load balancer", "create service loadbalancer web --tcp=80:8080"),
-    ],
     action: Action::Run(|cx| Box::pin(service(cx))),
     ..Command::EMPTY
 };
@@ -111,9 +93,6 @@ pub(crate) static SERVICE_NODEPORT: Command = Command {
         TCP_FLAG,
         Flag::new("node-port", Kind::Int, "0", "The port to open on each node, from 30000 to 32767. 0 lets the server choose."),
     ]],
-    examples: &[
-        ("Open port 30080 on every node", "create service nodeport web --tcp=80:8080 --node-port=30080"),
-    ],
     action: Action::Run(|cx| Box::pin(service(cx))),
     ..Command::EMPTY
 };

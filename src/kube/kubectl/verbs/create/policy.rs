@@ -41,11 +41,6 @@ pub(crate) static CLUSTERROLE: Command = Command {
         Flag::new("aggregation-rule", Kind::List, "", "Label selector (key=value) for the ClusterRoles to aggregate. Use instead of --verb and --resource."),
         Flag::new("non-resource-url", Kind::List, "", "A non-resource path to grant access to, e.g. /logs. Can be repeated."),
     ]],
-    examples: &[
-        ("Allow reading Pods", "create clusterrole pod-reader --verb=get,list,watch --resource=pods"),
-        ("Allow updating and scaling Deployments", "create clusterrole deployer --verb=get,update,patch --resource=deployments.apps,deployments.apps/scale"),
-        ("Allow access to the API server's health endpoint", "create clusterrole health --verb=get --non-resource-url=/healthz"),
-    ],
     action: Action::Run(|cx| Box::pin(role(cx))),
     ..Command::EMPTY
 };
@@ -61,10 +56,6 @@ pub(crate) static PODDISRUPTIONBUDGET: Command = Command {
         Flag::new("min-available", Kind::Text, "", "The number or percentage of Pods that must remain available."),
         Flag::new("selector", Kind::Text, "", "Label selector (key=value) for the Pods that the budget covers."),
     ]],
-    examples: &[
-        ("Keep at least one Pod available", "create poddisruptionbudget web --selector=app=web --min-available=1"),
-        ("Allow half of the Pods to be unavailable", "create poddisruptionbudget web --selector=app=web --max-unavailable=50%"),
-    ],
     action: Action::Run(|cx| Box::pin(disruption_budget(cx))),
     ..Command::EMPTY
 };
@@ -81,10 +72,6 @@ pub(crate) static PRIORITYCLASS: Command = Command {
         Flag::new("preemption-policy", Kind::Text, "PreemptLowerPriority", "Whether Pods of this class preempt others: PreemptLowerPriority or Never."),
         Flag::new("value", Kind::Int, "0", "The priority. Higher values take precedence."),
     ]],
-    examples: &[
-        ("Create a class for important Pods", "create priorityclass high --value=1000 --description='critical workloads'"),
-        ("Create a class that never preempts other Pods", "create priorityclass calm --value=100 --preemption-policy=Never"),
-    ],
     action: Action::Run(|cx| Box::pin(priority_class(cx))),
     ..Command::EMPTY
 };
@@ -99,10 +86,6 @@ pub(crate) static QUOTA: Command = Command {
         Flag::new("hard", Kind::Text, "", "Comma-separated resource=quantity limits, e.g. pods=5,requests.cpu=2."),
         Flag::new("scopes", Kind::Text, "", "Comma-separated scopes that select the Pods to count, e.g. BestEffort."),
     ]],
-    examples: &[
-        ("Limit the Pods, CPU and memory in a namespace", "create quota small --hard=pods=5,requests.cpu=1,limits.memory=2Gi -n shop"),
-        ("Count only Pods without requests or limits", "create quota loose --hard=pods=2 --scopes=BestEffort"),
-    ],
     action: Action::Run(|cx| Box::pin(quota(cx))),
     ..Command::EMPTY
 };
@@ -115,10 +98,6 @@ pub(crate) static ROLE: Command = Command {
     flags: &[flags::PRINTING, flags::CREATING, &[
         RESOURCE_FLAG, RESOURCE_NAME_FLAG, VERB_FLAG,
     ]],
-    examples: &[
-        ("Allow reading Pods and their logs in a namespace", "create role pod-reader --verb=get,list,watch --resource=pods,pods/log -n shop"),
-        ("Allow patching two specific Deployments", "create role two --verb=get,patch --resource=deployments.apps --resource-name=web --resource-name=cart"),
-    ],
     action: Action::Run(|cx| Box::pin(role(cx))),
     ..Command::EMPTY
 };

@@ -19,9 +19,6 @@ pub(crate) static CRONJOB: Command = Command {
         flags::IMAGE.required(), flags::RESTART,
         Flag::new("schedule", Kind::Text, "", "The schedule in cron format: minute, hour, day of month, month, day of week.").required(),
     ]],
-    examples: &[
-        ("Print the date every five minutes", "create cronjob clock --image=busybox --schedule='*/5 * * * *' -- date"),
-    ],
     action: Action::Run(|cx| Box::pin(cronjob(cx))),
     ..Command::EMPTY
 };
@@ -37,11 +34,6 @@ pub(crate) static DEPLOYMENT: Command = Command {
         Flag::new("port", Kind::Int, "-1", "The port that the container listens on."),
         Flag::new("replicas", Kind::Int, "1", "The desired number of replicas.").short('r'),
     ]],
-    examples: &[
-        ("Run three replicas of an image", "create deployment web --image=nginx:1.27 --replicas=3"),
-        ("Set the port and only print the manifest", "create deployment web --image=nginx --port=80 --dry-run=client -o yaml"),
-        ("Run a custom command", "create deployment idle --image=busybox -- sleep 3600"),
-    ],
     action: Action::Run(|cx| Box::pin(deployment(cx))),
     ..Command::EMPTY
 };
@@ -55,10 +47,6 @@ pub(crate) static JOB: Command = Command {
         Flag::new("from", Kind::Text, "", "Create the Job from a CronJob's template, as cronjob/NAME."),
         Flag::new("image", Kind::Text, "", "The image of the Job's container."),
     ]],
-    examples: &[
-        ("Run a command once", "create job once --image=busybox -- date"),
-        ("Trigger a CronJob manually", "create job now --from=cronjob/clock"),
-    ],
     action: Action::Run(|cx| Box::pin(job(cx))),
     ..Command::EMPTY
 };

@@ -47,11 +47,6 @@ pub(crate) static DEBUG: Command = Command {
         Flag::new("stdin", Kind::Bool, "false", "Keep the container's standard input open and attach to it.").short('i'),
         Flag::new("target", Kind::Text, "", "The container whose processes the ephemeral container sees."),
     ]],
-    examples: &[
-        ("Open a shell beside a container that has none", "debug web -it --image=busybox --target=nginx"),
-        ("Copy a crashing Pod, with a shell as its command", "debug web -it --copy-to=web-debug -c nginx -- sh"),
-        ("Open a shell on a node, with its files under /host", "debug node/node01 -it --image=busybox"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

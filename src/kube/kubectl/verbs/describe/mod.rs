@@ -45,11 +45,6 @@ pub(crate) static DESCRIBE: Command = Command {
         flags::ALL_NAMESPACES, flags::CHUNK_SIZE, flags::SELECTOR,
         Flag::new("show-events", Kind::Bool, "true", "Show the object's recent events. On by default for a single object."),
     ]],
-    examples: &[
-        ("Show a Pod's details and events", "describe pod web"),
-        ("Describe a node", "describe node node01"),
-        ("Describe all Pods with a label", "describe pods -l app=web"),
-    ],
     arguments: Arguments::Objects(&[]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

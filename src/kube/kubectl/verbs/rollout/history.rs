@@ -23,10 +23,6 @@ pub(crate) static HISTORY: Command = Command {
         flags::SELECTOR,
         Flag::new("revision", Kind::Int, "0", "Show the details of this revision. 0 lists all revisions."),
     ]],
-    examples: &[
-        ("List a Deployment's revisions", "rollout history deployment/web"),
-        ("Show the Pod template of one revision", "rollout history deployment/web --revision=2"),
-    ],
     arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

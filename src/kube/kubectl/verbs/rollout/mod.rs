@@ -25,10 +25,6 @@ use serde_json::{Value, json};
 pub(crate) static ROLLOUT: Command = Command {
     path: "rollout",
     about: "Manage the rollout of a resource",
-    examples: &[
-        ("Wait for a Deployment's rollout to finish", "rollout status deployment/web"),
-        ("Roll back to the previous revision", "rollout undo deployment/web"),
-    ],
     children: &[
         &history::HISTORY,
         &PAUSE,
@@ -48,9 +44,6 @@ pub(crate) static PAUSE: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
     ]],
-    examples: &[
-        ("Hold back changes until 'rollout resume'", "rollout pause deployment/web"),
-    ],
     arguments: Arguments::Objects(&["deployment"]),
     action: Action::Run(|cx| Box::pin(change(cx))),
     ..Command::EMPTY
@@ -64,10 +57,6 @@ pub(crate) static RESTART: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
     ]],
-    examples: &[
-        ("Replace a Deployment's Pods in a rolling update", "rollout restart deployment/web"),
-        ("Restart all Deployments with a label", "rollout restart deployment -l app=web"),
-    ],
     arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
     action: Action::Run(|cx| Box::pin(change(cx))),
     ..Command::EMPTY
@@ -81,9 +70,6 @@ pub(crate) static RESUME: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
     ]],
-    examples: &[
-        ("Resume a paused rollout", "rollout resume deployment/web"),
-    ],
     arguments: Arguments::Objects(&["deployment"]),
     action: Action::Run(|cx| Box::pin(change(cx))),
     ..Command::EMPTY
@@ -98,10 +84,6 @@ pub(crate) static UNDO: Command = Command {
         flags::DRY_RUN, flags::SELECTOR,
         Flag::new("to-revision", Kind::Int, "0", "The revision to roll back to. 0 means the previous one."),
     ]],
-    examples: &[
-        ("Roll back to the previous revision", "rollout undo deployment/web"),
-        ("Roll back to a specific revision", "rollout undo deployment/web --to-revision=1"),
-    ],
     arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
     action: Action::Run(|cx| Box::pin(undo(cx))),
     ..Command::EMPTY

@@ -23,10 +23,6 @@ pub(crate) static STATUS: Command = Command {
         Flag::new("revision", Kind::Int, "0", "The revision to wait for. 0 means the latest."),
         Flag::new("watch", Kind::Bool, "true", "Wait for the rollout to finish. If false, print the current status and exit.").short('w'),
     ]],
-    examples: &[
-        ("Wait up to a minute for the rollout to finish", "rollout status deployment/web --timeout=60s"),
-        ("Show the current status without waiting", "rollout status daemonset/agent --watch=false"),
-    ],
     arguments: Arguments::OneObject(&["deployment", "daemonset", "statefulset"]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY

@@ -30,12 +30,6 @@ pub(crate) static ENV: Command = Command {
         Flag::new("prefix", Kind::Text, "", "A prefix for the variable names."),
         Flag::new("resolve", Kind::Bool, "false", "With --list, print the values of references."),
     ]],
-    examples: &[
-        ("Set a variable in all containers", "set env deployment/web COLOR=green"),
-        ("Import a ConfigMap's keys as variables", "set env deployment/web --from=configmap/app"),
-        ("List the variables", "set env deployment/web --list"),
-        ("Remove a variable", "set env deployment/web COLOR-"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

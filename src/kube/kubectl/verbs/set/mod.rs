@@ -21,9 +21,6 @@ use serde_json::{Value, json};
 pub(crate) static SET: Command = Command {
     path: "set",
     about: "Set specific features on objects",
-    examples: &[
-        ("Change a container's image", "set image deployment/web nginx=nginx:1.28"),
-    ],
     children: &[
         &env::ENV,
         &template::IMAGE,

@@ -17,9 +17,6 @@ pub(crate) static SELECTOR: Command = Command {
         flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::FILENAME,
         flags::LOCAL, flags::RECORD, flags::RECURSIVE.default("true"), flags::RESOURCE_VERSION,
     ]],
-    examples: &[
-        ("Send a Service's traffic to other Pods", "set selector service web app=web,track=stable"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

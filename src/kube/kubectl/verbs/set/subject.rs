@@ -20,10 +20,6 @@ pub(crate) static SUBJECT: Command = Command {
         flags::LOCAL, flags::SELECTOR, flags::SERVICEACCOUNT,
         Flag::new("user", Kind::Array, "", "A user to grant the role to. Can be repeated."),
     ]],
-    examples: &[
-        ("Add a user to a binding", "set subject rolebinding editors --user=jane"),
-        ("Add a service account to a binding", "set subject clusterrolebinding viewers --serviceaccount=default:robot"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };

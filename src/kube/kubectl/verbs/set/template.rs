@@ -19,10 +19,6 @@ pub(crate) static IMAGE: Command = Command {
         flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::LOCAL,
         flags::RECORD, flags::SELECTOR,
     ]],
-    examples: &[
-        ("Change the image of the nginx container", "set image deployment/web nginx=nginx:1.28"),
-        ("Change the image of all containers", "set image deployment/web *=nginx:1.28"),
-    ],
     arguments: Arguments::OneObject(&["daemonsets", "deployments", "pods", "cronjobs", "replicasets", "replicationcontrollers", "statefulsets"]),
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
@@ -39,10 +35,6 @@ pub(crate) static RESOURCES: Command = Command {
         Flag::new("limits", Kind::Text, "", "The container's resource limits, e.g. cpu=200m,memory=512Mi."),
         Flag::new("requests", Kind::Text, "", "The container's resource requests, e.g. cpu=100m,memory=256Mi."),
     ]],
-    examples: &[
-        ("Set requests and limits for all containers", "set resources deployment web --requests=cpu=100m,memory=128Mi --limits=memory=256Mi"),
-        ("Set a limit for one container", "set resources deployment web -c=nginx --limits=cpu=200m"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };
@@ -57,9 +49,6 @@ pub(crate) static SERVICEACCOUNT: Command = Command {
         flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::LOCAL,
         flags::RECORD,
     ]],
-    examples: &[
-        ("Run the Pods under another service account", "set serviceaccount deployment web robot"),
-    ],
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };
