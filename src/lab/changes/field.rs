@@ -146,9 +146,6 @@ impl Comparison {
     fn means_the_same(&self, old: Option<&Value>, new: Option<&Value>) -> bool {
         let keys = Vec::from_iter(self.path.iter().map(String::as_str));
         match old.zip(new) {
-            Some((Value::Array(old), Value::Array(new))) if keys.last() == Some(&"env") => {
-                expanded_references(old) == expanded_references(new)
-            }
             Some((Value::Array(_), Value::Array(_))) => {
                 !keys.last().is_some_and(|key| ORDERED.contains(key))
             }
@@ -159,21 +156,6 @@ impl Comparison {
             None => false,
         }
     }
-}
-
-/// The pairs of variables in which the first has `$(SECOND)`. That expands only an earlier one.
-fn expanded_references(variables: &[Value]) -> BTreeSet<(&str, &str)> {
-    let (mut earlier, mut found) = (BTreeSet::new(), BTreeSet::new());
-    for variable in variables {
-        let [name, value] = ["name", "value"].map(|key| kube_api::object::text(variable, key));
-        let used = value
-            .split("$(")
-            .skip(1)
-            .filter_map(|rest| rest.split_once(')'));
-        found.extend(used.filter_map(|(other, _)| Some((name, *earlier.get(other)?))));
-        earlier.insert(name);
-    }
-    found
 }
 
 /// The entries of two maps or two lists, one of which may be absent. Empty for other values.

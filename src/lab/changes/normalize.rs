@@ -90,9 +90,15 @@ fn normalize(value: &mut Value, key: &str, pod: &Value) {
                 .for_each(|entry| normalize(entry, key, pod));
             if key == "env" {
                 // The last definition of a variable wins.
-                let mut names = BTreeSet::new();
+                let mut names = BTreeSet::<String>::new();
                 entries.reverse();
-                entries.retain(|entry| {
+                entries.retain_mut(|entry| {
+                    // `$(NAME)` doesn't expand a later variable, and sorting would hide that.
+                    let references = object::text(entry, "value").split("$(").skip(1);
+                    let mut used = references.filter_map(|rest| rest.split(')').next());
+                    if used.any(|name| names.contains(name)) {
+                        entry["unexpanded"] = true.into();
+                    }
                     entry["name"]
                         .as_str()
                         .is_none_or(|name| names.insert(name.to_owned()))
